@@ -30,6 +30,12 @@ class ConfigurationError(LedgerFedError):
     exit_code = 2
 
 
+class NewerVersionError(ConfigurationError):
+    """A later release wrote the file, or founded the federation; nothing was changed."""
+
+    code = "newer-version"
+
+
 class UnprovableError(ConfigurationError):
     """The chain, or its endpoint, does not tell what proves to others where events stand."""
 

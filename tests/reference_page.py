@@ -51,14 +51,17 @@ def page() -> str:
 
 def _commands(command: Any, name: str) -> Iterator[str]:
     """Yield a section for a command, or for each of a group."""
+    if command.hidden:
+        return
     if hasattr(command, "commands"):
         for word, below in command.commands.items():
             yield from _commands(below, f"{name} {word}")
         return
-    arguments = [p for p in command.params if p.param_type_name == "argument"]
+    shown = [p for p in command.params if not p.hidden]
+    arguments = [p for p in shown if p.param_type_name == "argument"]
     usage = " ".join([name, *map(_spelled, arguments), "[options]"])
     yield f"\n### {name}\n\n`{usage}`\n\n{command.help}\n\n| | |\n|---|---|\n"
-    for parameter in command.params:
+    for parameter in shown:
         if parameter.name != "as_json":
             yield f"| `{_spelled(parameter)}` | {parameter.help}{_default(parameter.default)} |\n"
 

@@ -32,6 +32,7 @@ from ledgerfed.cli.serve import serve
 from ledgerfed.cli.simulate import compare, simulate
 from ledgerfed.cli.statement import statement_app
 from ledgerfed.cli.up import up
+from ledgerfed.compat.commands import add_released_spellings
 from ledgerfed.errors import ConfigurationError, LedgerFedError
 
 EPILOG = (
@@ -95,6 +96,9 @@ def version(as_json: options.AsJson = False) -> None:
 
     found = {"ledgerfed": version_of("ledgerfed"), "protocol": PROTOCOL}
     emit(found, as_json=as_json, lines=[f"ledgerfed {found['ledgerfed']}, protocol {PROTOCOL}"])
+
+
+add_released_spellings(app)
 
 
 def run(arguments: Sequence[str] | None = None) -> int:

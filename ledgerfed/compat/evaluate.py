@@ -1,0 +1,9 @@
+"""Released spellings of evaluate."""
+
+from __future__ import annotations
+
+import typer
+
+
+def add(app: typer.Typer) -> None:
+    """Add them to the command line."""
