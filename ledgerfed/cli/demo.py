@@ -120,11 +120,14 @@ def demo(
 
 def _claim(directory: Path, seed: str, *, fresh: bool) -> None:
     """Make the workspace, or make sure that it belongs to a demonstration with this seed and scenario."""
+    from ledgerfed.store.directory_version import MARKER, require_known
+
+    require_known(directory)
     mark = directory / SEED_FILE
     if directory.exists() and not mark.exists() and any(directory.iterdir()):
         raise ConfigurationError(f"{directory} holds something else; choose another directory with --dir")
     if fresh and mark.exists():
-        others = {entry.name for entry in directory.iterdir()} - OWN
+        others = {entry.name for entry in directory.iterdir()} - OWN - {MARKER}
         if foreign := [n for n in sorted(others) if not n.startswith(("ledgerfed.sqlite", ".founded.json"))]:
             raise ConfigurationError(
                 f"{directory} holds something else too: {foreign[0]}; move it away, or choose another --dir"

@@ -72,8 +72,10 @@ def make_private(home: Path) -> None:
 
     A key file that others may read is left as it is: whoever opens it is told (`ledger.read_keystore`).
     """
+    from ledgerfed.store.directory_version import require_known
     from ledgerfed.store.workspace import DATABASE_FILE
 
+    require_known(home)
     home.mkdir(mode=0o700, parents=True, exist_ok=True)
     if os.name != "posix":  # rights on Windows come from the directory above
         return
@@ -126,7 +128,9 @@ def founded(home: Path) -> FederationFile | None:
     ConfigurationError: the file is damaged, or the directory is a demonstration of an earlier version.
     """
     from ledgerfed.node.federation_file import FOUNDED, read_federation_file
+    from ledgerfed.store.directory_version import require_known
 
+    require_known(home)
     if (home / FOUNDED).exists():
         return read_federation_file(home / FOUNDED)
     if (home / EARLIER).exists():
@@ -156,7 +160,9 @@ def remember(home: Path, startup: Startup) -> None:
 def remembered(home: Path) -> Startup | None:
     """Return what a partner's node is started with, None in a founder's directory and in a new one."""
     from ledgerfed.datasets.member import Source
+    from ledgerfed.store.directory_version import require_known
 
+    require_known(home)
     try:
         document = json.loads((home / JOINED).read_text("utf-8"))
         links = Links(**document["links"] | {"contacts": tuple(document["links"]["contacts"])})
@@ -207,5 +213,8 @@ def free_ports(count: int, file: Path) -> int:
 
 def require_home(home: Path) -> None:
     """Raise NotFoundError unless a founder's or partner's node has a key there."""
+    from ledgerfed.store.directory_version import require_known
+
+    require_known(home)
     if not (home / KEY).exists():
         raise NotFoundError(f"no node has been started in {home}; name its directory with --dir")

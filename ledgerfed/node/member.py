@@ -23,6 +23,7 @@ from ledgerfed.node.walk import adopt_model
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.store import BlobStore
+from ledgerfed.store.directory_version import require_known
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -53,6 +54,7 @@ class MemberData:
 
 def remembered(directory: Path) -> MemberData:
     """Return the record in a node's directory; NotFoundError: no node has run there."""
+    require_known(directory)
     try:
         document = json.loads((directory / FILE).read_text("utf-8"))
         return MemberData(**document | {"source": Source(**document["source"])})

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
+from ledgerfed.store.directory_version import require_known
 
 
 @contextmanager
@@ -17,6 +18,7 @@ def own_chain(directory: Path, clock: Callable[[], int] | None = None) -> Iterat
     """
     from chain_devnet import DevnetServer
 
+    require_known(directory)
     with DevnetServer(directory / OWN_CHAIN, clock=clock, guarded=True) as server:
         remember_chain(directory, server.url)  # for other commands on this workspace while this one runs
         yield server.url

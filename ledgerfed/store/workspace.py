@@ -8,6 +8,7 @@ from typing import Self
 from ledgerfed.errors import StoreError
 from ledgerfed.store.blobs import BlobStore
 from ledgerfed.store.database import Database, sqlite_url
+from ledgerfed.store.directory_version import mark_current, require_known
 from ledgerfed.store.journal import Journal
 from ledgerfed.store.migrations import upgrade
 from ledgerfed.store.outbox import Outbox
@@ -46,9 +47,11 @@ def open_store(directory: Path, database_url: str | None = None) -> Store:
 
     `database_url` is `sqlite:///path` or `postgresql://user@host/name`; by default a file in the directory.
     Raises:
-        StoreError: the directory cannot be created, or the database is of another version, another program's,
-            not reachable or not a database at all.
+        NewerVersionError: a later release has written to the directory or the database; nothing was changed.
+        StoreError: the directory cannot be created, or the database is of an unknown version, another
+            program's, not reachable or not a database at all.
     """
+    require_known(directory)
     try:
         directory.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -58,6 +61,7 @@ def open_store(directory: Path, database_url: str | None = None) -> Store:
     database = Database(database_url or sqlite_url(directory / DATABASE_FILE))
     try:
         upgrade(database)
+        mark_current(directory)
         return Store(directory, database)
     except BaseException:
         database.close()
