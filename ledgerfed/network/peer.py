@@ -21,6 +21,7 @@ from ledgerfed.protocol.signature import SIGNATURE_BYTES, require_signer
 MAX_URL: Final = 300
 """Characters; a host name has at most 253 (RFC 1035)."""
 TCP, TLS = "tcp", "tls"
+_FROM_HTTP: Final = {"http": (TCP, 80), "https": (TLS, 443)}
 PUBLIC_BYTES: Final = 33
 PASS_BYTES: Final = PUBLIC_BYTES + SIGNATURE_BYTES
 
@@ -75,6 +76,22 @@ def peer_url(address: str) -> str:
         return require_peer_url(address)
     host = urlsplit(f"//{address}").hostname or ""
     return require_peer_url(f"{TCP if _is_loopback(host) else TLS}://{address}")
+
+
+def link_url(url: str) -> str:
+    """Return the URL of a link for the http:// or https:// URL of a peer; any other is returned as it is.
+
+    The first release's nodes spoke HTTP, and its federation files say so. Host and port stay, a path is
+    dropped, and what was encrypted stays encrypted: http is tcp, https is tls.
+    """
+    with suppress(ValueError):
+        parts = urlsplit(url)
+        is_plain = not parts.query and not parts.fragment and parts.username is None
+        if parts.scheme in _FROM_HTTP and parts.hostname and is_plain and parts.port != 0:
+            scheme, usual_port = _FROM_HTTP[parts.scheme]
+            host = f"[{parts.hostname}]" if ":" in parts.hostname else parts.hostname
+            return f"{scheme}://{host}:{parts.port or usual_port}"
+    return url
 
 
 def _is_loopback(host: str) -> bool:

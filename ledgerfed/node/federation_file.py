@@ -17,12 +17,14 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.files import write_whole
 from ledgerfed.network import Peer
+from ledgerfed.network.peer import link_url
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical, rows
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash, require_hash, require_range, to_hex
+from ledgerfed.protocol.versions import FEDERATION_FILE
 from ledgerfed.store import names
 
 if TYPE_CHECKING:
@@ -30,7 +32,7 @@ if TYPE_CHECKING:
 
 FOUNDED = names.FOUNDED
 """Its name in a node's directory."""
-FORMAT = "ledgerfed-federation-1"
+FORMAT = FEDERATION_FILE.name
 MAX_BYTES = 1 << 22
 Validators = tuple[bytes, tuple[bytes, ...]]
 """An epoch's committee: the hash of its configuration, and its members' addresses in order."""
@@ -91,7 +93,8 @@ class FederationFile(Record):
 
     @classmethod
     def from_document(cls, document: object) -> FederationFile:
-        """Read the JSON document."""
+        """Read the JSON document; NewerVersionError: a later release wrote it."""
+        _require_known(document, "the federation file")
         record = dict(document) if isinstance(document, dict) else {}
         model = record.pop("genesis_model", None)
         file = cls.completed(record, {"members": _members})
@@ -101,21 +104,22 @@ class FederationFile(Record):
 
     @staticmethod
     @lru_cache(maxsize=8)  # a file is read often, and checking the signatures in it takes a while
-    def from_text(text: str) -> FederationFile:
-        """Parse a federation file, however it is spaced."""
+    def from_text(text: str, source: str = "the federation file") -> FederationFile:
+        """Parse a federation file, however it is spaced; `source` names it in errors."""
         try:
             loose = json.loads(text)
         except (ValueError, RecursionError) as error:
             raise InvalidValueError(f"not a JSON document: {error}") from error
+        _require_known(loose, source)
         return FederationFile.from_document(parse_canonical(canonical_json(loose)))
 
 
 def read_federation_file(path: Path) -> FederationFile:
-    """Read a federation file; NotFoundError: there is none."""
+    """Read a federation file; NotFoundError: there is none. NewerVersionError: a later release wrote it."""
     try:
         if path.stat().st_size > MAX_BYTES:
             raise ConfigurationError(f"{path} is too large for a federation file")
-        return FederationFile.from_text(path.read_text("utf-8"))
+        return FederationFile.from_text(path.read_text("utf-8"), str(path))
     except FileNotFoundError as error:
         raise NotFoundError(
             f"there is no federation file {path}; a member's node writes one when the federation is founded"
@@ -132,12 +136,20 @@ def write_federation_file(path: Path, file: FederationFile) -> None:
         raise ConfigurationError(f"cannot write {path}: {error.strerror}") from error
 
 
+def _require_known(document: object, source: str) -> None:
+    """Check the format's version first: a later one may have any other keys and values."""
+    if isinstance(document, dict) and "format" in document:
+        FEDERATION_FILE.read(document["format"], source)
+
+
 def _members(value: object) -> tuple[Peer, ...]:
     members = []
     for index, row in enumerate(rows("members", value)):
         record = {"name": None, "tls": None, **row} if isinstance(row, dict) else {}
         if record.pop("index", None) != index:
             raise InvalidValueError(f"member {index} does not stand at its place; keep the order")
+        if isinstance(url := record.get("url"), str):
+            record["url"] = link_url(url)
         members.append(Peer.from_document(record))
     return tuple(members)
 
