@@ -2,11 +2,83 @@
 
 A message is one line for a person: what happened, with which value, and what to do about it. A subclass
 exists where a caller would act differently; the exit code is what the command line ends with.
+
+No message holds a secret of a URL: every error passes its text through `without_secrets`. Whoever has the URL
+at hand names it by `shown_url`, which also copes with spaces and a missing scheme, and passes it to
+`without_secrets` with a library's or a server's words, which may repeat a key without the URL around it.
 """
 
 from __future__ import annotations
 
-from typing import ClassVar
+import re
+from base64 import b64encode
+from typing import ClassVar, Final
+from urllib.parse import quote, unquote
+
+HIDDEN: Final = "***"
+_URL_IN_TEXT: Final = re.compile(r"(?<![\w+])(?!tcp:|tls:)[a-z][\w+]+:/\S*[^\s.,;:)'\"`]", re.IGNORECASE)
+"""With one slash too, as `Path` leaves a URL. Those of peers are a host and a port, or refused."""
+_URL: Final = re.compile(r"([a-z][\w+]*:/{1,2})?(?:(.*)@)?([^/?#]*)(.*)", re.IGNORECASE | re.DOTALL)
+_HOST: Final = re.compile(r"(\[[\w:.%]+\]|[\w.*-]*)(:\d{1,5})?")
+_KEY_IN_HOST: Final = re.compile(r"(?<![\w-])(?=[\w-]*\d)[\w-]*[^\W_]{20}[\w-]*")
+"""A label of a host name that is taken for a key: it has a digit, and 20 letters or digits in a row."""
+_DATABASE: Final = re.compile(r"sql|postgres|oracle|db|\+", re.IGNORECASE)
+"""In a scheme; any other may be a mistyped `https`, whose path is secret."""
+_NAME_IN_PATH: Final = re.compile(r"[^?#;&]*")
+_KEY_CHARACTERS: Final = 8
+"""Shorter parts of a path or a query are words such as `v2` and `eth`, which messages have anyway."""
+
+
+def shown_url(url: str) -> str:
+    """Return what may be printed of a URL, also of a malformed one: scheme, host and port.
+
+    That of a database keeps the database's name, and the user's name before a hidden password.
+    """
+    scheme, user, host, rest = _parts(url)
+    is_database = bool(_DATABASE.search(scheme))
+    if is_database and url.startswith(f"{scheme}/"):  # no host: a file, or everything is in the query
+        return url.partition("?")[0]
+    if re.search("[?#]" if is_database else "[/?#]", user) or not _HOST.fullmatch(host):
+        return scheme + HIDDEN  # nobody can tell where the secret ends
+    if not is_database:
+        return scheme + _KEY_IN_HOST.sub(HIDDEN, host)
+    name, has_password, _ = user.partition(":")
+    return scheme + (f"{name}:{HIDDEN}@" if has_password else "") + host + _NAME_IN_PATH.findall(rest)[0]
+
+
+def without_secrets(text: str, url: str = "") -> str:
+    """Return a text with every URL in it as `shown_url` has it, and without the secrets of `url` anywhere."""
+    if url:
+        text = text.replace(url, shown_url(url))
+        for secret in sorted(_secrets(url), key=len, reverse=True):
+            alone = rf"(?<!\w){re.escape(secret)}(?!\w)"
+            text = re.sub(alone if len(secret) < _KEY_CHARACTERS else re.escape(secret), HIDDEN, text)
+    return _URL_IN_TEXT.sub(lambda found: shown_url(found[0]), text)
+
+
+def _parts(url: str) -> tuple[str, str, str, str]:
+    """Return the scheme with its slashes, user and password, host and port, and the rest."""
+    scheme, user, host, rest = _URL.findall(url)[0]
+    return scheme, user, host, rest
+
+
+def _secrets(url: str) -> set[str]:
+    """Return the pieces of a URL that `shown_url` leaves out, spelled as others may repeat them."""
+    _, user, host, rest = _parts(url)
+    shown = set(re.split("[/:@]", shown_url(url)))
+    pieces = re.split("[?&;][A-Za-z_]+=|[/?#&=;:@]", url)
+    found = {piece for piece in pieces if len(piece) >= _KEY_CHARACTERS} - shown
+    found -= {host, host.rpartition(":")[0]}
+    found.update(_KEY_IN_HOST.findall(host), user.partition(":")[2].split("@"))
+    found.update(re.findall(r"(?i)(?:password|pwd|key|token|secret)=([^&;]+)", unquote(rest)))
+    if user:  # as HTTP sends them
+        credentials = unquote(user if ":" in user else f"{user}:").encode(errors="replace")
+        found.add(b64encode(credentials).decode())
+    return {spelled for piece in found for spelled in (piece, unquote(piece), _quoted(piece)) if spelled}
+
+
+def _quoted(piece: str) -> str:
+    return quote(unquote(piece), safe="", errors="replace")
 
 
 class LedgerFedError(Exception):
@@ -14,6 +86,9 @@ class LedgerFedError(Exception):
 
     code: ClassVar[str] = "error"
     exit_code: ClassVar[int] = 1
+
+    def __init__(self, *args: object) -> None:
+        super().__init__(*(without_secrets(arg) if isinstance(arg, str) else arg for arg in args))
 
 
 class InvalidValueError(LedgerFedError, ValueError):

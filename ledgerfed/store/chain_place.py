@@ -15,8 +15,8 @@ FILE: Final = "chain.url"
 
 
 def remember_chain(directory: Path, url: str) -> None:
-    """Store the URL of the chain that was used last."""
-    write_whole(directory / FILE, f"{url}\n".encode())
+    """Store the URL of the chain that was used last, for its owner alone: it may hold a key."""
+    write_whole(directory / FILE, f"{url}\n".encode(), private=True)
 
 
 def remembered_chain(directory: Path) -> str | None:
