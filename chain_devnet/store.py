@@ -18,7 +18,7 @@ from typing import Any
 from chain_devnet.block import Block, Header, Log, Receipt
 from chain_devnet.pool import PoolDelta, Waiting
 from chain_devnet.transaction import Transaction, decode_transaction
-from ledgerfed.errors import StoreError
+from ledgerfed.errors import NewerStoreError, StoreError
 
 STORE_VERSION = 4
 FILE_NAME = "chain.sqlite"
@@ -89,7 +89,8 @@ class ChainStore:
         """Open or create the database; a `durable` one keeps what it has written through a power cut, too.
 
         Raises:
-            StoreError: in use by another process, of another version, or not a chain database.
+            NewerVersionError: a later release wrote it; it is left as it is.
+            StoreError: in use by another process, of an unknown version, or not a chain database.
         """
         self._where = "memory" if directory is None else str(directory)
         self._durable = durable
@@ -119,6 +120,7 @@ class ChainStore:
     def _prepare(self) -> None:
         # Exclusive: a second process on the same directory must fail at once, not interleave blocks.
         self._sql.execute("PRAGMA locking_mode = EXCLUSIVE")
+        self._require_not_newer()
         self._sql.execute("PRAGMA journal_mode = WAL")
         # In WAL mode NORMAL keeps every acknowledged transaction when the process is killed.
         self._sql.execute(f"PRAGMA synchronous = {'FULL' if self._durable else 'NORMAL'}")
@@ -135,6 +137,14 @@ class ChainStore:
                 "choose another directory"
             )
         self._sql.execute("COMMIT")
+
+    def _require_not_newer(self) -> None:
+        version = self._sql.execute("PRAGMA user_version").fetchone()[0]
+        if version > STORE_VERSION:
+            raise NewerStoreError(
+                f"the chain in {self._where} has store version {version}, and this program knows versions "
+                f"up to {STORE_VERSION}; upgrade ledgerfed"
+            )
 
     def _explain(self, error: sqlite3.Error) -> str:
         if "locked" in str(error):

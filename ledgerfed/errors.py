@@ -168,6 +168,10 @@ class StoreError(LedgerFedError):
     exit_code = 2
 
 
+class NewerStoreError(NewerVersionError, StoreError):
+    """A later release wrote the directory, or a database in it; nothing was changed."""
+
+
 class FitError(LedgerFedError):
     """A local model could not be fitted to the panel; the node skips the round and logs why."""
 

@@ -81,7 +81,7 @@ def open_cursor_key(path: Path) -> CursorKey:
     except OSError as error:
         raise StoreError(f"the cursor key {path} cannot be used: {error.strerror}") from error
     if len(secret) != 32:
-        raise StoreError(f"the cursor key {path} has {len(secret)} bytes, not 32; delete it")
+        raise StoreError(f"the cursor key {path} has {len(secret)} bytes, not 32; move it away")
     return CursorKey(secret)
 
 

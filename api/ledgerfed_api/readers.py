@@ -47,8 +47,10 @@ def _readers(directory: Path) -> dict[str, str]:
     path = directory / FILE
     try:
         readers: dict[str, str] = json.loads(path.read_text("utf-8")) if path.exists() else {}
-    except (OSError, ValueError) as error:
-        raise StoreError(f"{path} cannot be read: {error}; delete it and give out new keys") from error
+    except OSError as error:
+        raise StoreError(f"{path} cannot be read: {error.strerror}; make it accessible") from error
+    except ValueError as error:
+        raise StoreError(f"{path} is damaged: {error}; move it away and give out new keys") from error
     return readers
 
 

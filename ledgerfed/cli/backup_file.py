@@ -24,14 +24,18 @@ from pathlib import Path, PurePosixPath
 from typing import Final
 
 from ledgerfed.cli.home import JOINED, KEY, remember, remembered
-from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError, NotFoundError
 from ledgerfed.network.peers_note import FILE as PEERS
 from ledgerfed.node.member import remembered as member_data
+from ledgerfed.protocol.versions import BACKUP
 from ledgerfed.store import open_store
 from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
 from ledgerfed.store.chain_place import BEHIND, OWN_CHAIN
+from ledgerfed.store.directory_version import MARKER, require_known, version_in
 
-FORMAT: Final = "ledgerfed-backup-2"
+FORMAT: Final = BACKUP.name
+FIRST_RELEASED: Final = 2
+"""No release wrote backups of an earlier version."""
 ABOUT, HOME, DECISIONS = "backup.json", "home/", "federation.toml"
 DATABASE, CHAIN = "ledgerfed.sqlite", f"{OWN_CHAIN}/chain.sqlite"
 _LEFT_OUT: Final = ("blobs", "bundles", "locks", OWN_CHAIN, CHAIN_COPY, PEERS)
@@ -40,11 +44,16 @@ _SALTS: Final = slice(16, 24)
 """Of the head of a write-ahead log: random numbers that change when it begins anew."""
 
 
+class NewerBackupError(NewerVersionError, InvalidValueError):
+    """A later release wrote the backup; nothing was unpacked."""
+
+
 def write_backup(output: Path, home: Path, address: str, decisions: Path) -> list[str]:
     """Write the backup of a node's directory, whose key has this address; return the names of its files.
 
     Only its owner may read it. An older one is replaced when all of the new one is on disk.
     """
+    require_known(home)
     with tempfile.TemporaryDirectory(prefix=".", dir=output.parent) as scratch:
         draft = Path(scratch, "backup")
         draft.touch(mode=0o600)
@@ -168,11 +177,16 @@ def _salts(log: Path) -> bytes:
 
 
 def _address(archive: zipfile.ZipFile, place: Path) -> str:
-    """Return the address that a backup names."""
-    with suppress(KeyError, TypeError, ValueError):
-        document = json.loads(archive.read(ABOUT))
-        if document["format"] == FORMAT:
-            return str(document["address"])
+    """Return the address that a backup names, if this program knows its version and that of its directory."""
+    try:
+        with suppress(KeyError, TypeError, ValueError):
+            document = json.loads(archive.read(ABOUT))
+            if BACKUP.read(document["format"], place) >= FIRST_RELEASED:
+                if HOME + MARKER in archive.namelist():
+                    version_in(archive.read(HOME + MARKER), place)
+                return str(document["address"])
+    except NewerVersionError as error:
+        raise NewerBackupError(str(error)) from error
     raise InvalidValueError(f"{place} is no backup that this version can read; `ledgerfed backup` writes one")
 
 

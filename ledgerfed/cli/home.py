@@ -160,13 +160,16 @@ def remember(home: Path, startup: Startup) -> None:
 def remembered(home: Path) -> Startup | None:
     """Return what a partner's node is started with, None in a founder's directory and in a new one."""
     from ledgerfed.datasets.member import Source
-    from ledgerfed.store.directory_version import require_known
+    from ledgerfed.store.directory_version import from_fields, require_known
 
     require_known(home)
+    path = home / JOINED
     try:
-        document = json.loads((home / JOINED).read_text("utf-8"))
-        links = Links(**document["links"] | {"contacts": tuple(document["links"]["contacts"])})
-        return Startup(**document | {"source": Source(**document["source"]), "links": links})
+        document = json.loads(path.read_text("utf-8"))
+        contacts = tuple(document["links"]["contacts"])
+        links = from_fields(Links, document["links"] | {"contacts": contacts}, path)
+        source = from_fields(Source, document["source"], path)
+        return from_fields(Startup, document | {"source": source, "links": links}, path)
     except FileNotFoundError:
         return None
     except (OSError, ValueError, TypeError, KeyError) as error:

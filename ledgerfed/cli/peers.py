@@ -17,6 +17,9 @@ def peers(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opti
 
     Example: ledgerfed peers
     """
+    from ledgerfed.store.directory_version import require_known
+
+    require_known(directory)
     try:
         age, document = read_note(directory)
         seen = document["peers"]

@@ -19,6 +19,7 @@ from ledgerfed.node.forecast_table import MODEL, SERIES, TIME, band, forecast_co
 from ledgerfed.node.forecasts import Forecast
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.store.directory_version import require_known
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -79,6 +80,7 @@ def kept(directory: Path) -> pd.DataFrame:
     """
     import pandas as pd
 
+    require_known(directory)
     paths = sorted((directory / FOLDER).glob("round-*.csv"))
     if not paths:
         raise NotFoundError(f"there are no forecasts in {directory} yet; a node writes them after a round")

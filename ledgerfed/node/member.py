@@ -23,7 +23,7 @@ from ledgerfed.node.walk import adopt_model
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.store import BlobStore
-from ledgerfed.store.directory_version import require_known
+from ledgerfed.store.directory_version import from_fields, require_known
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -57,7 +57,8 @@ def remembered(directory: Path) -> MemberData:
     require_known(directory)
     try:
         document = json.loads((directory / FILE).read_text("utf-8"))
-        return MemberData(**document | {"source": Source(**document["source"])})
+        source = from_fields(Source, document["source"], directory / FILE)
+        return from_fields(MemberData, document | {"source": source}, directory / FILE)
     except FileNotFoundError as error:
         if not directory.exists():
             raise NotFoundError(f"there is no directory {directory}; --dir names your node's") from error
@@ -67,7 +68,7 @@ def remembered(directory: Path) -> MemberData:
         ) from error
     except (OSError, ValueError, TypeError, KeyError) as error:
         raise ConfigurationError(
-            f"{directory / FILE} is damaged; delete it and start the node again: {error}"
+            f"{directory / FILE} is damaged; move it away and start the node again: {error}"
         ) from error
 
 

@@ -66,7 +66,7 @@ def play(
         ConfigurationError: the workspace is not empty.
     """
     if workspace is not None and workspace.exists() and any(workspace.iterdir()):
-        raise ConfigurationError(f"{workspace} is not empty; choose another directory, or delete it")
+        raise ConfigurationError(f"{workspace} is not empty; choose another directory")
     able = _who_trains(panels, basis, ahead, on_progress)
     hostile = {place: attacks[index] for place, index in enumerate(able) if index in attacks}
     config = configuration(NAME, basis, max(len(able), FEWEST_MEMBERS))

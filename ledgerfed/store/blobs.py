@@ -63,7 +63,7 @@ class BlobStore:
             raise StoreError(f"the blob {path} cannot be read: {error.strerror}") from error
         if keccak(data) != digest:
             raise StoreError(
-                f"the file {path} does not hold what its name says; delete it and fetch the blob again"
+                f"the file {path} does not hold what its name says; move it away and fetch the blob again"
             )
         return data
 

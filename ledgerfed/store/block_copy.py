@@ -10,10 +10,12 @@ from pathlib import Path
 from threading import Lock
 from typing import Final
 
-from ledgerfed.errors import StoreError
+from ledgerfed.errors import NewerStoreError, StoreError
 
 FOLDER: Final = "founders-chain"
 """Where a node's directory has it."""
+VERSION: Final = 0
+"""The file's `user_version`; whoever changes its table, or how blocks are packed, raises it."""
 
 
 class BlockCopy:
@@ -22,6 +24,7 @@ class BlockCopy:
     An empty block has 614 bytes, and about 150 when it is packed: the rest stands in the first block, too.
 
     Raises:
+        NewerVersionError: a later release wrote the file.
         StoreError: the file cannot be used; so do all methods.
     """
 
@@ -30,6 +33,7 @@ class BlockCopy:
         with self._using():
             directory.mkdir(parents=True, exist_ok=True)
             self._sql = sqlite3.connect(directory / "blocks.sqlite", check_same_thread=False)
+            self._require_known()
             self._sql.execute("PRAGMA journal_mode = WAL")
             self._sql.execute("PRAGMA synchronous = NORMAL")
             self._sql.execute("CREATE TABLE IF NOT EXISTS block (number INTEGER PRIMARY KEY, packed BLOB)")
@@ -66,6 +70,15 @@ class BlockCopy:
         with self._using():
             self._sql.close()
 
+    def _require_known(self) -> None:
+        (version,) = self._sql.execute("PRAGMA user_version").fetchone()
+        if version > VERSION:
+            self._sql.close()
+            raise NewerStoreError(
+                f"the copy of the chain in {self._directory} has version {version}, and this program knows "
+                f"versions up to {VERSION}; upgrade ledgerfed"
+            )
+
     def _rows(self, first: int, count: int) -> Iterator[bytes]:
         asked = (first, first + count)
         for number, packed in self._sql.execute(
@@ -83,6 +96,8 @@ class BlockCopy:
             try:
                 yield
             except (OSError, sqlite3.Error, zlib.error) as error:
+                # It may be the only copy of the newest blocks, if the founder has lost them.
                 raise StoreError(
-                    f"{self._directory} cannot be used: {error}; delete it, and the node makes it anew"
+                    f"{self._directory} cannot be used: {error}; look at its rights and the free space; "
+                    "if it is damaged, move it away, and the node copies the chain again"
                 ) from error

@@ -2,6 +2,7 @@
 
 Rules:
 - whoever opens a directory asks for its version first, and changes nothing in one of a later release;
+- the version stands for every file in the directory that names none itself: a change to one raises it;
 - the marker is written when the directory is up to date, never before;
 - the first two versions have no marker: version 1 names its federation in `federation.json`.
 """
@@ -9,10 +10,12 @@ Rules:
 from __future__ import annotations
 
 import errno
+from collections.abc import Callable
+from inspect import signature
 from pathlib import Path
-from typing import Final
+from typing import Any, Final, TypeVar
 
-from ledgerfed.errors import InvalidValueError, StoreError
+from ledgerfed.errors import InvalidValueError, NewerStoreError, NewerVersionError, StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.versions import DIRECTORY
 
@@ -20,6 +23,7 @@ MARKER: Final = "directory.version"
 """Its first line is the name of the format, such as `ledgerfed-directory-3`."""
 _OF_FIRST, _OF_LATER = "federation.json", "founded.json"
 _READ_ONLY: Final = (errno.EACCES, errno.EPERM, errno.EROFS)
+_T = TypeVar("_T")
 
 
 def require_known(directory: Path) -> int:
@@ -43,6 +47,8 @@ def version_in(marker: bytes, directory: object) -> int:
     name = marker.decode("utf-8-sig", "replace").partition("\n")[0].strip()
     try:
         return DIRECTORY.read(name, directory)
+    except NewerVersionError as error:
+        raise NewerStoreError(str(error)) from error
     except InvalidValueError as error:
         raise StoreError(
             f"{MARKER} of {directory} is damaged: it says {name!r:.80}; if no later release of ledgerfed has "
@@ -64,3 +70,18 @@ def mark_current(directory: Path) -> None:
     except OSError as error:
         if error.errno not in _READ_ONLY:
             raise StoreError(f"{directory / MARKER} cannot be written: {error.strerror}") from error
+
+
+def from_fields(kind: Callable[..., _T], fields: dict[str, Any], file: Path) -> _T:
+    """Return the record whose fields a file of a directory holds.
+
+    Raises:
+        NewerVersionError: it has a field that this program does not know.
+        TypeError: `fields` is no dictionary, or lacks one.
+    """
+    if unknown := sorted({**fields}.keys() - signature(kind).parameters.keys()):
+        raise NewerVersionError(
+            f"{file} has the field {unknown[0]!r:.80}, which this program does not know; upgrade ledgerfed, "
+            "or correct the field if it was typed by hand"
+        )
+    return kind(**fields)

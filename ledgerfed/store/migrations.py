@@ -1,5 +1,8 @@
 """Updates a database to this program's schema, or reports why that is impossible.
 
+All steps run in one transaction, on SQLite too (`Database` begins it, not the driver, which would commit each
+change of the schema by itself): after an error or a kill the database is as it was.
+
 Alembic is imported only when there is something to migrate: that takes a quarter of a second.
 """
 
@@ -10,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from sqlalchemy import Connection, inspect, text
 
-from ledgerfed.errors import StoreError
+from ledgerfed.errors import NewerStoreError, StoreError
 from ledgerfed.store.database import Database
 
 if TYPE_CHECKING:
@@ -27,7 +30,8 @@ def upgrade(database: Database) -> None:
     """Create the schema, or bring an older one up to date; two programs may do it at once.
 
     Raises:
-        StoreError: the database was made by a newer version or by another program, or cannot be opened.
+        NewerVersionError: a later release made the database.
+        StoreError: another program made it, or it cannot be opened.
     """
     with database.read() as connection:
         if revision_of(connection) == HEAD:
@@ -44,6 +48,7 @@ def revision_of(connection: Connection) -> str | None:
     """Return the revision of the schema, None for an empty database.
 
     Raises:
+        NewerVersionError: the revision is one of a later release.
         StoreError: the database holds tables of another program, or a revision that this one does not know.
     """
     found = set(inspect(connection).get_table_names())
@@ -57,6 +62,11 @@ def revision_of(connection: Connection) -> str | None:
     revisions = connection.execute(text(f"SELECT version_num FROM {_VERSION_TABLE}")).scalars().all()
     if not revisions:
         return None
+    if later := [revision for revision in revisions if revision.isdecimal() and int(revision) > int(HEAD)]:
+        raise NewerStoreError(
+            f"the database {_name(connection)} has schema version {later[0]}, and this program knows "
+            f"versions up to {HEAD}; upgrade ledgerfed"
+        )
     if len(revisions) > 1 or revisions[0] not in _known_revisions():
         raise StoreError(
             f"the database {_name(connection)} has schema version {', '.join(map(str, revisions))}, "

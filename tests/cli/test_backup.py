@@ -124,7 +124,7 @@ def test_what_is_no_backup_leaves_nothing_behind(home: Path) -> None:
     file.write_bytes(whole[:at] + bytes((whole[at] ^ 1,)) + whole[at + 1 :])
     assert called("restore", str(file), "--dir", str(new)).code == 2
     with zipfile.ZipFile(file, "w") as archive:
-        archive.writestr("backup.json", json.dumps({"format": "ledgerfed-backup-9"}))
+        archive.writestr("backup.json", json.dumps({"format": "ledgerfed-backup-1"}))
     _says(called("restore", str(file), "--dir", str(new)), 2, "no backup that this version can read")
     _says(called("restore", str(home / "none"), "--dir", str(new)), 4, "there is no backup")
     _says(called("backup", str(file), "--dir", str(new)), 4, "no node has been started", "--dir")

@@ -34,5 +34,5 @@ def test_what_is_cut_off_makes_room_for_others(tmp_path: Path) -> None:
 
 def test_a_damaged_file_is_named(tmp_path: Path) -> None:
     (tmp_path / "blocks.sqlite").write_bytes(b"no database" * 100)
-    with pytest.raises(StoreError, match="delete it, and the node makes it anew"):
+    with pytest.raises(StoreError, match="move it away, and the node copies the chain again"):
         BlockCopy(tmp_path)
