@@ -26,6 +26,7 @@ from ledgerfed.datasets.health import HOUR, load_health_wards
 from ledgerfed.datasets.industry import NOMINAL_PERIOD, UNSTATED, load_industry
 from ledgerfed.datasets.transit import TRANSIT_BASIS, load_transit
 from ledgerfed.errors import NotFoundError
+from ledgerfed.evaluation.one_step import ONE_STEP_MODELS, one_step_errors
 from ledgerfed.exchange.basis import HELD, MICRO, STANDARD, Basis, ChannelTerm
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.node import UpdateMaker, honest_update
@@ -121,6 +122,7 @@ class DemoScenario:
 
     `tested` says what the test window is.
     `limits` are the thresholds of its gates, where they differ from the demonstration's.
+    `naive_lag` is how many rows back the naive forecast of the one-step errors looks.
     """
 
     name: str
@@ -130,6 +132,7 @@ class DemoScenario:
     tested: str
     lacking: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     limits: Mapping[str, int] = field(default_factory=dict)
+    naive_lag: int = 1
 
     def panels(self) -> tuple[Panel, ...]:
         """Return the panels of the nodes, without what they lack."""
@@ -166,6 +169,7 @@ TRANSIT: Final = DemoScenario(
     split,
     "the test year",
     {1: ("weather",), 6: ("weather",)},
+    naive_lag=7,
 )
 HEALTH: Final = DemoScenario(
     "health",
@@ -202,7 +206,8 @@ AHEAD: Final = 7
 Errors = dict[Member, dict[str, float]]
 """How far off each node's forecasts were on its test window, 1 to AHEAD rows before: root mean squares.
 
-They are over those of the naive forecast, by model: `alone` the node's own, `together` the federation's."""
+They are over those of the naive forecast, by model: `alone` the node's own, `together` the federation's.
+Those of ONE_STEP_MODELS are one row ahead (`one_step`)."""
 
 
 def demo_config(nodes: int = NODES, scenario: DemoScenario = TRANSIT) -> FederationConfig:
@@ -226,12 +231,13 @@ def demo_members(seed: int, scenario: DemoScenario = TRANSIT) -> tuple[Member, .
 def errors_of_nodes(members: Sequence[Member], model: GlobalModel, scenario: DemoScenario) -> Errors:
     """Return every node's errors on the test window, which nothing before this has looked at."""
     found = Errors()
+    one_step = one_step_errors(members, model, scenario.basis, scenario.windows, scenario.naive_lag)
     for member in members:
         windows, panel = scenario.windows(member.panel), member.panel
         tested = len(panel) - windows.test.start
         fitted = trained(panel.newest(len(panel) - windows.holdout.start), scenario.basis, tested, model)
         (errors,) = backtest([fitted], AHEAD, tested).values()
-        found[member] = {name: errors[name] / errors["naive"] for name in MODELS}
+        found[member] = {name: errors[name] / errors["naive"] for name in MODELS} | one_step[member]
     return found
 
 
@@ -243,4 +249,5 @@ def next_rows(panels: Sequence[Panel], model: GlobalModel, basis: Basis) -> tupl
 def mean_errors(errors: Errors) -> dict[str, float]:
     """Return the geometric mean over honest nodes by model."""
     honest = [ratios for member, ratios in errors.items() if member.attack is None]
-    return {name: float(np.exp(np.mean([np.log(ratios[name]) for ratios in honest]))) for name in MODELS}
+    names = (*MODELS, *ONE_STEP_MODELS)
+    return {name: float(np.exp(np.mean([np.log(ratios[name]) for ratios in honest]))) for name in names}

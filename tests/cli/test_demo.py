@@ -62,7 +62,15 @@ def test_the_last_line_is_one_object_with_every_promised_field(demonstration: De
         hashes = ("model_hash", "manifest_hash", "transcript")
         assert all(entry[name].startswith("0x") and len(entry[name]) == 66 for name in hashes)
         assert set(entry["gas"]) == {"seal", "scores", "certify"}
-    assert set(document["errors"]) == {"naive", "alone", "together"}
+    assert set(document["errors"]) == {
+        "naive",
+        "alone",
+        "together",
+        "local",
+        "global",
+        "personal",
+        "centralized",
+    }
     assert document["errors"]["naive"] == 1
     assert all(0 < value < 1 for value in document["reputations"])
     assert document["verified"] is True
