@@ -32,10 +32,11 @@ FEW: Final = 4
 """How many series a quick trial has."""
 
 
-def trials(cases: Sequence[Case], *, quick: bool) -> tuple[Piece, ...]:
+def trials(cases: Sequence[Case], *, quick: bool, baselines: bool = True) -> tuple[Piece, ...]:
     """Return a piece of work for each table of these cases; a quick one is a few series of the first table.
 
     Where the machine's pretrained model makes half of the forecasts, the results have names of their own.
+    Without `baselines`, the methods that need the extra `compare` are left out.
     """
     wanted: list[tuple[str, int, int | None]] = [(cases[0].name, 0, FEW)]
     if not quick:
@@ -45,11 +46,12 @@ def trials(cases: Sequence[Case], *, quick: bool) -> tuple[Piece, ...]:
         name = f"{case}-{table}" + (f"-of-{series}" if series else "")
         if weights is not None and weights.is_file():
             name += "-pretrained"
-        found.append(Piece(name, (name, case, table, series), do))
+        trial = (name, case, table, series)
+        found.append(Piece(name, trial, do) if baselines else Piece(f"{name}-plain", trial, do_plain))
     return tuple(found)
 
 
-def do(trial: tuple[str, str, int, int | None]) -> dict[str, Any]:
+def do(trial: tuple[str, str, int, int | None], *, baselines: bool = True) -> dict[str, Any]:
     """Return what joining was worth to each series of a table, with the line that it counts for.
 
     A trial is its name, that of the case, the number of the table, and how many series it has at most.
@@ -67,16 +69,22 @@ def do(trial: tuple[str, str, int, int | None]) -> dict[str, Any]:
         for panels in table.values()
         for panel in panels[:most]
     ]
-    worth = simulate(pd.concat(rows, ignore_index=True), case.h).worth()
+    worth = simulate(pd.concat(rows, ignore_index=True), case.h).worth(baselines=baselines)
     return {
         "series": [
             {
-                **{"line": lines[w.series], "trial": name, "series": w.series, "own": w.own},
+                **{"line": lines[w.series], "trial": name, "series": w.series},
+                **({"own": w.own} if baselines else {}),
                 **{way: float(f"{error:.6g}") for way, error in w.errors.items()},
             }
             for w in worth
         ]
     }
+
+
+def do_plain(trial: tuple[str, str, int, int | None]) -> dict[str, Any]:
+    """Return what `do` returns, without the baselines that need the extra `compare`."""
+    return do(trial, baselines=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,11 +145,12 @@ def tables(series: Sequence[Mapping[str, Any]]) -> Iterator[str]:
         [[line, *map(_shown, found.values())] for line, found in lines.items()],
     )
     yield ""
+    fair = {OWN: "their own", POOLED: RIVALS[POOLED]} if OWN in series[0] else {ALONE: RIVALS[ALONE]}
     yield from _markdown(
-        ["series", "no worse than their own", "worst", "no worse than LightGBM on all rows", "worst"],
+        ["series", *(cell for name in fair.values() for cell in (f"no worse than {name}", "worst"))],
         [
             [f"{len(by_line(series)[line])} {line}"]
-            + [cell for rival in (OWN, POOLED) for cell in _fairness(found[rival])]
+            + [cell for rival in fair for cell in _fairness(found[rival])]
             for line, found in lines.items()
         ],
     )

@@ -252,16 +252,20 @@ class Simulation:
             rows.append({**found, **errors, "gain": gain})
         return rows
 
-    def worth(self) -> tuple[Worth, ...]:
+    def worth(self, *, baselines: bool = True) -> tuple[Worth, ...]:
         """Return each series' errors with the federation and with the best models that its member has alone.
 
+        Args:
+            baselines: whether to measure `best own` and `pooled`, which need the extra `compare`.
         Raises:
             ConfigurationError: the extra `compare` is not installed.
         """
         cutoffs = places(self.tested_rows, self.h)
         played, panels = self._without(cutoffs[0]), self._table.panels
         with progress_bar(len(panels) + len(cutoffs)) as tell:
-            return against_rivals(panels, played.basis, played.model, cutoffs, self.h, tell)
+            return against_rivals(
+                panels, played.basis, played.model, cutoffs, self.h, tell, baselines=baselines
+            )
 
     def worth_rows(self, found: Iterable[Worth]) -> list[dict[str, Any]]:
         """Return the results of `worth` as one mapping for each series."""

@@ -69,35 +69,38 @@ def against_rivals(
     cutoffs: Sequence[int],
     h: int,
     on_progress: Callable[[str], None],
+    *,
+    baselines: bool = True,
 ) -> tuple[Worth, ...]:
     """Return for each series the errors of all methods on `h` rows from each cutoff (`forecasts_at`).
 
     The shared `model` must be trained on no row after the first cutoff. `on_progress` is called for each
-    series whose best own model was chosen, and after each cutoff.
+    series whose best own model was chosen, and after each cutoff. Without `baselines`, the two methods that
+    need the extra `compare` are left out, `best own` and `pooled`, and `own` is empty.
     Raises:
         ConfigurationError: the extra `compare` is not installed.
         InvalidValueError: no series can be forecast.
     """
-    models, pretrained = own_models(), added_models().pretrained
+    models, pretrained = own_models() if baselines else {}, added_models().pretrained
     by_name = {panel.name: panel for panel in panels}
     best: dict[str, str] = {}
     missed: dict[str, dict[str, list[Floats]]] = {}
     for forecasts in forecasts_at(panels, basis, model, cutoffs, h):
         known = {f.series: _rows(by_name[f.series], f, h) for f in forecasts.found}
-        everybody = dict(zip(known, pooled([*known.values()], h), strict=True))
+        everybody = dict(zip(known, pooled([*known.values()], h), strict=True)) if baselines else {}
         for forecast in forecasts.found:
             name, rows = forecast.series, known[forecast.series]
-            if name not in best:
+            if baselines and name not in best:
                 best[name] = choose(models, rows, h)
                 on_progress(f"{name}: its best own model is {best[name]}")
             # closed days are forecast by nobody
             ahead = np.searchsorted(rows.times[len(rows.values) :], forecast.times)
             ways = {
                 NAIVE: forecast.naive,
-                OWN: models[best[name]](rows, h)[ahead],
+                **({OWN: models[best[name]](rows, h)[ahead]} if baselines else {}),
                 ALONE: forecast.alone,
                 TOGETHER: forecast.mean,
-                POOLED: everybody[name][ahead],
+                **({POOLED: everybody[name][ahead]} if baselines else {}),
             }
             if pretrained is not None:
                 ways[PRETRAINED] = pretrained.forecast(rows.values, h, rows.known.T)[MEDIAN][ahead]
@@ -106,7 +109,7 @@ def against_rivals(
                 missed.setdefault(name, {}).setdefault(way, []).append(came - found)
         on_progress(f"forecasts from {forecasts.found[0].after} are made")
     return tuple(
-        Worth(name, best[name], {way: _size(errors) for way, errors in ways.items()})
+        Worth(name, best.get(name, ""), {way: _size(errors) for way, errors in ways.items()})
         for name, ways in missed.items()
     )
 

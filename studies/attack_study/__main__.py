@@ -17,7 +17,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.cli.output import emit
-from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError, VerificationError
+from ledgerfed.errors import LedgerFedError, NotFoundError, VerificationError
+from ledgerfed.evaluation.check import TOLERANCE, output_folder, read_results
 from ledgerfed.simulation.progress import progress_bar
 
 # What follows imports late: worker processes load this module before they are told to use one core each.
@@ -25,9 +26,8 @@ if TYPE_CHECKING:
     from ledgerfed.evaluation.pieces import Piece
 
 DIGITS: Final = "digits"
-TOLERANCE: Final = 2e-3
-"""Relative difference that `--check` forgives: other processors add up in another order."""
 DIGIT_SEEDS: Final = 1
+_FILES: Final = ("attacks.json", "attacks.csv")
 _KEYS: Final = frozenset({"without", "attacks", "digits", "targets"})
 
 
@@ -51,34 +51,17 @@ def run(chosen: argparse.Namespace) -> None:
         done = compute(wanted, kept, workers, lambda piece: tell(piece.name))
     found = gather_attacks(tuple(done.values()))
     lines = found.pop("lines")
-    results, table = chosen.dir / "attacks.json", chosen.dir / "attacks.csv"
+    folder = output_folder(chosen.dir, _FILES, chosen.check)
+    results, table = (folder / name for name in _FILES)
     results.write_text(json.dumps(found, separators=(",", ":")) + "\n", "utf-8")
     table.write_text(as_csv(found), "utf-8", newline="")
-    drawn = _draw(found, chosen.dir) if chosen.plots and found["attacks"] else []
+    drawn = _draw(found, folder) if chosen.plots and found["attacks"] else []
     wrong = () if committed is None else differences(found, committed, TOLERANCE)
     document = found | {"results": str(results), "plots": drawn, "differences": list(wrong)}
     files = ["", f"results  {results}, {table}", *(f"picture  {path}" for path in drawn)]
     emit(document, as_json=chosen.json, lines=[*as_text(found), "", *lines, *files])
     if wrong:
         raise VerificationError(f"{len(wrong)} figures differ from {chosen.check}; the first: {wrong[0]}")
-
-
-def read_results(path: Path, keys: frozenset[str]) -> dict[str, Any]:
-    """Return committed results, which have these keys.
-
-    Raises:
-        NotFoundError: there is no such file.
-        InvalidValueError: it does not hold such results.
-    """
-    try:
-        document: dict[str, Any] = json.loads(path.read_text("utf-8"))
-    except FileNotFoundError as error:
-        raise NotFoundError(f"there are no results {path}") from error
-    except (OSError, ValueError) as error:
-        raise InvalidValueError(f"{path} holds no results: {error}") from error
-    if not isinstance(document, dict) or not keys <= document.keys():
-        raise InvalidValueError(f"{path} holds no results; it needs {', '.join(sorted(keys))}")
-    return document
 
 
 def _pieces(scenario: str, *, quick: bool) -> tuple[Piece, ...]:

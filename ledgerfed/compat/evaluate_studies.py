@@ -1,0 +1,80 @@
+"""Finds the studies that 80fc69b had as modules of `ledgerfed.evaluation`, for `python -m` and `--attacks`.
+
+Rules:
+- the wheel carries `studies/` inside this package, so that nothing called `studies` lands in site-packages;
+- it joins `sys.path` only in a process that asks for a study, and worker processes inherit it from there.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from importlib.util import spec_from_file_location
+from pathlib import Path
+from types import CodeType, ModuleType
+from typing import Final
+
+from ledgerfed.compat.notes import note
+
+PACKAGE: Final = "ledgerfed.evaluation"
+MOVED: Final = {
+    "attack_study": "attack_study",
+    "calibration": "gate_limits",
+    "digits": "digits",
+    "drift_calibration": "drift.threshold",
+    "drift_study": "drift.study",
+    "exchange_study": "exchange.study",
+    "modality_study": "modalities.study",
+    "page": "results_page",
+    "personal_study": "personal.study",
+    "prior_study": "personal.prior",
+    "quantisation_study": "exchange.quantisation",
+    "reputation_study": "reputation",
+    "stability_study": "exchange.stability",
+}
+"""The name in `studies` of each released module or package of PACKAGE."""
+REPLACED: Final = {
+    "basis_study": "`ledgerfed evaluate`, which measures the columns that members get",
+    "robustness_study": "`ledgerfed evaluate`, which compares in several years and batches, and newcomers",
+    "transit": "`ledgerfed evaluate riders`, or `ledgerfed demo --json` for the one-step errors",
+}
+"""What answers the question of each study that is gone."""
+
+
+def find_studies() -> Path:
+    """Make `studies` importable, from the wheel or else from the clone, and return its folder."""
+    here = Path(__file__).parent
+    home = here / "shipped" if (here / "shipped").is_dir() else here.parents[1]
+    if sys.path[:1] != [str(home)]:
+        sys.path.insert(0, str(home))
+    return home / "studies"
+
+
+class ReleasedStudies:
+    """An entry of `sys.meta_path` that loads a study's file under its released name."""
+
+    @staticmethod
+    def find_spec(
+        name: str, _path: Sequence[str] | None = None, _target: ModuleType | None = None, /
+    ) -> ModuleSpec | None:
+        """Return the spec of a released module, or None for any other name.
+
+        Raises:
+            ModuleNotFoundError: the study is gone; the message says what replaces it.
+        """
+        package, _, old = name.rpartition(".")
+        if package == PACKAGE and old in REPLACED:
+            raise ModuleNotFoundError(f"{name} is gone; use {REPLACED[old]}", name=name)
+        if package != PACKAGE or old not in MOVED:
+            return None
+        place = find_studies().joinpath(*MOVED[old].split("."))
+        file = place / "__init__.py" if place.is_dir() else place.with_suffix(".py")
+        return spec_from_file_location(name, file, loader=_NotingLoader(name, str(file)))
+
+
+class _NotingLoader(SourceFileLoader):
+    def get_code(self, fullname: str) -> CodeType | None:
+        """Return the study's code, after a deprecation note; both `import` and `python -m` ask for it."""
+        note(fullname, f"studies.{MOVED[fullname.rpartition('.')[2]]} in a clone")
+        return super().get_code(fullname)

@@ -1,0 +1,1 @@
+"""Questions about ledgerfed that were studied once; README.md lists them."""
