@@ -33,8 +33,12 @@ def test_a_write_that_fails_changes_nothing(tmp_path: Path, monkeypatch, step) -
 def test_a_system_that_opens_no_directory_writes_files_too(tmp_path: Path, monkeypatch) -> None:
     """As Windows does."""
 
-    def refuse(*_: object) -> int:
-        raise PermissionError(13, "Permission denied")
+    opened = os.open
+
+    def refuse(name, flags: int, mode: int = 0o777) -> int:
+        if os.path.isdir(name):
+            raise PermissionError(13, "Permission denied")
+        return opened(name, flags, mode)
 
     path = tmp_path / "file"
     with monkeypatch.context() as windows:

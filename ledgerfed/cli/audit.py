@@ -13,8 +13,10 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.home import own_signer, require_founded, require_home
+from ledgerfed.cli.inputs import node_inputs
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import InvalidValueError, VerificationError
+from ledgerfed.files import require_spared
 from ledgerfed.protocol.hashing import EMPTY, from_hex, to_hex
 
 _PAGES: Final = (".html", ".htm", ".pdf")
@@ -74,6 +76,9 @@ def audit_verify(
         typer.Option(help="The certificate (PEM) of the authority whose time stamp lies beside the bundle."),
     ] = None,
     as_json: options.AsJson = False,
+    predecessor: Annotated[
+        Path | None, typer.Option(help="The bundle of the federation that this one continues, if it has moved.")
+    ] = None,
 ) -> None:
     """Verify a bundle offline, step by step. Exit 0 only if every step holds, 3 if one fails.
 
@@ -84,6 +89,7 @@ def audit_verify(
     from ledgerfed.audit.trust import TrustInputs
     from ledgerfed.audit.verify import verify_bundle
 
+    require_spared([bundle, predecessor, authority, _stamp_of(bundle, authority)], [report])
     _require_ending(report)
     if report is not None and report.name.endswith(_SIGNED):
         raise InvalidValueError(
@@ -102,7 +108,7 @@ def audit_verify(
         known = {**_blocks_of(history(), rpc), **known}
     addresses = None if members is None else options.addresses_in(members)
     written = () if anchors is None else _anchors_of(history(), anchors)
-    trusted = TrustInputs(members=addresses, anchors=written, **known)
+    trusted = TrustInputs(members=addresses, anchors=written, predecessor=predecessor, **known)
     found = verify_bundle(bundle, trusted, os.cpu_count() or 1)
     if authority is not None:
         from ledgerfed.audit.time_stamp import check_stamp
@@ -195,6 +201,8 @@ def audit_export(
     from ledgerfed.audit.bundle import write_bundle
     from ledgerfed.replay.events import Certified
 
+    if output is not None:
+        require_spared(node_inputs(directory), [output, _stamp_of(output, time_stamp)])
     history = read_directory(directory, rpc)
     path = output or _own_place(directory, history)
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -234,21 +242,23 @@ def audit_report(
     """
     from ledgerfed.store.names import read_names
 
+    bundle = Path(f"{output}.zip")
+    public_key = output.with_suffix(".pem") if output.name.endswith(_SIGNED) else None
+    require_spared(node_inputs(directory), [output, bundle, _stamp_of(bundle, time_stamp), public_key])
     _require_ending(output)
-    if output.name.endswith(_SIGNED):
+    if public_key is not None:
         require_home(directory)
     history, genesis = read_directory(directory, rpc), require_founded(directory).genesis_transcript
-    bundle = output.with_name(output.name + ".zip")
     report = _verified(history, genesis, bundle, os.cpu_count() or 1)
     stamp, head = _stamped(bundle, time_stamp), history.head
     _write_report(report, lambda: history, output, read_names(directory))
-    if output.name.endswith(_SIGNED):
+    if public_key is not None:
         from ledgerfed.audit.provenance import signed
         from ledgerfed.network.tls import TlsKey
 
         key = TlsKey(own_signer(directory))
         output.write_bytes(signed(output.read_bytes(), key))
-        output.with_suffix(".pem").write_bytes(key.public_pem)
+        public_key.write_bytes(key.public_pem)
     ended = f"--block {to_hex(head.hash)}" if history.proofs else f"--transcript {to_hex(head.transcript)}"
     teller = "any explorer of the chain" if history.proofs else "the contract, until the next transaction,"
     check = f"ledgerfed audit verify {bundle} --genesis {to_hex(genesis)} {ended}"
@@ -302,8 +312,19 @@ def _stamped(bundle: Path, authority: str | None) -> Path | None:
     if authority is None:
         return None
     from ledgerfed.audit.time_stamp import obtain_stamp
+    from ledgerfed.ledger.endpoint import discreet
 
-    return obtain_stamp(bundle, authority)
+    with discreet(authority):
+        return obtain_stamp(bundle, authority)
+
+
+def _stamp_of(bundle: Path, authority: str | Path | None) -> Path | None:
+    """Return where the time stamp of an archive lies, if an authority is named."""
+    if authority is None:
+        return None
+    from ledgerfed.audit.time_stamp import stamp_of
+
+    return stamp_of(bundle)
 
 
 def read_directory(directory: Path, rpc: str | None) -> FederationHistory:
@@ -312,6 +333,6 @@ def read_directory(directory: Path, rpc: str | None) -> FederationHistory:
     from ledgerfed.cli.workspace import chain_of, connect
     from ledgerfed.store import open_store
 
-    file = require_founded(directory)
+    file = require_founded(directory, rpc)
     with chain_of(directory, rpc) as url, open_store(directory) as store:
         return read_history(connect(url, file), file.deployed_in, store.blobs.get)

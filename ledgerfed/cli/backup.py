@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Annotated
@@ -11,7 +10,9 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.home import JOINED, founded, own_signer, require_home
+from ledgerfed.cli.inputs import node_inputs
 from ledgerfed.cli.output import emit
+from ledgerfed.files import require_spared, write_whole
 
 
 def backup(
@@ -28,6 +29,7 @@ def backup(
     """
     from ledgerfed.cli.backup_file import kinds, write_backup
 
+    require_spared(node_inputs(directory, file), [output])
     require_home(directory)
     address = "0x" + own_signer(directory).address.hex()
     names = write_backup(output, directory, address, file)
@@ -100,7 +102,7 @@ def _decisions_beside(home: Path, name: str) -> Path:
     own, beside = home / name, home.parent / name
     try:
         if not beside.exists():
-            shutil.copyfile(own, beside)
+            write_whole(beside, own.read_bytes(), private=True)  # its URLs may hold keys
         return beside if beside.read_bytes() == own.read_bytes() else own
     except OSError:  # nobody may write there
         return own

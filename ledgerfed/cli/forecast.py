@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options
+from ledgerfed.cli.inputs import node_inputs
 from ledgerfed.cli.output import aligned, emit
+from ledgerfed.files import require_spared
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -45,6 +47,7 @@ def forecast(
     from ledgerfed.node.member import open_node
 
     if output is not None:
+        require_spared(node_inputs(directory), [output])
         checked_ending(output)
     member = open_node(directory)
     found, rows = member.forecasts(horizon, level or [80], series)

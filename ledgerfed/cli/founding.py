@@ -11,13 +11,15 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.cli.home import BLOCK_SECONDS, Startup, bound, founded, own_signer
+from ledgerfed.cli.inputs import require_table_spared
 from ledgerfed.cli.node import Run, await_chain, run_node
 from ledgerfed.cli.telling import Teller, tell_table
 from ledgerfed.datasets.member import read_member
-from ledgerfed.errors import WaitTimeoutError
+from ledgerfed.errors import WaitTimeoutError, shown_url
 from ledgerfed.ledger.anchors import found_anchors
 from ledgerfed.ledger.chain import block_number, read_header
 from ledgerfed.ledger.deployment import deploy
+from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.funding import fund, is_development, unpaid
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
@@ -35,7 +37,7 @@ from ledgerfed.node.federation_file import (
 )
 from ledgerfed.node.founding.changes import Seating
 from ledgerfed.node.founding.decisions import Decisions
-from ledgerfed.node.founding.file import Founder, read_founder
+from ledgerfed.node.founding.file import Founder, public_url, read_founder
 from ledgerfed.node.founding.guests import GuestBook
 from ledgerfed.node.founding.host import Host, reception, require_silent
 from ledgerfed.node.founding.invitation import fingerprint
@@ -54,10 +56,22 @@ STILL_SECONDS: Final = 120.0
 
 
 def run_founder(
-    home: Path, decided: Path, by_url: str | None, run: Run, *, keep_unusual: bool, as_json: bool
+    home: Path,
+    decided: Path,
+    by_url: str | None,
+    run: Run,
+    *,
+    keep_unusual: bool,
+    as_json: bool,
+    public_rpc: str | None = None,
 ) -> int:
-    """Run the chain, found the federation with the partners that are approved, and run the own node."""
+    """Run the chain, found the federation with the partners that are approved, and run the own node.
+
+    `by_url` is the founder's own endpoint; `public_rpc` replaces the setting of that name.
+    """
     founder, tell = read_founder(decided), Teller(as_json=as_json)
+    public = founder.public_rpc if public_rpc is None else public_url("--public-rpc", public_rpc)
+    require_table_spared(home, founder.source.place)
     load_family(founder.family)  # before anybody joins, say if there is none of that name
     decisions, source = founder.decisions, replace(founder.source, keep_unusual=keep_unusual)
     tell_table(tell, read_member(source, decisions.basis()), decisions.min_series)
@@ -66,8 +80,10 @@ def run_founder(
         require_silent(founder.url, file.federation, signer.address)
     with ExitStack() as stack:
         chain = _own_chain(home, founder, signer, tell) if by_url is None else nullcontext((by_url, by_url))
-        rpc, shown = stack.enter_context(chain)
-        host = Host(signer, book, decisions, shown, partial(founded, home))
+        rpc, reached = stack.enter_context(chain)
+        told = for_partners(reached, public) if by_url is not None or public is not None else reached
+        host = Host(signer, book, decisions, told, partial(founded, home), founder.public_anchor_chain)
+        _tell_withheld(host, rpc, tell)
         stack.enter_context(reception(host, bound(founder.host), founder.port))
         if file is None:
             await_chain(rpc, tell)
@@ -86,6 +102,20 @@ def run_founder(
         )
         duties = partial(_let_in, home, book, rpc)
         return run_node(home, startup, run, as_json=as_json, duties=duties)
+
+
+def _tell_withheld(host: Host, rpc: str, tell: Teller) -> None:
+    """Say of which chains partners are told no URL, and what they need then."""
+    for own, told, flag, setting in (
+        (rpc, host.chain_url, "--rpc", "--public-rpc"),
+        (host.decisions.anchor_chain, host.anchor_url, "--anchor-chain", "`public_anchor_chain` in [own]"),
+    ):
+        if own and not told:
+            tell(
+                "endpoint",
+                f"partners are not told your URL of {shown_url(own)}, which may hold a key: each gives its "
+                f"own with `join {flag}`, unless you name a public one with {setting}",
+            )
 
 
 @contextmanager
@@ -186,7 +216,7 @@ def _await_money(chain: JsonRpc, members: Sequence[Peer], tell: Teller) -> None:
     names = {peer.address: peer.name for peer in members}
     while poor := unpaid(chain, [peer.address for peer in members]):
         who = ", ".join(f"{names[address]} (0x{address.hex()})" for address in poor)
-        tell.once("unpaid", f"waiting until these accounts can pay for transactions on {chain.url}: {who}")
+        tell.once("unpaid", f"waiting until these accounts can pay for transactions on {chain.shown}: {who}")
         time.sleep(LOOK_SECONDS)
 
 
@@ -196,7 +226,7 @@ def _block_seconds(chain: JsonRpc) -> float:
     while (newest := block_number(chain)) < TIMED_BLOCKS:
         if time.monotonic() > deadline:
             raise WaitTimeoutError(
-                f"{chain.url} made no block for {STILL_SECONDS:g} s; a development chain needs a block time"
+                f"{chain.shown} made no block for {STILL_SECONDS:g} s; a development chain needs a block time"
             )
         time.sleep(LOOK_SECONDS)
     first = max(1, newest - 50)

@@ -13,8 +13,10 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.config import announce, owned
 from ledgerfed.cli.home import founded, own_signer, require_home
+from ledgerfed.cli.inputs import node_inputs
 from ledgerfed.cli.output import aligned, emit
 from ledgerfed.errors import ConfigurationError, ConflictError
+from ledgerfed.files import require_spared
 
 if TYPE_CHECKING:
     from ledgerfed.node.founding.file import Founder
@@ -127,6 +129,7 @@ def remove(
     from ledgerfed.node.federation_file import write_federation_file
     from ledgerfed.node.founding.changes import without_member
 
+    require_spared(node_inputs(directory), [output])
     require_home(directory)
     if founded(directory) is None:
         raise ConflictError(f"nothing is founded yet; `ledgerfed invite {name} --again` takes {name} back")

@@ -11,6 +11,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.home import FOUNDER_PORTS, free_ports
 from ledgerfed.cli.output import emit
+from ledgerfed.files import require_spared
 
 if TYPE_CHECKING:
     from ledgerfed.datasets.member import Source
@@ -51,10 +52,12 @@ def init(
     Example: ledgerfed init north.csv --target riders
     """
     from ledgerfed.datasets.member import Source
+    from ledgerfed.datasets.places import files_of
     from ledgerfed.datasets.survey import survey
     from ledgerfed.node.founding.file import Founder, write_founder
     from ledgerfed.node.founding.logarithm import in_logarithms
 
+    require_spared(files_of(table), [file], "choose another --file")
     source = Source(table, target, time, series, query, keep_unusual)
     found = survey(source)
     decisions = decide(found, name, members)

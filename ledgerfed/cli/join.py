@@ -13,6 +13,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.home import KEY, Startup, founded, held, own_signer, remember, remembered
+from ledgerfed.cli.inputs import require_table_spared
 from ledgerfed.cli.telling import Teller, tell_table
 from ledgerfed.errors import ConfigurationError, InvalidValueError, WaitTimeoutError
 from ledgerfed.network import Links, Peer
@@ -58,6 +59,9 @@ def join(
     poll: options.Poll = 1.0,
     page: options.OpenPage = False,
     as_json: options.AsJson = False,
+    anchor_chain: Annotated[
+        str | None, typer.Option(help="The anchors' chain by URL; default: what the founder names.")
+    ] = None,
 ) -> None:
     """Join a federation with your own table.
 
@@ -67,22 +71,28 @@ def join(
     """
     from ledgerfed.cli.node import Run, run_node
     from ledgerfed.datasets.member import Source
+    from ledgerfed.ledger.endpoint import require_endpoint
     from ledgerfed.models import load_family
     from ledgerfed.node.founding.invitation import Invitation
 
     asked, source = Invitation.from_text(invitation), Source(data, target, time, series, query, keep_unusual)
     if family is not None:
         load_family(family)  # before anybody is asked for anything, say if there is none of that name
+    for url in filter(None, (rpc, anchor_chain)):
+        require_endpoint(url)
+    require_table_spared(directory, data)
     with held(directory):
         _require_partners(directory, asked)
         startup = remembered(directory)
         if startup is None:
             tell = Teller(as_json=as_json)
-            startup = _admitted(directory, asked, source, listen, tell, other_size=other_size)
+            own = rpc, anchor_chain
+            startup = _admitted(directory, asked, source, listen, own, tell, other_size=other_size)
         contacts = tuple(map(contact, peers or ())) or startup.links.contacts
         startup = replace(
             startup,
             rpc=rpc or startup.rpc,
+            anchor_chain=anchor_chain or startup.anchor_chain,
             address=listen or startup.address,
             source=source.resolved(),
             links=replace(startup.links, contacts=contacts),
@@ -110,14 +120,25 @@ def _require_partners(home: Path, invitation: Invitation) -> None:
 
 
 def _admitted(
-    home: Path, invitation: Invitation, source: Source, listen: str | None, tell: Teller, *, other_size: bool
+    home: Path,
+    invitation: Invitation,
+    source: Source,
+    listen: str | None,
+    own: tuple[str | None, str | None],
+    tell: Teller,
+    *,
+    other_size: bool,
 ) -> Startup:
-    """Check the table, make a key, and ask until the founder has let it in; return what the node needs."""
+    """Check the table, make a key, and ask until the founder has let it in; return what the node needs.
+
+    `own` are the partner's URLs of the chain and of the anchors' chain, None where it has none.
+    """
     from ledgerfed.network.tls import TlsKey
     from ledgerfed.node.founding.guest import ask
     from ledgerfed.node.founding.invitation import fingerprint, node_document
 
     welcome = _patiently(partial(ask, invitation), tell)
+    rpc, anchor_chain = _endpoints(welcome, *own)
     _check_table(source, welcome.decisions, tell, other_size=other_size)
     signer = own_signer(home)
     url = None if listen is None else peer_url(listen)
@@ -129,7 +150,21 @@ def _admitted(
     tell("key", f"tell the founder that your key is {shown}", key=shown)
     _await_seat(ask_to_join, home, tell)
     links, news, ahead = Links(decisions.topology, decisions.degree), decisions.news_rows, decisions.horizon
-    return Startup(welcome.chain_url, listen, source, news, ahead, links, decisions.anchor_chain)
+    return Startup(rpc, listen, source, news, ahead, links, anchor_chain)
+
+
+def _endpoints(welcome: Welcome, rpc: str | None, anchor_chain: str | None) -> tuple[str, str]:
+    """Return the URLs of the chain and of the anchors' chain: the partner's own, else the founder's."""
+    rpc, anchor_chain = rpc or welcome.chain_url, anchor_chain or welcome.anchor_url
+    lacking = {} if rpc else {"the chain": "--rpc URL"}
+    if welcome.decisions.anchor_every and not anchor_chain:
+        lacking["the anchors' chain"] = "--anchor-chain URL"
+    if lacking:
+        raise ConfigurationError(
+            f"the founder names no endpoint of {' or '.join(lacking)}; give your own with "
+            f"{' '.join(lacking.values())}, or ask the founder to name a public one"
+        )
+    return rpc, anchor_chain
 
 
 def _patiently(ask: Callable[[], Welcome], tell: Teller) -> Welcome:

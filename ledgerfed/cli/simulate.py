@@ -11,6 +11,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import aligned, emit
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.files import require_spared
 
 if TYPE_CHECKING:
     from ledgerfed.datasets.files import Found
@@ -52,6 +53,7 @@ def simulate(
     from ledgerfed.datasets.table_file import FOR_PEOPLE, checked_ending, plain, write_table
     from ledgerfed.node.forecast_table import for_people, forecast_columns
 
+    _require_spared(files, output, picture)
     if output is not None:
         checked_ending(output)
     attacks = dict(_attack(text) for text in hostile or ())
@@ -104,6 +106,7 @@ def compare(
     from ledgerfed.simulation.rivals import own_models
     from ledgerfed.simulation.worth import details, verdict, verdict_alone
 
+    _require_spared(files, None, picture)
     own_models()  # before minutes of work, say what is not installed
     read, own, federation = _trained(files, (target, time, series), horizon, keep_unusual=keep_unusual)
     found = federation.worth()
@@ -130,6 +133,17 @@ def compare(
         *said,
     ]
     emit({"notes": notes, "errors": rows, "verdict": said[0]}, as_json=as_json, lines=lines)
+
+
+def _require_spared(files: Sequence[Path] | None, output: Path | None, picture: Path | None) -> None:
+    """Raise ConfigurationError if an output is one of the tables, a model's file, or the other output."""
+    from ledgerfed.node.added_models import model_files
+
+    if picture is not None:
+        from ledgerfed.simulation.picture import saved_as
+
+        picture = saved_as(picture)
+    require_spared([*(files or ()), *model_files()], [output, picture])
 
 
 def _trained(

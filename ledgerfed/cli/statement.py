@@ -16,7 +16,7 @@ from ledgerfed.cli.audit import read_directory
 from ledgerfed.cli.home import own_signer, require_founded, require_home
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, VerificationError
-from ledgerfed.files import read_toml, write_whole
+from ledgerfed.files import read_toml, require_spared, write_whole
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.statement import ANSWERS, OPTIONAL, MemberStatement, digest_of, require_answers
@@ -54,6 +54,8 @@ def sign(
     """
     from ledgerfed.node.member import STATEMENT
 
+    path = directory / STATEMENT
+    require_spared([file], [path], "keep your answers under another name")
     answers, founded = read_answers(file), require_founded(directory)
     answers["accuracy"] = answers["accuracy"] or _measured(directory)
     require_home(directory)  # else a new key would be made
@@ -63,7 +65,6 @@ def sign(
         raise ConfigurationError(f"0x{signer.address.hex()} is the key of no member of this federation")
     signature = signer.sign_digest(digest_of(founded.federation, index, answers))
     statement = MemberStatement(founded.federation, index, answers, signature)
-    path = directory / STATEMENT
     write_whole(path, statement.to_bytes())
     accuracy = (
         answers["accuracy"] or "nothing, since too few forecasts have met their truth; sign again later"

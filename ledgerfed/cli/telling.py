@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, Final
 
 import typer
 
+from ledgerfed.errors import without_secrets
+
 if TYPE_CHECKING:
     from ledgerfed.datasets.member import MemberRows
     from ledgerfed.node import Progress
@@ -49,7 +51,7 @@ class Teller:
 
 class _JsonLines(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
-        text = super().format(record)
+        text = without_secrets(super().format(record))
         return json.dumps({"event": "log", "level": record.levelname, "from": record.name, "detail": text})
 
 

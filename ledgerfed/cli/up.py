@@ -10,6 +10,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.home import held, remember, remembered
+from ledgerfed.cli.inputs import require_table_spared
 from ledgerfed.errors import ConfigurationError
 
 SIMULATED = Path("ledgerfed-simulated")
@@ -39,6 +40,13 @@ def up(
     keep_unusual: options.KeepUnusual = False,
     page: options.OpenPage = False,
     as_json: options.AsJson = False,
+    public_rpc: Annotated[
+        str | None,
+        typer.Option(help="Founder: the chain's URL for partners; default: yours, if it can hold no key."),
+    ] = None,
+    anchor_chain: Annotated[
+        str | None, typer.Option(help="Partner: the anchors' chain by URL; default: where it was last.")
+    ] = None,
 ) -> None:
     """Run this member's node.
 
@@ -57,18 +65,30 @@ def up(
     if (target, time, series) != (None, None, None):
         raise ConfigurationError(f"--target, --time and --series belong to --simulate; otherwise edit {file}")
     from ledgerfed.cli.node import Run, run_node
+    from ledgerfed.ledger.endpoint import require_endpoint
 
+    for url in (rpc, anchor_chain):
+        if url is not None:
+            require_endpoint(url)
     run = Run(rounds, poll, page, tuple(following or ()))
     with held(directory):
         startup = remembered(directory)
         if startup is None:
             from ledgerfed.cli.founding import run_founder
 
-            raise typer.Exit(
-                run_founder(directory, file, rpc, run, keep_unusual=keep_unusual, as_json=as_json)
+            if anchor_chain is not None:
+                raise ConfigurationError(f"--anchor-chain is for partners; set anchor_chain in {file}")
+            code = run_founder(
+                directory, file, rpc, run, keep_unusual=keep_unusual, as_json=as_json, public_rpc=public_rpc
             )
-        if rpc is not None:
-            startup = replace(startup, rpc=rpc)
+            raise typer.Exit(code)
+        if public_rpc is not None:
+            raise ConfigurationError(f"--public-rpc is for the founder, and {directory} is a partner's node")
+        require_table_spared(directory, startup.source.place)
+        if rpc or anchor_chain:
+            startup = replace(
+                startup, rpc=rpc or startup.rpc, anchor_chain=anchor_chain or startup.anchor_chain
+            )
             remember(directory, startup)
         if keep_unusual:
             startup = replace(startup, source=replace(startup.source, keep_unusual=True))

@@ -23,14 +23,15 @@ import pandas as pd
 from ledgerfed.cli.guests import invited
 from ledgerfed.cli.home import FOUNDER_PORTS, JOINED, free_ports, own_signer
 from ledgerfed.cli.init import decide
+from ledgerfed.cli.inputs import require_table_spared
 from ledgerfed.cli.node import until_told
 from ledgerfed.cli.telling import PLAIN
 from ledgerfed.datasets.layout import lay_out, series_of
 from ledgerfed.datasets.member import Source
-from ledgerfed.datasets.places import read_table
+from ledgerfed.datasets.places import files_of, read_table
 from ledgerfed.datasets.survey import Survey, survey
 from ledgerfed.errors import InvalidValueError, LedgerFedError
-from ledgerfed.files import write_whole
+from ledgerfed.files import require_spared, write_whole
 from ledgerfed.node.founding.file import Founder, read_founder, write_founder
 from ledgerfed.node.founding.guests import GuestBook
 
@@ -80,6 +81,10 @@ def run_simulated(source: Source, home: Path, rounds: int | None, poll: float, *
             f"{source.place} has {len(names)} series, and each would be a process of its own; at most "
             f"{MOST_PROCESSES} run here. `ledgerfed simulate` takes as many as you like"
         )
+    own_tables = [home / _own_table(name) for name in names]
+    require_spared(files_of(source.place), own_tables, "move the table, or choose another --dir")
+    for name in names:
+        require_table_spared(home / name, source.place)
     tables = Tables(source, home, names, found.known)
     tables.write()
     if not (home / DECISIONS).exists():

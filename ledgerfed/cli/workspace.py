@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.cli.home import require_founded
-from ledgerfed.errors import ChainUnreachableError, ConfigurationError
+from ledgerfed.errors import ChainUnreachableError, ConfigurationError, shown_url
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.rpc import JsonRpc
@@ -35,8 +35,8 @@ def chain_of(directory: Path, rpc: str | None) -> Iterator[str]:
                     f"no chain is known for {directory}; say where it is with --rpc URL"
                 )
             raise ChainUnreachableError(
-                f"the chain of {directory} does not answer at {known}; start it again, or say where it is "
-                "now with --rpc URL"
+                f"the chain of {directory} does not answer at {shown_url(known)}; start it again, or say "
+                "where it is now with --rpc URL"
             )
     if rpc is not None:
         yield rpc

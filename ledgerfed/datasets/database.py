@@ -8,26 +8,39 @@ from typing import Any, Final
 from sqlalchemy import create_engine, make_url, select, table, text
 from sqlalchemy.exc import ArgumentError, NoSuchModuleError, SQLAlchemyError
 
-from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.errors import InvalidValueError, NotFoundError, shown_url, without_secrets
 
 _REMEDY: Final = {"postgresql": "; pip install 'psycopg[binary]'"}
+
+
+def sqlite_files(url: str) -> list[Path]:
+    """Return the file of a SQLite database with its logs; none for any other URL, or a malformed one."""
+    try:
+        parsed = make_url(url)
+    except (ArgumentError, ValueError):
+        return []
+    if parsed.get_backend_name() != "sqlite" or not parsed.database:
+        return []
+    return [Path(parsed.database + ending) for ending in ("", "-wal", "-shm", "-journal")]
 
 
 def run_query(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any]]]:
     """Run a query; return the database's name for messages, a name for the table, and its columns.
 
-    `query` is a SELECT, or the name of a table. Messages never contain the URL's password.
+    `query` is a SELECT, or the name of a table. Messages hold neither the URL's password nor its query.
     Raises:
         NotFoundError: there is no such SQLite file.
         InvalidValueError: the URL or the query is wrong, or the database does not answer.
     """
     try:
         parsed = make_url(url)
-    except (ArgumentError, ValueError) as error:
+    except (ArgumentError, ValueError):
         raise InvalidValueError(
-            "the data is no file and no URL such as postgresql://user:password@host/database"
-        ) from error
-    place = parsed.render_as_string(hide_password=True)
+            "the data is no file and no URL such as postgresql://user:***@host/database"
+        ) from None
+    if parsed.drivername in ("postgres", "postgresql"):  # the driver that `ledgerfed[postgresql]` installs
+        parsed = parsed.set(drivername="postgresql+psycopg")
+    place = shown_url(url)
     if not query:
         raise InvalidValueError(
             f"{place} is a database; say what to read with --query, a SELECT or a table's name"
@@ -38,8 +51,6 @@ def run_query(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any
     schema, _, name = query.rpartition(".")
     statement = select(text("*")).select_from(table(name, schema=schema or None)) if is_name else text(query)
     try:
-        if parsed.drivername == "postgresql":  # the driver that the extra `ledgerfed[postgresql]` installs
-            parsed = parsed.set(drivername="postgresql+psycopg")
         engine = create_engine(parsed)
         try:
             with engine.connect() as connection:
@@ -50,9 +61,9 @@ def run_query(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any
     except (ImportError, NoSuchModuleError) as error:
         remedy = _REMEDY.get(parsed.get_backend_name(), "")
         raise InvalidValueError(f"{place} needs a driver that is not installed: {error}{remedy}") from error
-    except SQLAlchemyError as error:
-        reason = str(getattr(error, "orig", None) or error).partition("\n")[0]
-        raise InvalidValueError(f"{place} does not answer {query!r}: {reason}") from error
+    except (SQLAlchemyError, ValueError) as error:  # ValueError: an option in the URL's query is malformed
+        reason = without_secrets(str(getattr(error, "orig", None) or error), url).partition("\n")[0]
+        raise InvalidValueError(f"{place} does not answer {query!r}: {reason}") from None
     if len(set(names)) < len(names):
         raise InvalidValueError(f"{query!r} names two columns alike, {', '.join(names)}; rename one with AS")
     columns = {column: [row[at] for row in rows] for at, column in enumerate(names)}

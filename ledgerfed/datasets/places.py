@@ -61,6 +61,15 @@ def read_table(place: str, query: str | None = None) -> Table:
     return _from_text(place, path.stem, _whole(path))
 
 
+def files_of(place: str) -> list[Path]:
+    """Return the files that `read_table` reads for a place; none for a database on a server."""
+    if "://" not in place:
+        return [Path(place)]
+    from ledgerfed.datasets.database import sqlite_files
+
+    return sqlite_files(place)
+
+
 def written_like(place: str, target: str | None = None) -> Writing:
     """Return the format of a text table, and of the numbers in its column `target`.
 

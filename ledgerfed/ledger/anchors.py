@@ -55,7 +55,9 @@ class AnchorChain:
         self._next = place.since
         self._outbox = Outbox(self._rpc, store, self._at, receipt_timeout=WAIT_SECONDS) if store else None
         if data(self._rpc.call("eth_getCode", to_hex(place.contract), "latest")) != LOGGER:
-            raise ConfigurationError(f"{url} has no contract for anchors at {to_hex(place.contract)}")
+            raise ConfigurationError(
+                f"{self._rpc.shown} has no contract for anchors at {to_hex(place.contract)}"
+            )
 
     def read(self) -> tuple[Anchor, ...]:
         """Return the anchors written since the last call, whoever wrote them."""

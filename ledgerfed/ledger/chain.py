@@ -23,7 +23,7 @@ def connected_chain_id(rpc: JsonRpc, expected: int | None) -> int:
     found = quantity(rpc.call("eth_chainId"))
     if expected is not None and found != expected:
         raise ChainUnreachableError(
-            f"{rpc.url} is chain {found}, expected chain {expected}; check URL and chain id"
+            f"{rpc.shown} is chain {found}, expected chain {expected}; check URL and chain id"
         )
     return found
 
@@ -74,7 +74,7 @@ def tagged_block(rpc: JsonRpc, tag: str) -> int:
         why = "it answers with nothing"
     if answer is None:
         raise ConfigurationError(
-            f"{rpc.url} has no {tag!r} block ({why}); give a number of blocks as finality instead"
+            f"{rpc.shown} has no {tag!r} block ({why}); give a number of blocks as finality instead"
         )
     return quantity(answer["number"])
 
@@ -107,5 +107,5 @@ def _mine_one_by_one(rpc: JsonRpc, count: int) -> None:
             rpc.call("evm_mine")
     except RpcError as error:
         raise ConfigurationError(
-            f"{rpc.url} does not mine on demand ({error.message}); connect with mine_on_demand off"
+            f"{rpc.shown} does not mine on demand ({error.message}); connect with mine_on_demand off"
         ) from error

@@ -30,7 +30,7 @@ def grant(rpc: JsonRpc, addresses: Sequence[bytes]) -> None:
     """
     accounts = rpc.call("eth_accounts")
     if not accounts:
-        raise ConfigurationError(f"{rpc.url} has no unlocked account to pay from; use a development chain")
+        raise ConfigurationError(f"{rpc.shown} has no unlocked account to pay from; use a development chain")
     for address in addresses:
         nonce = rpc.call("eth_getTransactionCount", accounts[0], "pending")
         transfer = {"from": accounts[0], "to": to_hex(address), "value": hex(GRANT), "nonce": nonce}

@@ -12,10 +12,12 @@ import httpx
 from ledgerfed.errors import (
     ChainAwayError,
     ChainUnreachableError,
-    ConfigurationError,
     LedgerFedError,
     TransactionRevertedError,
+    shown_url,
+    without_secrets,
 )
+from ledgerfed.ledger.endpoint import discreet, require_endpoint
 
 ATTEMPTS = 5
 FIRST_PAUSE = 0.1
@@ -45,6 +47,7 @@ class JsonRpc:
     Calls are repeated with growing pauses while nobody answers; every call made here may safely be repeated
     (a transaction is sent as the same bytes). A server that has kept a call waiting for the whole time limit
     is not asked again: whoever ends a node would wait for that, too.
+    `url` may hold a key; messages name the server by `shown`.
     Raises:
         ConfigurationError: the URL is not one of HTTP.
     """
@@ -57,11 +60,8 @@ class JsonRpc:
         timeout: float = TIMEOUT,
         sleep: Callable[[float], None] = time.sleep,
     ) -> None:
-        if not url.startswith(("http://", "https://")):
-            raise ConfigurationError(
-                f"{url!r} is no URL of a JSON-RPC server; it starts with http:// or https://"
-            )
-        self.url = url
+        self.url = require_endpoint(url)
+        self.shown = shown_url(url)
         self._attempts = attempts
         self._sleep = sleep
         # Reading the certificates of authorities takes a twentieth of a second; plain HTTP needs none.
@@ -86,7 +86,7 @@ class JsonRpc:
             responses = self._exchange(part)
             if not isinstance(responses, list):
                 _result("batch", responses, self.url)
-                raise ChainUnreachableError(f"{self.url} does not answer batches of JSON-RPC calls")
+                raise ChainUnreachableError(f"{self.shown} does not answer batches of JSON-RPC calls")
             told = {r["id"]: r for r in responses if isinstance(r, dict) and isinstance(r.get("id"), int)}
             results += [_result(r["method"], told.get(r["id"]), self.url) for r in part]
         return results
@@ -95,6 +95,10 @@ class JsonRpc:
         return {"jsonrpc": "2.0", "id": next(self._ids), "method": method, "params": params}
 
     def _exchange(self, body: object) -> Any:
+        with discreet(self.url):
+            return self._patiently(body)
+
+    def _patiently(self, body: object) -> Any:
         attempt = 0
         while True:
             try:
@@ -102,12 +106,12 @@ class JsonRpc:
             except (httpx.HTTPError, httpx.InvalidURL) as error:
                 attempt += 1
                 if not _passing(error):
-                    raise ChainUnreachableError(_unreachable(self.url, attempt, error)) from error
+                    raise ChainUnreachableError(_unreachable(self.shown, attempt, error)) from error
                 if attempt >= self._attempts or isinstance(error, httpx.TimeoutException):
-                    raise ChainAwayError(_unreachable(self.url, attempt, error)) from error
+                    raise ChainAwayError(_unreachable(self.shown, attempt, error)) from error
             except ValueError as error:
                 raise ChainUnreachableError(
-                    f"{self.url} answers, but not in JSON-RPC; is it the URL of an Ethereum node?"
+                    f"{self.shown} answers, but not in JSON-RPC; is it the URL of an Ethereum node?"
                 ) from error
             self._sleep(FIRST_PAUSE * 2 ** (attempt - 1))
 
@@ -150,14 +154,17 @@ def data(value: str) -> bytes:
 
 
 def _result(method: str, response: Any, url: str) -> Any:
+    """Return the result of a response; a server's words lose the key of its `url`, which they may repeat."""
     if not isinstance(response, dict) or ("result" not in response and "error" not in response):
-        raise ChainUnreachableError(f"{url} answers, but not in JSON-RPC; is it the URL of an Ethereum node?")
-    if response.get("error") is not None:
-        error = response["error"]
-        if not isinstance(error, dict):
-            raise RpcError(method, 0, str(error), None)
-        raise RpcError(method, error.get("code", 0), str(error.get("message", "")), error.get("data"))
-    return response.get("result")
+        raise ChainUnreachableError(
+            f"{shown_url(url)} answers, but not in JSON-RPC; is it the URL of an Ethereum node?"
+        )
+    if (error := response.get("error")) is not None:
+        told = error if isinstance(error, dict) else {"message": error}
+        number = told["code"] if isinstance(told.get("code"), int) else 0
+        raise RpcError(method, number, without_secrets(str(told.get("message", "")), url), told.get("data"))
+    result = response.get("result")
+    return without_secrets(result, url) if isinstance(result, str) and result[:2] != "0x" else result
 
 
 def _passing(error: Exception) -> bool:

@@ -29,6 +29,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.models.pretrained import Chronos
 from ledgerfed.node.forecasting import until
 from ledgerfed.node.pretrained import installed
+from ledgerfed.node.pretrained import place as pretrained_place
 from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Floats
 
@@ -62,6 +63,11 @@ def added_models() -> AddedModels:
     """
     place = os.environ.get(VARIABLE)
     return AddedModels(installed(), _read(place) if place else None)
+
+
+def model_files() -> list[Path]:
+    """Return the files that `added_models` reads."""
+    return [Path(place) for place in (os.environ.get(VARIABLE), pretrained_place()) if place]
 
 
 @cache

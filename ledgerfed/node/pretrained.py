@@ -17,9 +17,10 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.errors import ConfigurationError
+from ledgerfed.errors import ConfigurationError, shown_url
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.design import standardised_target
+from ledgerfed.files import is_same_file, require_spared
 from ledgerfed.models.pretrained import QUANTILES, Chronos
 from ledgerfed.series import Panel, Standardisation, align
 from ledgerfed.series.arrays import Floats
@@ -59,32 +60,46 @@ def fetch(file: Path, on_progress: Callable[[int], None]) -> None:
     """
     import httpx
 
+    from ledgerfed.ledger.endpoint import discreet
+
     host = os.environ.get("HF_ENDPOINT", "https://huggingface.co").rstrip("/")
     url = f"{host}/{NAME}/resolve/{REVISION}/model.safetensors"
     part = file.with_suffix(".part")
-    try:
-        file.parent.mkdir(parents=True, exist_ok=True)
-        with part.open("ab") as out:
-            there = {"Range": f"bytes={out.tell()}-"} if out.tell() else {}
-            with httpx.stream("GET", url, headers=there, follow_redirects=True, timeout=60) as answer:
-                if answer.status_code != httpx.codes.REQUESTED_RANGE_NOT_SATISFIABLE:  # all of it is there
-                    answer.raise_for_status()
-                    if answer.status_code != httpx.codes.PARTIAL_CONTENT:
-                        out.truncate(0)
-                    for data in answer.iter_bytes(_AT_ONCE):
-                        out.write(data)
-                        on_progress(out.tell())
-    except (OSError, httpx.HTTPError) as error:
-        raise ConfigurationError(
-            f"cannot get {url}: {error}. Run the command again to go on, or download the file elsewhere and "
-            "give it with --file"
-        ) from error
+    with discreet(host):
+        try:
+            file.parent.mkdir(parents=True, exist_ok=True)
+            _download(url, part, on_progress)
+        except (OSError, httpx.HTTPError, httpx.InvalidURL) as error:
+            raise ConfigurationError(
+                f"cannot get model.safetensors of {NAME}, revision {REVISION}, from {shown_url(host)}: "
+                f"{error}. Run the command again to go on, or download the file elsewhere and give it with "
+                "--file"
+            ) from error
     _accept(part, file)
 
 
+def _download(url: str, part: Path, on_progress: Callable[[int], None]) -> None:
+    import httpx
+
+    with part.open("ab") as out:
+        there = {"Range": f"bytes={out.tell()}-"} if out.tell() else {}
+        with httpx.stream("GET", url, headers=there, follow_redirects=True, timeout=60) as answer:
+            if answer.status_code != httpx.codes.REQUESTED_RANGE_NOT_SATISFIABLE:  # all of it is there
+                answer.raise_for_status()
+                if answer.status_code != httpx.codes.PARTIAL_CONTENT:
+                    out.truncate(0)
+                for data in answer.iter_bytes(_AT_ONCE):
+                    out.write(data)
+                    on_progress(out.tell())
+
+
 def take(given: Path, file: Path) -> None:
-    """Copy weights that were downloaded elsewhere to `file`."""
+    """Copy weights that were downloaded elsewhere to `file`; if they are that file, only check them."""
+    if given.is_file() and is_same_file(given, file):
+        _require_known(given)
+        return
     part = file.with_suffix(".part")
+    require_spared([given], [part], "give it another name first")
     try:
         file.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(given, part)
@@ -94,15 +109,22 @@ def take(given: Path, file: Path) -> None:
 
 
 def _accept(part: Path, file: Path) -> None:
-    with part.open("rb") as data:
+    try:
+        _require_known(part)
+    except ConfigurationError:
+        part.unlink()
+        raise
+    part.replace(file)
+
+
+def _require_known(weights: Path) -> None:
+    with weights.open("rb") as data:
         found = hashlib.file_digest(data, "sha256").hexdigest()
     if found != SHA256:
-        part.unlink()
         raise ConfigurationError(
             f"this is not model.safetensors of {NAME}, revision {REVISION[:12]}: its SHA-256 is {found}, not "
             f"{SHA256}. Download it again"
         )
-    part.replace(file)
 
 
 def quantiles_ahead(model: Chronos, panel: Panel, basis: Basis, scale: Standardisation, steps: int) -> Floats:

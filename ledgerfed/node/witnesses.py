@@ -20,7 +20,7 @@ from collections.abc import Collection
 from functools import partial
 from typing import Final
 
-from ledgerfed.errors import ConfigurationError
+from ledgerfed.errors import ConfigurationError, shown_url
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.federation_file import Validators
 from ledgerfed.node.messages import SETTLED
@@ -115,13 +115,13 @@ class Witnesses:
     def warn(self, what_waits: str) -> None:
         """Report once a round what waits until more validators confirm the chain, and the remedy."""
         node = self._node
-        remedy = "name another chain endpoint with --rpc"
+        remedy, own = "name another chain endpoint with --rpc", shown_url(node.ports.ledger.endpoint)
         if self._last_confirmed() != node.view.epoch:
             remedy += ", or the federation file of now with --next if most validators have changed"
         node.note(
             "unconfirmed",
             f"{what_waits} until {self.missing(())} other validators see the same as this node. Unless they "
-            f"are away, {node.ports.ledger.endpoint} shows another history than theirs: {remedy}",
+            f"are away, {own} shows another history than theirs: {remedy}",
             node.view.opened_at,
         )
 

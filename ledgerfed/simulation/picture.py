@@ -3,14 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from pathlib import Path
 
 import numpy as np
+from matplotlib import rcParams
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 from ledgerfed.node.forecasts import Forecast
 from ledgerfed.series import Panel
 from ledgerfed.simulation.worth import ALONE, OWN, POOLED, TOGETHER, Worth
+
+
+def saved_as(path: Path) -> Path:
+    """Return the file that matplotlib writes for a path: it adds an ending where there is none."""
+    return path if path.suffix else Path(f"{str(path).rstrip('.')}.{rcParams['savefig.format']}")
 
 
 def draw(panels: Sequence[Panel], forecasts: Sequence[Forecast], *, together: bool = True) -> Figure:

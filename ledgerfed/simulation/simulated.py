@@ -22,8 +22,9 @@ import numpy as np
 from ledgerfed.datasets.frame import KNOWN, Columns, SeriesTable, joined, read_series
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.exchange.basis import ANY, HELD, ChannelTerm
+from ledgerfed.files import require_spared
 from ledgerfed.node import UpdateMaker
-from ledgerfed.node.added_models import added_models
+from ledgerfed.node.added_models import added_models, model_files
 from ledgerfed.node.forecast_table import forecast_columns
 from ledgerfed.node.forecasts import Forecasts, checked_levels, forecast_all, newest
 from ledgerfed.node.founding.decisions import FEWEST_MEMBERS
@@ -312,9 +313,14 @@ class Simulation:
         return self._frames.made({name: [row[place] for row in found] for place, name in enumerate(names)})
 
     def plot(self, path: str | Path | None = None, level: float = 80, members: int = 8) -> Figure:
-        """Return a figure of the first members' forecasts, and write it to `path` if given."""
-        from ledgerfed.simulation.picture import draw
+        """Return a figure of the first members' forecasts, and write it to `path` if given.
 
+        ConfigurationError: `path` is the file of a model that the forecasts use.
+        """
+        from ledgerfed.simulation.picture import draw, saved_as
+
+        if isinstance(path, str | Path):  # matplotlib takes open files, too
+            require_spared(model_files(), [saved_as(Path(path))])
         panels = self._table.panels[:members]
         found = self._forecast(panels, self.h, (level,), self._table.newest).found
         figure = draw(panels, found, together=self.trained_together)

@@ -19,7 +19,7 @@ from sqlalchemy.exc import ArgumentError, DBAPIError, NoSuchModuleError
 from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 from sqlalchemy.pool import ConnectionPoolEntry
 
-from ledgerfed.errors import StoreError
+from ledgerfed.errors import StoreError, shown_url, without_secrets
 
 BUSY_MILLISECONDS = 30_000
 _POOL = {"pool_size": 8, "max_overflow": 40}  # a FastAPI thread pool has 40 threads
@@ -96,10 +96,10 @@ def _engine(url: str | URL) -> Engine:
         if parsed.drivername not in ("sqlite", "postgresql+psycopg"):
             raise StoreError(f"the database {parsed.drivername} is not supported; use sqlite or postgresql")
         engine = create_engine(parsed, **_POOL)
-    except (ArgumentError, NoSuchModuleError) as error:
+    except (ArgumentError, NoSuchModuleError, ValueError):
         raise StoreError(
-            f"{url!r} is not a database URL; write sqlite:///path or postgresql://host/name"
-        ) from error
+            f"{shown_url(str(url))!r} is not a database URL; write sqlite:///path or postgresql://host/name"
+        ) from None
     except ImportError as error:
         raise StoreError("PostgreSQL needs its driver: pip install 'psycopg[binary]'") from error
     if engine.dialect.name == "sqlite":
@@ -147,8 +147,10 @@ def _explained(engine: Engine) -> Iterator[None]:
     try:
         yield
     except DBAPIError as error:
-        cause = str(error.orig).strip().splitlines() or [type(error.orig).__name__]
-        where = engine.url.render_as_string(hide_password=True)
-        raise StoreError(f"the database {where} refused: {cause[0]}") from error
+        said, url = str(error.orig), engine.url.render_as_string(hide_password=False)
+        if engine.dialect.name != "sqlite":
+            said = without_secrets(said, url)
+        cause = said.strip().splitlines() or [type(error.orig).__name__]
+        raise StoreError(f"the database {shown_url(url)} refused: {cause[0]}") from error
     except PoolTimeoutError as error:
         raise StoreError("the database is busy: every connection is in use; try again") from error

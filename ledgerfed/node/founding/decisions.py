@@ -10,9 +10,10 @@ from math import ceil
 from typing import Final
 
 from ledgerfed.datasets.frame import KNOWN
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import InvalidValueError, shown_url
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.basis import ANY, HELD, ChannelTerm
+from ledgerfed.ledger.endpoint import is_endpoint
 from ledgerfed.network.links import DEGREE, FULL, Links
 from ledgerfed.node.terms import WINDOWS, configuration, shared_columns
 from ledgerfed.protocol.configuration import MAX_SERIES, FederationConfig, Windows
@@ -82,11 +83,10 @@ class Decisions(Record):
         Links(self.topology, self.degree)
         require_range("anchor_every", self.anchor_every, 0, 1 << 16)
         url = self.anchor_chain
-        if not isinstance(url, str) or bool(url.startswith(("http://", "https://"))) != bool(
-            self.anchor_every
-        ):
+        if not isinstance(url, str) or is_endpoint(url) != bool(self.anchor_every):
             raise InvalidValueError(
-                f"anchor_chain is the URL of a chain if anchor_every is not 0, else empty; got {url!r}"
+                "anchor_chain is the URL of a chain if anchor_every is not 0, else empty; got "
+                f"{shown_url(str(url))!r}"
             )
         if not FEWEST_MEMBERS <= self.members <= MOST_FOUNDERS:
             raise InvalidValueError(
@@ -125,6 +125,11 @@ class Decisions(Record):
             min_series=self.min_series,
             leaves_on_chain=self.leaves_on_chain,
         )
+
+    @classmethod
+    def unknown_keys(cls, document: object) -> list[str]:
+        """Return the keys of a JSON object that are no decisions; a later release may know them."""
+        return sorted(document.keys() - {f.name for f in fields(cls)}) if isinstance(document, dict) else []
 
     @classmethod
     def from_document(cls, document: object) -> Decisions:

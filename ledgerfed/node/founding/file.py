@@ -18,14 +18,17 @@ from typing import Any, Final
 
 from ledgerfed.datasets.member import Source
 from ledgerfed.datasets.series_rows import step_in_words
-from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.errors import ConfigurationError, InvalidValueError, shown_url
 from ledgerfed.files import read_toml, write_whole
+from ledgerfed.ledger.endpoint import is_endpoint
 from ledgerfed.network import Links
 from ledgerfed.network.links import contact
 from ledgerfed.node.founding.decisions import Decisions
 
 _UNITS: Final = {"second": 1, "minute": 60, "hour": 3_600, "day": 86_400, "week": 604_800}
 _DURATION: Final = re.compile(r"(\d+) (second|minute|hour|day|week)s?")
+_PUBLIC: Final = ("public_rpc", "public_anchor_chain")
+_LATER: Final = "; correct the unknown keys, or upgrade ledgerfed if a later release wrote them"
 _TEXT: Final = """\
 # What the founders of this federation decide. Everything else follows: `ledgerfed config show`.
 name = {name}
@@ -63,7 +66,10 @@ _SIZE: Final = (
 @dataclass(frozen=True, slots=True)
 class Founder:
     """The founder's `federation.toml`: the decisions, the founder's member name, its data source, its
-    address, the addresses of further nodes to connect to (`peers`), and the model family of its node."""
+    address, the addresses of further nodes to connect to (`peers`), and the model family of its node.
+
+    `public_rpc` and `public_anchor_chain` are what partners are told (`ledger.endpoint.for_partners`).
+    """
 
     decisions: Decisions
     member: str
@@ -72,6 +78,8 @@ class Founder:
     port: int
     peers: tuple[str, ...] = ()
     family: str = "ar"
+    public_rpc: str | None = None
+    public_anchor_chain: str | None = None
 
     @property
     def links(self) -> Links:
@@ -115,8 +123,11 @@ def write_founder(path: Path, founder: Founder, size: int | None = None) -> None
     for name in ("time", "series", "query"):
         if (value := getattr(source, name)) is not None:
             text += f"{name} = {json.dumps(value, ensure_ascii=False)}\n"
+    for name in _PUBLIC:
+        if (value := getattr(founder, name)) is not None:
+            text += f"{name} = {json.dumps(value, ensure_ascii=False)}\n"
     try:
-        write_whole(path, text.encode())
+        write_whole(path, text.encode(), private="://" in source.place)  # a URL may hold a password
     except OSError as error:
         raise ConfigurationError(f"cannot write {path}: {error.strerror}") from error
 
@@ -132,9 +143,20 @@ def read_founder(path: Path) -> Founder:
         names = {name: own.get(name) for name in ("time", "series", "query")}
         member = str(own.get("member") or "founder")
         source = Source(_data(own, path), decisions.target, **names)
-        return Founder(decisions, member, source, host, port, _peers(own), str(own.get("family", "ar")))
+        family, public = str(own.get("family", "ar")), [public_url(name, own.get(name)) for name in _PUBLIC]
+        return Founder(decisions, member, source, host, port, _peers(own), family, *public)
     except InvalidValueError as error:
-        raise ConfigurationError(f"{path}: {error}") from error
+        later = _LATER if Decisions.unknown_keys(document) else ""
+        raise ConfigurationError(f"{path}: {error}{later}") from error
+
+
+def public_url(name: str, url: object) -> str | None:
+    """Return what a setting or flag of this name tells partners; InvalidValueError: it is no URL."""
+    if url is None or (isinstance(url, str) and (not url or is_endpoint(url))):
+        return url
+    raise InvalidValueError(
+        f'{name} is a URL such as "https://rpc.example", or "" for none; got {shown_url(str(url))!r}'
+    )
 
 
 def _seconds(name: str, text: object) -> int:

@@ -11,11 +11,17 @@ from typing import Any, Final
 
 import httpx
 
-from ledgerfed.errors import ConflictError, InvalidValueError, VerificationError, WaitTimeoutError
+from ledgerfed.errors import (
+    ConflictError,
+    InvalidValueError,
+    NewerVersionError,
+    VerificationError,
+    WaitTimeoutError,
+)
 from ledgerfed.network import MAX_MESSAGE_BYTES
 from ledgerfed.node.federation_file import FederationFile
 from ledgerfed.node.founding.decisions import Decisions
-from ledgerfed.node.founding.host import PATH
+from ledgerfed.node.founding.host import ANSWER_KEYS, NO_ANCHOR_CHAIN, NO_CHAIN, PATH
 from ledgerfed.node.founding.invitation import Invitation, read_answer, write_question
 from ledgerfed.protocol.canonical import fields
 
@@ -24,19 +30,24 @@ ANSWER_SECONDS: Final = 10.0
 
 @dataclass(frozen=True, slots=True)
 class Welcome:
-    """The founder's answer: the state of the request, the decisions, the chain's URL, and the federation
-    file once the partner is a member."""
+    """The founder's answer: the state of the request, the decisions, the chain's URL (empty if the founder
+    names none), and the federation file once the partner is a member."""
 
     state: str
     decisions: Decisions
     chain_url: str
     federation: FederationFile | None
 
+    @property
+    def anchor_url(self) -> str:
+        """The URL of the anchors' chain; empty if there are no anchors, or the founder names none."""
+        return "" if self.decisions.anchor_chain == NO_ANCHOR_CHAIN else self.decisions.anchor_chain
+
 
 def ask(invitation: Invitation, body: Mapping[str, Any] | None = None) -> Welcome:
     """Return the founder's answer; with a `node_document` as `body`, it is a request to join.
 
-    WaitTimeoutError: the founder's node does not answer.
+    WaitTimeoutError: the founder's node does not answer. NewerVersionError: it runs a later release.
     """
     question = write_question(invitation, body or {})
     try:
@@ -49,13 +60,15 @@ def ask(invitation: Invitation, body: Mapping[str, Any] | None = None) -> Welcom
     if status != httpx.codes.OK:
         kind = {403: VerificationError, 409: ConflictError}.get(status, InvalidValueError)
         raise kind(f"the founder refuses: {answer.decode('utf-8', 'replace').strip()[:500]}")
-    said = fields(
-        "the founder's answer",
-        read_answer(answer, question, invitation.founder),
-        ("state", "decisions", "chain", "federation"),
-    )
+    said = read_answer(answer, question, invitation.founder)
+    if unknown := [*sorted(said.keys() - {*ANSWER_KEYS}), *Decisions.unknown_keys(said.get("decisions"))]:
+        raise NewerVersionError(
+            f"the founder runs a later release, whose answer has {', '.join(unknown)}; upgrade ledgerfed"
+        )
+    fields("the founder's answer", said, ANSWER_KEYS)
+    chain = "" if said["chain"] == NO_CHAIN else str(said["chain"])
     file = None if said["federation"] is None else FederationFile.from_text(json.dumps(said["federation"]))
-    return Welcome(str(said["state"]), Decisions.from_document(said["decisions"]), str(said["chain"]), file)
+    return Welcome(str(said["state"]), Decisions.from_document(said["decisions"]), chain, file)
 
 
 @cache

@@ -9,7 +9,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 import httpx
@@ -20,6 +20,7 @@ from starlette.responses import Response
 from starlette.routing import Route
 
 from ledgerfed.errors import LedgerFedError, VerificationError
+from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.network.peer import twin_at
 from ledgerfed.network.web_server import listen, web_server
@@ -33,14 +34,19 @@ PATH, NODE_PATH = "/v1/join", "/v1/node"
 CONNECT_SECONDS: Final = 3.0
 MAX_QUESTION_BYTES: Final = 1 << 14
 INVITED, ASKED, APPROVED, MEMBER = "invited", "asked", "approved", "member"
+ANSWER_KEYS: Final = ("state", "decisions", "chain", "federation")
+NO_CHAIN, NO_ANCHOR_CHAIN = "none; give your own with --rpc", "http://"
+"""What an answer says in place of a URL. Released partners refuse any further key, quote the first of these
+in their error, and demand that the second begins as a URL does."""
 
 
 @dataclass(frozen=True, slots=True)
 class Host:
     """Answers partners' questions.
 
-    `chain_url` is the chain's URL for partners; `federation` returns the present federation file, None before
-    the federation is founded.
+    `chain_url` is the chain's URL for partners, empty for none; `federation` returns the present federation
+    file, None before the federation is founded. The decisions' `anchor_chain` is the founder's own: partners
+    get `public_anchor_chain`, or what `for_partners` lets pass.
     """
 
     signer: Signer
@@ -48,6 +54,12 @@ class Host:
     decisions: Decisions
     chain_url: str
     federation: Callable[[], FederationFile | None]
+    public_anchor_chain: str | None = None
+
+    @property
+    def anchor_url(self) -> str:
+        """The URL of the anchors' chain for partners, empty for none."""
+        return for_partners(self.decisions.anchor_chain, self.public_anchor_chain)
 
     def answer(self, question: bytes) -> bytes:
         """Return the signed answer to a partner's question; a question with a key is a request to join."""
@@ -60,10 +72,11 @@ class Host:
         file = self.federation()
         seated = file is not None and guest.approved and guest.address in {p.address for p in file.members}
         state = MEMBER if seated else APPROVED if guest.approved else ASKED if guest.address else INVITED
+        anchors = (self.anchor_url or NO_ANCHOR_CHAIN) if self.decisions.anchor_every else ""
         said: dict[str, Any] = {
             "state": state,
-            "decisions": self.decisions.document(),
-            "chain": self.chain_url,
+            "decisions": replace(self.decisions, anchor_chain=anchors).document(),
+            "chain": self.chain_url or NO_CHAIN,
             "federation": file.document() if seated and file is not None else None,
         }
         return write_answer(self.signer, question, said)

@@ -19,7 +19,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from ledgerfed.errors import InvalidValueError, VerificationError
+from ledgerfed.errors import InvalidValueError, NewerVersionError, VerificationError, shown_url
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.network import Peer
 from ledgerfed.protocol.canonical import canonical_json, fields, parse_canonical
@@ -28,6 +28,7 @@ from ledgerfed.protocol.hashing import from_hex, keccak
 from ledgerfed.protocol.signature import require_signer
 
 MARK: Final = "lf1."
+_LATER_MARK: Final = re.compile(r"lf(?:[2-9]|[1-9]\d+)\.")
 SECRET_BYTES: Final = 16
 _PLAIN: Final = re.compile(r"[\w-]+")
 _CHECK_BYTES: Final = 4
@@ -60,8 +61,15 @@ class Invitation:
 
     @staticmethod
     def from_text(text: str) -> Invitation:
-        """Parse an invitation, also with line breaks that a mail program has added."""
+        """Parse an invitation, also with line breaks that a mail program has added.
+
+        Raises:
+            NewerVersionError: a later release wrote it.
+            InvalidValueError: it is incomplete, or no invitation.
+        """
         word = "".join(text.split()).rpartition(":")[2]
+        if later := _LATER_MARK.match(word):
+            raise NewerVersionError(f"the invitation {later[0]}… is of a later release; upgrade ledgerfed")
         try:
             data = base64.b64decode(word.removeprefix(MARK) + "=" * (-len(word) % 4), b"-_", validate=True)
             raw, check = data[:-_CHECK_BYTES], data[-_CHECK_BYTES:]
@@ -71,8 +79,9 @@ class Invitation:
             if not word.startswith(MARK) or not isinstance(url, str) or not isinstance(name, str):
                 raise ValueError
         except (binascii.Error, ValueError) as error:
+            shown = shown_url(text) if "://" in text else f"{word[:24]}…"
             raise InvalidValueError(
-                f"{word[:24]}… is no whole invitation; copy all of the line that the founder sent"
+                f"{shown} is no whole invitation; copy all of the line that the founder sent"
             ) from error
         return Invitation(name, url, raw[:20], raw[20 : 20 + SECRET_BYTES])
 
