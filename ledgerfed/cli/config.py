@@ -71,32 +71,43 @@ def config_propose(
 
     after = read_federation_file(following)
     with owned(directory, rpc) as (file, ledger, signer):
-        try:
-            if after.federation != file.federation:
-                raise InvalidValueError("it is for another federation")
-            file.config.require_successor(after.config)
-        except InvalidValueError as error:
-            raise ConfigurationError(f"{following} cannot be the next epoch: {error}") from error
+        require_next_epoch(following, after, file)
         announce(following, after, ledger, signer, as_json=as_json)
 
 
+def require_next_epoch(path: Path, after: FederationFile, file: FederationFile) -> None:
+    """Raise ConfigurationError unless `after`, the federation file at `path`, may follow `file`."""
+    try:
+        if after.federation != file.federation:
+            raise InvalidValueError("it is for another federation")
+        file.config.require_successor(after.config)
+    except InvalidValueError as error:
+        raise ConfigurationError(f"{path} cannot be the next epoch: {error}") from error
+
+
 def announce(
-    path: Path, after: FederationFile, ledger: LedgerGateway, signer: Signer, *, as_json: bool
+    path: Path,
+    after: FederationFile,
+    ledger: LedgerGateway,
+    signer: Signer,
+    *,
+    as_json: bool,
+    command: str = "up",
 ) -> None:
-    """Propose the epoch that follows the federation file at `path`, and say what members do now."""
-    change, epoch = _change(ledger.members(), after), ledger.state().epoch + 1
+    """Propose the epoch of the federation file at `path`, and say how members give it to their `command`."""
+    change, epoch = change_to(ledger.members(), after), ledger.state().epoch + 1
     mined = ledger.propose(signer, epoch, change)
     document = {
         "epoch": epoch,
         "change_hash": "0x" + change.hash().hex(),
         "config_hash": "0x" + change.config_hash.hex(),
         "indices": list(change.indices),
-        **_mined(mined),
+        **mined_keys(mined),
     }
     lines = [
         f"announced epoch {epoch} in block {mined.block_number}: {len(change.indices)} changes of the "
         f"registry, committee {', '.join(map(str, change.committee))}",
-        f"give {path} to every member, who runs: ledgerfed up --next {path}",
+        f"give {path} to every member, who runs: ledgerfed {command} --next {path}",
     ]
     emit(document, as_json=as_json, lines=lines)
 
@@ -114,7 +125,7 @@ def owner_propose(
     """
     named = from_hex("the successor", successor.lower(), 20)
     with owned(directory, rpc) as (_, ledger, signer):
-        _tell_owner(ledger, ledger.propose_owner(signer, named), as_json=as_json)
+        tell_owner(ledger, ledger.propose_owner(signer, named), as_json=as_json)
 
 
 @owner_app.command("accept")
@@ -128,16 +139,21 @@ def owner_accept(
     Example: ledgerfed owner accept --dir south
     """
     with owned(directory, rpc) as (_, ledger, signer):
-        _tell_owner(ledger, ledger.accept_ownership(signer), as_json=as_json)
+        tell_owner(ledger, ledger.accept_ownership(signer), as_json=as_json)
 
 
-def _tell_owner(ledger: LedgerGateway, mined: MinedTransaction, *, as_json: bool) -> None:
-    document = {"owner": _shown(ledger.owner()), "successor": _shown(ledger.successor()), **_mined(mined)}
+def tell_owner(ledger: LedgerGateway, mined: MinedTransaction, *, as_json: bool) -> None:
+    """Print who owns the federation after a transaction, and who is named as the next owner."""
+    document = {
+        "owner": shown_address(ledger.owner()),
+        "successor": shown_address(ledger.successor()),
+        **mined_keys(mined),
+    }
     said = f"owner {document['owner']}; named as the next one: {document['successor'] or 'nobody'}"
     emit(document, as_json=as_json, lines=[said])
 
 
-def _change(members: tuple[bytes, ...], after: FederationFile) -> Change:
+def change_to(members: tuple[bytes, ...], after: FederationFile) -> Change:
     """Return what leads from the members on chain to those of a federation file."""
     wanted = [peer.address for peer in after.members]
     if len(wanted) < len(members):
@@ -157,25 +173,35 @@ def _change(members: tuple[bytes, ...], after: FederationFile) -> Change:
 def owned(directory: Path, rpc: str | None) -> Iterator[tuple[FederationFile, LedgerGateway, Signer]]:
     """Yield a member's federation, its contract with an outbox on disk, and who signs."""
     from ledgerfed.cli.workspace import chain_of
-    from ledgerfed.ledger.gateway import LedgerGateway
-    from ledgerfed.store import open_store
 
     require_home(directory)
     file, signer = require_founded(directory), own_signer(directory)
+    with chain_of(directory, rpc) as url, owned_contract(url, file, signer, directory / "owner") as ledger:
+        yield file, ledger, signer
+
+
+@contextmanager
+def owned_contract(url: str, file: FederationFile, signer: Signer, outbox: Path) -> Iterator[LedgerGateway]:
+    """Yield a federation's contract, with an outbox in that directory; NotFoundError: it has no owner."""
+    from ledgerfed.ledger.gateway import LedgerGateway
+    from ledgerfed.store import open_store
+
     place = file.federation
-    with chain_of(directory, rpc) as url, open_store(directory / "owner") as store:
+    with open_store(outbox) as store:
         ledger = LedgerGateway.connect(url, place.contract, store.outbox, chain_id=place.chain_id)
         if not any(ledger.owner()):
             raise NotFoundError("this federation has no owner, so it never changes")
         ledger.reconcile(signer.address)
-        yield file, ledger, signer
+        yield ledger
 
 
-def _mined(mined: MinedTransaction) -> dict[str, Any]:
+def mined_keys(mined: MinedTransaction) -> dict[str, Any]:
+    """Return the JSON keys that tell of a transaction."""
     return {"transaction": "0x" + mined.hash.hex(), "block": mined.block_number, "gas": mined.gas_used}
 
 
-def _shown(address: bytes) -> str | None:
+def shown_address(address: bytes) -> str | None:
+    """Return an address in hex, None for the zero address."""
     return "0x" + address.hex() if any(address) else None
 
 

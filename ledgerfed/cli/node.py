@@ -23,15 +23,16 @@ from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import DEMO_CHAIN_IDS, Signer, require_key_fits_chain
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.models import load_family
+from ledgerfed.models import Family, load_family
+from ledgerfed.network import Links
 from ledgerfed.network.peers_note import PeersNote
 from ledgerfed.network.zenoh_transport import ZenohTransport
-from ledgerfed.node import FederationFile, NodeAgent, NodeService, Ports
+from ledgerfed.node import FederationFile, NodeAgent, NodeService, Ports, Progress
 from ledgerfed.node.anchoring import Anchoring
 from ledgerfed.node.chain_copy import BLOCKS, ChainCopy
 from ledgerfed.node.federation_file import FOUNDED, AddressBook, own_index, peers_of, read_federation_file
 from ledgerfed.node.member import MemberData, continued, signed_statement
-from ledgerfed.node.own_rows import read_table
+from ledgerfed.node.own_rows import Reading, read_table
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store import open_store
@@ -61,26 +62,60 @@ class Run:
     following: tuple[Path, ...] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class Equipment:
+    """What a node runs with; `of` takes it from a member's directory.
+
+    `file` is the federation file at `path`, and `rows` reads the member's rows. With `data` the node keeps
+    forecasts and shows its page. The others are as in `Startup`.
+    """
+
+    path: Path
+    file: FederationFile
+    signer: Signer
+    rows: Callable[[], Reading]
+    family: Family
+    rpc: str
+    url: str | None
+    bind: str | None
+    news_rows: int
+    links: Links | None = None
+    anchor_chain: str = ""
+    data: MemberData | None = None
+
+    @classmethod
+    def of(cls, home: Path, startup: Startup) -> Equipment:
+        """Return what the node of a directory that `up` or `join` has made runs with."""
+        file, family = read_federation_file(home / FOUNDED), load_family(startup.family)
+        rows = partial(read_table, startup.source, Basis.from_bytes(file.config.basis))
+        return cls(
+            *(home / FOUNDED, file, own_signer(home), rows, family),
+            *(startup.rpc, startup.url, startup.bind, startup.news_rows, startup.links, startup.anchor_chain),
+            MemberData(startup.source, horizon=startup.horizon),
+        )
+
+
 def run_node(
     home: Path,
-    startup: Startup,
+    startup: Startup | Equipment,
     run: Run,
     *,
     as_json: bool,
     duties: Callable[[LedgerGateway, Signer], Callable[[], None]] = lambda *_: lambda: None,
+    say: Teller | None = None,
+    show: Callable[[Progress], None] | None = None,
 ) -> int:
     """Run the node of a directory until it is interrupted, or its rounds are over; return the exit code.
 
-    `duties` returns what its owner does on the chain besides, after each look at it.
+    `duties` returns what its owner does on the chain besides, after each look at it. `say` and `show` replace
+    the usual ways to tell of the process and of its steps.
     """
-    say = Teller(as_json=as_json)
+    say = say or Teller(as_json=as_json)
     if as_json:
         log_as_json()
-    file = read_federation_file(home / FOUNDED)
-    following = _following(run, file)
-    family = load_family(startup.family)
-    rows = partial(read_table, startup.source, Basis.from_bytes(file.config.basis))
-    signer = own_signer(home)
+    own = startup if isinstance(startup, Equipment) else Equipment.of(home, startup)
+    file, signer = own.file, own.signer
+    following = following_files(run, file)
     require_key_fits_chain(signer, file.federation.chain_id)
     with ExitStack() as stack:
         store = stack.enter_context(open_store(home))
@@ -90,26 +125,20 @@ def run_node(
                 "back, or choose another directory with --dir"
             )
         contract, chain_id = file.federation.contract, file.federation.chain_id
-        copy = stack.enter_context(_copy(home, startup.rpc, chain_id))
-        await_chain(startup.rpc, say, partial(_answering, startup, file, signer, copy))
+        copy = stack.enter_context(_copy(home, own.rpc, chain_id))
+        await_chain(own.rpc, say, partial(_answering, own, copy))
         stop = stack.enter_context(until_told())
         looks = {"poll_interval": run.poll, "sleep": _sleeper(stop)}
-        ledger = LedgerGateway.connect(startup.rpc, contract, store.outbox, chain_id=chain_id, **looks)
+        ledger = LedgerGateway.connect(own.rpc, contract, store.outbox, chain_id=chain_id, **looks)
         for later in following:
             store.blobs.put(later.config.to_bytes())
-        members = ledger.members()
-        founded = file.config.hash(), {peer.address for peer in file.members}
-        if not ledger.state().epoch and founded != (ledger.config_hash(), {*members}):
-            raise ConfigurationError(
-                f"the contract was founded with other rules or members than {home / FOUNDED} names; "
-                "ask the founder for the right file"
-            )
+        members = checked_members(ledger, file, own.path)
         index = own_index(members, file, signer.address)
-        remember_chain(home, startup.rpc)
+        remember_chain(home, own.rpc)
         ledger.reconcile(signer.address)
         peers = peers_of(members, (file, *following))
-        who = file.federation, index, signer, peers, os.urandom(32), startup.url
-        transport = stack.enter_context(ZenohTransport(*who, bind=startup.bind, links=startup.links))
+        who = file.federation, index, signer, peers, os.urandom(32), own.url
+        transport = stack.enter_context(ZenohTransport(*who, bind=own.bind, links=own.links))
         transport.require_sound(MEET_SECONDS)
 
         def names() -> dict[int, str]:
@@ -118,26 +147,26 @@ def run_node(
         def awaited() -> dict[int, str]:
             return {index: name for index, name in names().items() if index in agent.awaited()}
 
-        tell = step_teller(say, lambda: agent.last_heard(), awaited)
+        tell = show or step_teller(say, lambda: agent.last_heard(), awaited)
         agent = NodeAgent(
             file.config,
             index,
             Ports(signer, ledger, transport, store.journal, store.blobs),
-            rows,
-            family,
+            own.rows,
+            own.family,
             file.deployed_in,
             on_progress=tell,
-            news_rows=startup.news_rows,
+            news_rows=own.news_rows,
             named=[f.validators for f in (file, *following)],
             statement=partial(signed_statement, home),
         )
-        book = AddressBook(transport, (home / FOUNDED, *run.following))
+        book = AddressBook(transport, (own.path, *run.following))
         note = PeersNote(home, transport)
         extra = duties(ledger, signer)
         if copy is not None:
             transport.serve(index, BLOCKS, copy.answer)
-        if startup.anchor_chain:
-            second = partial(AnchorChain, startup.anchor_chain, store=store.outbox)
+        if own.anchor_chain:
+            second = partial(AnchorChain, own.anchor_chain, store=store.outbox)
             stack.enter_context(Anchoring(agent.node, second).running())
 
         def look() -> None:
@@ -145,24 +174,39 @@ def run_node(
             if copy is not None:
                 copy.follow(agent.view.block)
             note.look(agent.under_way())
-            renewing.look(agent)
+            if renewing is not None:
+                renewing.look(agent)
             if transport.trouble is not None:
                 stop.set()
 
-        data = continued(home, MemberData(startup.source, horizon=startup.horizon))
-        renewing = Renewing(home, data, names, tell)
-        service = NodeService(agent, transport.wait, stop, run.poll, book.look, renewing.after_round, look)
+        renewing = None if own.data is None else Renewing(home, continued(home, own.data), names, tell)
+        service = NodeService(agent, transport.wait, stop, run.poll, book.look, on_look=look)
         where = "dialling others" if transport.url is None else f"listening on {transport.url}"
         said = f"node {index} of {len(file.members)} in the federation {to_hex(contract)}, {where}"
         about = {"node": index, "contract": to_hex(contract), "chain_id": chain_id}
+        about |= {"address": to_hex(signer.address), "block": ledger.block_number()}
         say("started", said, **about, listening=transport.url)
-        stack.enter_context(page_of_node(home, startup.rpc, say, browser=run.page))
+        if renewing is not None:
+            service.on_certified = renewing.after_round
+            stack.enter_context(page_of_node(home, own.rpc, say, browser=run.page))
         service.run(run.rounds)
         transport.require_sound()
         if not stop.is_set():
             stop.wait(LINGER_SECONDS)
             return 0
     return INTERRUPTED
+
+
+def checked_members(ledger: LedgerGateway, file: FederationFile, path: Path) -> tuple[bytes, ...]:
+    """Return the members on chain; ConfigurationError: the first epoch is not that of the file at `path`."""
+    members = ledger.members()
+    founded = file.config.hash(), {peer.address for peer in file.members}
+    if not ledger.state().epoch and founded != (ledger.config_hash(), {*members}):
+        raise ConfigurationError(
+            f"the contract was founded with other rules or members than {path} names; "
+            "ask the founder for the right file"
+        )
+    return members
 
 
 def await_chain(
@@ -197,21 +241,20 @@ def _copy(home: Path, rpc: str, chain_id: int) -> Iterator[ChainCopy | None]:
 
 
 @contextmanager
-def _answering(
-    startup: Startup, file: FederationFile, signer: Signer, copy: ChainCopy | None
-) -> Iterator[None]:
+def _answering(node: Equipment, copy: ChainCopy | None) -> Iterator[None]:
     """Hand out the copy while the chain is away: whoever runs it may be waiting for just that."""
+    file, signer = node.file, node.signer
     own = next((index for index, peer in enumerate(file.members) if peer.address == signer.address), None)
     if copy is None or own is None:
         yield
         return
-    who = file.federation, own, signer, file.members, os.urandom(32), startup.url
-    with ZenohTransport(*who, bind=startup.bind, links=startup.links) as transport:
+    who = file.federation, own, signer, file.members, os.urandom(32), node.url
+    with ZenohTransport(*who, bind=node.bind, links=node.links) as transport:
         transport.serve(own, BLOCKS, copy.answer)
         yield
 
 
-def _following(run: Run, file: FederationFile) -> tuple[FederationFile, ...]:
+def following_files(run: Run, file: FederationFile) -> tuple[FederationFile, ...]:
     """Return the federation files of epochs to come: their rules and peers must be known when they begin."""
     files = tuple(read_federation_file(path) for path in run.following)
     for path, later in zip(run.following, files, strict=True):

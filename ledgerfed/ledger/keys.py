@@ -21,6 +21,8 @@ DEMO_CHAIN_IDS = (31337, 1337)
 _GROUP_ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
 SCRYPT_WORK = 2
 """Of scrypt: it slows down who guesses passwords, and nobody guesses 32 random bytes."""
+CHOSEN_PASSWORD_WORK = 1 << 18
+"""For a password that a person has chosen; geth's standard."""
 _ACCOUNTS = bytes.fromhex(
     """
     f39fd6e51aad88f6f4ce6ab8827279cfffb92266 70997970c51812dc3a010c7d01b50e0d17dc79c8
@@ -126,10 +128,10 @@ def require_key_fits_chain(signer: Signer, chain_id: int) -> None:
         )
 
 
-def write_keystore(path: Path, private_key: bytes, password: str) -> bytes:
+def write_keystore(path: Path, private_key: bytes, password: str, work: int = SCRYPT_WORK) -> bytes:
     """Write a key encrypted to a new file of mode 0600; return its address.
 
-    The password must be random: nothing slows down who tries many (SCRYPT_WORK).
+    With the default `work` of scrypt the password must be random: nothing slows down who tries many.
 
     Raises:
         ConfigurationError: the file exists or cannot be made; a key is never overwritten.
@@ -137,7 +139,7 @@ def write_keystore(path: Path, private_key: bytes, password: str) -> bytes:
     from eth_account import Account
 
     address = address_of(private_key)
-    document = json.dumps(Account.encrypt(private_key, password, kdf="scrypt", iterations=SCRYPT_WORK))
+    document = json.dumps(Account.encrypt(private_key, password, kdf="scrypt", iterations=work))
     try:
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     except FileExistsError as error:

@@ -26,7 +26,7 @@ from enum import IntEnum
 from struct import Struct
 from typing import Annotated, Final
 
-from ledgerfed.errors import InvalidValueError, VerificationError
+from ledgerfed.errors import InvalidValueError, NewerVersionError, VerificationError
 from ledgerfed.network.peer import PASS_BYTES
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.federation import Federation
@@ -85,7 +85,17 @@ def write_credentials(envelope: Envelope, signature: bytes) -> bytes:
 
 
 def read_credentials(raw: bytes) -> tuple[Envelope, bytes]:
-    """Parse what `write_credentials` returns; the signature is not checked here."""
+    """Parse what `write_credentials` returns; the signature is not checked here.
+
+    Raises:
+        NewerVersionError: the envelope says that a later release wrote it.
+        InvalidValueError: it is malformed.
+    """
+    if raw and raw[0] > _VERSION:
+        raise NewerVersionError(
+            f"a message came in an envelope of version {raw[0]}, and this program knows versions up to "
+            f"{_VERSION}; if a member runs a later release, upgrade ledgerfed"
+        )
     is_whole = _HEAD.size < len(raw) <= _HEAD.size + MAX_TOPIC_BYTES
     if not is_whole or raw[0] != _VERSION or raw[1] >= len(Kind):
         raise InvalidValueError("the envelope is of another version, or cut off")

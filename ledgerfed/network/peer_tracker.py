@@ -22,7 +22,7 @@ from dataclasses import dataclass, field, replace
 from math import inf
 from typing import Any, Final
 
-from ledgerfed.errors import ConflictError, InvalidValueError, VerificationError
+from ledgerfed.errors import ConflictError, InvalidValueError, NewerVersionError, VerificationError
 from ledgerfed.network.envelope import (
     EVERYONE,
     Envelope,
@@ -104,7 +104,7 @@ class PeerTracker:
     def __init__(self, federation: Federation, index: int, peers: Sequence[Peer]) -> None:
         self.peers = tuple(peers)
         self._federation, self._index = federation, index
-        self._lock = threading.RLock()
+        self._lock, self._first_newer = threading.RLock(), threading.Lock()
         self._known: defaultdict[bytes, _Known] = defaultdict(_Known)
         self._waits: defaultdict[int, float] = defaultdict(lambda: 1.0)
 
@@ -114,6 +114,11 @@ class PeerTracker:
             said = {peer.address: peer for peer in self.peers}
             self.peers = tuple(_merged(said.get(peer.address, peer), peer) for peer in peers)
 
+    def set_pass(self, member: Peer) -> None:
+        """Record the pass of a member that had none."""
+        with self._lock:
+            self.peers = tuple(_merged(p, member) if p.address == member.address else p for p in self.peers)
+
     def open(self, attachment: Any, payload: Any) -> tuple[Envelope, bytes]:
         """Return envelope and data of a message; the signature is checked before the data is read.
 
@@ -121,7 +126,12 @@ class PeerTracker:
         """
         if attachment is None or payload is None or len(payload) > MAX_MESSAGE_BYTES:
             raise InvalidValueError("no message")
-        envelope, signature = read_credentials(attachment.to_bytes())
+        try:
+            envelope, signature = read_credentials(attachment.to_bytes())
+        except NewerVersionError as error:
+            if self._first_newer.acquire(blocking=False):  # once: nobody has signed what the envelope says
+                _log.warning("%s", error)
+            raise
         if envelope.sender >= len(self.peers):
             raise VerificationError("the sender is no member")
         known, second = self._of(envelope.sender), int(time.monotonic())

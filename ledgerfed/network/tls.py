@@ -3,6 +3,7 @@
 Rules:
 - the TLS key is derived from the node key, so there is no second file to keep, back up or lose;
 - others need only its pass (`tls_pass`), the public key with the node key's signature;
+- where the federation file lacks a node's pass, its certificate carries it as a URI name (`pass_finder`);
 - a node trusts the TLS keys of members and of nobody else, in both directions (mutual TLS);
 - certificates are X.509 (RFC 5280), signed by their own key, and made at each start. They never expire: a
   member that leaves the federation is no longer trusted from then on.
@@ -13,6 +14,7 @@ TLS needs a curve that browsers use (RFC 8446, section 9.1), and the node key is
 from __future__ import annotations
 
 import base64
+import re
 from collections.abc import Iterable
 from functools import lru_cache
 from ipaddress import ip_address
@@ -24,11 +26,12 @@ from Crypto.Signature import DSS
 from Crypto.Util.asn1 import DerBitString, DerInteger, DerObject, DerObjectId, DerOctetString, DerSequence
 
 from ledgerfed.errors import InvalidValueError, VerificationError
-from ledgerfed.network.peer import PUBLIC_BYTES, Signs, pass_digest
+from ledgerfed.network.peer import PASS_BYTES, PUBLIC_BYTES, Signs, pass_digest
 from ledgerfed.protocol.hashing import keccak
 
 _ORDER: Final = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551
 _SECRET: Final = b"ledgerfed secret of the TLS key"
+_PASS_URI: Final = b"ledgerfed:pass:"
 _ECDSA_SHA256: Final = DerSequence([DerObjectId("1.2.840.10045.4.3.2")])
 _COMMON_NAME, _ALTERNATIVE_NAME = DerObjectId("2.5.4.3"), DerObjectId("2.5.29.17")
 _OCTETS, _UTF8, _SEQUENCE, _SET, _TIME = 4, 12, 16, 17, 24
@@ -43,9 +46,13 @@ class TlsKey:
         self.public: bytes = self._key.public_key().export_key(format="SEC1", compress=True)
         self.vouched = self.public + signer.sign_digest(pass_digest(self.public))
 
-    def configuration(self, host: str, trusted: Iterable[bytes]) -> dict[str, object]:
-        """Return zenoh's settings for links with the owners of the `trusted` passes, and with nobody else."""
-        body, keys = _certificate_body(self.public, host), {p[:PUBLIC_BYTES] for p in trusted}
+    def configuration(self, host: str, trusted: Iterable[bytes], *, shows: bool = False) -> dict[str, object]:
+        """Return zenoh's settings for links with the owners of the `trusted` passes, and with nobody else.
+
+        A certificate that `shows` the pass tells whoever connects which member this is.
+        """
+        body = _certificate_body(self.public, host, self.vouched if shows else None)
+        keys = {p[:PUBLIC_BYTES] for p in trusted}
         own = _pem("CERTIFICATE", _signed(body, self.sign(body.encode())))
         key = _pem("PRIVATE KEY", self._key.export_key(format="DER", use_pkcs8=True))
         roots = b"".join(_pem("CERTIFICATE", _anchor(public)) for public in sorted(keys))
@@ -72,13 +79,21 @@ def require_signed(public: bytes, data: bytes, signature: bytes) -> None:
         raise VerificationError(f"the key 0x{public.hex()} has not signed this") from error
 
 
+def shown_pass(certificate: bytes) -> bytes:
+    """Return the pass in a certificate (DER), unchecked; VerificationError: it shows none."""
+    found = re.search(_PASS_URI + b"([0-9a-f]{%d})" % (2 * PASS_BYTES), certificate)
+    if found is None:
+        raise VerificationError("the certificate shows no pass")
+    return bytes.fromhex(found[1].decode())
+
+
 @lru_cache(maxsize=1024)
 def _anchor(public: bytes) -> bytes:
     """Return a certificate that marks a key as trusted; only name and key count, not the signature."""
     return _signed(_certificate_body(public, "localhost"), b"")
 
 
-def _certificate_body(public: bytes, host: str) -> DerSequence:
+def _certificate_body(public: bytes, host: str, vouched: bytes | None = None) -> DerSequence:
     """Return the part of a certificate that is signed: RFC 5280, section 4.1."""
     try:
         point = ECC.import_key(public, curve_name="P-256").export_key(format="DER")
@@ -90,7 +105,8 @@ def _certificate_body(public: bytes, host: str) -> DerSequence:
         reached = DerObject(_OCTETS, ip_address(host).packed, implicit=7)
     except ValueError:
         reached = DerObject(_OCTETS, host.encode("idna"), implicit=2)
-    names = DerSequence([_ALTERNATIVE_NAME, DerOctetString(DerSequence([reached]).encode())])
+    shown = [] if vouched is None else [DerObject(_OCTETS, _PASS_URI + vouched.hex().encode(), implicit=6)]
+    names = DerSequence([_ALTERNATIVE_NAME, DerOctetString(DerSequence([reached, *shown]).encode())])
     return DerSequence(
         [
             DerInteger(2, explicit=0),

@@ -40,6 +40,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
 
 if TYPE_CHECKING:
+    from ledgerfed.network.pass_finder import PassFinder
     from ledgerfed.network.tls import TlsKey
 
 REQUEST_SECONDS: Final = 5.0
@@ -62,7 +63,7 @@ class ZenohTransport(InProcessTransport):
 
     `peers` are all members by registry index, this node included; `session` are 32 random bytes, others in
     each run. Others can connect to this node at `url`; None: it only connects to others. It listens at `bind`
-    (HOST:PORT) if that is another address.
+    (HOST:PORT, or a URL) if that is another address.
     """
 
     def __init__(
@@ -82,9 +83,10 @@ class ZenohTransport(InProcessTransport):
         super().__init__()
         self.inbox, self.url = self._inboxes.setdefault(index, Inbox()), url
         self._federation, self._index, self._signer, self._session = federation, index, signer, session
-        self._listen = url if url is None or bind is None else f"{urlsplit(url).scheme}://{bind}"
+        self._listen = _listening(url, bind)
         self._links = links or Links()
         self._tls: TlsKey | None = None
+        self._passes: PassFinder | None = None
         self._began, self._counter = time.monotonic(), Counter()
         self._peers = PeerTracker(federation, index, peers)
         self.trouble: LedgerFedError | None = None
@@ -270,7 +272,7 @@ class ZenohTransport(InProcessTransport):
         near = {urls[index] for some in choices for index in self._links.neighbours(self._index, some)}
         contacts = {known.partition("#")[0] for known in self._links.contacts}
         dial = tuple(sorted({url for url in (*near, *contacts, before) if url} - {self.url or ""}))
-        if not any(url.startswith(TLS) for url in (self.url or "", *dial)):
+        if not any(url.startswith(TLS) for url in (self._listen or "", *dial)):
             return Plan(self._listen, dial)
         if self._tls is None:
             from ledgerfed.network.tls import TlsKey  # reading it takes a tenth of a second
@@ -278,7 +280,22 @@ class ZenohTransport(InProcessTransport):
             self._tls = TlsKey(self._signer)
         trusted = [peer.tls for peer in peers if peer.tls is not None] + self._links.trusted()
         host = urlsplit(self.url or "").hostname or "localhost"
-        return Plan(self._listen, dial, self._tls.configuration(host, trusted))
+        is_unknown = peers[self._index].tls is None
+        settings = self._tls.configuration(host, [self._tls.vouched, *trusted], shows=is_unknown)
+        return Plan(self._listen, dial, settings)
+
+    def _find_passes(self) -> None:
+        """Ask for the passes that no file has told, if this node has encrypted links."""
+
+        def found(member: Peer) -> None:
+            self._peers.set_pass(member)
+            self._news.set()
+
+        if self._tls is not None:
+            from ledgerfed.network.pass_finder import PassFinder
+
+            self._passes = self._passes or PassFinder(self._index, found)
+            self._passes.look(self._peers.peers)
 
     def _watch(self) -> None:
         """Keep up the links, and ask all members regularly to introduce themselves."""
@@ -289,6 +306,7 @@ class ZenohTransport(InProcessTransport):
                 self._wire.follow(self._plan())
             except ConfigurationError as error:  # a session that died may hold the port while it is there
                 self.trouble = self.trouble or error
+            self._find_passes()
             now = time.monotonic()
             if now - asked >= REQUEST_SECONDS:
                 self._peers.note_silence(asked)
@@ -299,6 +317,13 @@ class ZenohTransport(InProcessTransport):
                 self._closed.wait(SETTLE_SECONDS)
                 self._news.clear()
                 pause, asked = FIRST_PAUSE, -inf
+
+
+def _listening(url: str | None, bind: str | None) -> str | None:
+    """Return the URL at which a node listens, None if it does not."""
+    if bind is not None and "://" in bind:
+        return bind
+    return url if url is None or bind is None else f"{urlsplit(url).scheme}://{bind}"
 
 
 def _answer_digest(question: bytes, answer: bytes) -> bytes:

@@ -56,18 +56,7 @@ class FederationFile(Record):
     def __post_init__(self) -> None:
         require_range("deployed_in", self.deployed_in, 0, (1 << 53) - 1)
         require_hash("the genesis transcript", self.genesis_transcript)
-        committee, addresses = self.config.committee, [peer.address for peer in self.members]
-        if not committee[-1] < len(addresses) <= self.config.capacity:
-            raise InvalidValueError(
-                f"a federation with the committee {list(committee)} and trees of depth "
-                f"{self.config.depth} has {committee[-1] + 1} to {self.config.capacity} members, "
-                f"got {len(addresses)}"
-            )
-        if any(addresses[index] == VACANT for index in committee):
-            raise InvalidValueError("a committee member has left; choose another committee")
-        present = [address for address in addresses if address != VACANT]
-        if len(set(present)) != len(present):
-            raise InvalidValueError("two members have the same address; each node needs a key of its own")
+        require_members(self.config, self.members)
 
     @property
     def config(self) -> FederationConfig:
@@ -112,6 +101,22 @@ class FederationFile(Record):
             raise InvalidValueError(f"not a JSON document: {error}") from error
         _require_known(loose, source)
         return FederationFile.from_document(parse_canonical(canonical_json(loose)))
+
+
+def require_members(config: FederationConfig, members: Sequence[Peer]) -> None:
+    """Raise InvalidValueError unless these may be the members of a federation with this configuration."""
+    committee, addresses = config.committee, [peer.address for peer in members]
+    if not committee[-1] < len(addresses) <= config.capacity:
+        raise InvalidValueError(
+            f"a federation with the committee {list(committee)} and trees of depth "
+            f"{config.depth} has {committee[-1] + 1} to {config.capacity} members, "
+            f"got {len(addresses)}"
+        )
+    if any(addresses[index] == VACANT for index in committee):
+        raise InvalidValueError("a committee member has left; choose another committee")
+    present = [address for address in addresses if address != VACANT]
+    if len(set(present)) != len(present):
+        raise InvalidValueError("two members have the same address; each node needs a key of its own")
 
 
 def read_federation_file(path: Path) -> FederationFile:

@@ -1,0 +1,55 @@
+"""The rows of `ledgerfed node`: one panel, read once, and cut into the windows that --rows names."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.compat.panel_table import read_panel
+from ledgerfed.datasets.transit import load_transit
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
+from ledgerfed.exchange.basis import Basis
+from ledgerfed.node.federation_file import FederationFile
+from ledgerfed.node.own_rows import Reading
+from ledgerfed.node.walk import prepare
+from ledgerfed.series.panel import Panel
+from ledgerfed.series.split import split
+
+OF_TABLE: Final = "60,60,1"
+OF_STATION: Final = "60,60,365"
+"""The stations keep the demonstration's test year."""
+
+
+def read_rows(
+    file: FederationFile,
+    table: Path | None,
+    known_ahead: Collection[str],
+    station: str | None,
+    lengths: str | None,
+) -> Reading:
+    """Return the rows of a `table`, or of a `station` of the shipped data; `lengths` is --rows."""
+    if (table is None) == (station is None):
+        raise ConfigurationError("a node needs data: give --panel FILE, or --demo-station NAME to try it")
+    basis = Basis.from_bytes(file.config.basis)
+    panel = _station(str(station)) if table is None else read_panel(table, basis, known_ahead)
+    windows = split(panel, *_lengths(lengths or (OF_STATION if table is None else OF_TABLE)))
+    try:
+        return Reading((prepare(panel, windows, basis),))
+    except NotFoundError as error:
+        raise ConfigurationError(f"{panel.name} does not fit the federation's basis: {error}") from error
+
+
+def _station(name: str) -> Panel:
+    panels = {panel.name: panel for panel in load_transit()}
+    if name not in panels:
+        raise NotFoundError(f"no station {name!r}; there are {', '.join(panels)}")
+    return panels[name]
+
+
+def _lengths(text: str) -> tuple[int, int, int]:
+    try:
+        holdout, train, test = (int(part) for part in text.split(","))
+    except ValueError as error:
+        raise InvalidValueError(f"rows are three numbers, holdout,train,test, got {text!r}") from error
+    return holdout, train, test

@@ -1,0 +1,148 @@
+"""Starts today's node for `ledgerfed node`: finds its place in the federation, and claims its directory.
+
+As in the first release, a chain that does not answer at the start ends the command, every step is shown, and
+the node opens no port but that for its peers.
+"""
+
+from __future__ import annotations
+
+import json
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Final
+
+import typer
+
+from ledgerfed.cli.home import EARLIER, held
+from ledgerfed.cli.node import Equipment, Run, checked_members, run_node
+from ledgerfed.cli.output import emit
+from ledgerfed.cli.telling import Teller
+from ledgerfed.cli.workspace import connect
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.files import require_spared
+from ledgerfed.network import peers_note
+from ledgerfed.network.peer import TCP, TLS
+from ledgerfed.node.context import Progress
+from ledgerfed.node.federation_file import (
+    FOUNDED,
+    FederationFile,
+    own_index,
+    peers_of,
+    read_federation_file,
+    write_federation_file,
+)
+from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.store import chain_place
+from ledgerfed.store.directory_version import MARKER
+from ledgerfed.store.lock import locked
+from ledgerfed.store.workspace import DATABASE_FILE
+
+FIRST_LOCK: Final = "node.lock"
+"""What a running node of the first release holds."""
+_COLOURS: Final = {"certified": "green", "reverted": "yellow", "trouble": "red", "chain away": "red"}
+
+
+def own_place(
+    rpc: str,
+    path: Path,
+    files: Sequence[FederationFile],
+    address: bytes,
+    claimed: int | None,
+    listen: str | None,
+) -> tuple[str | None, str | None]:
+    """Return the URL of the member with this address, and the one where it listens if --listen says so.
+
+    `files` are the federation file at `path` and those of epochs to come; `claimed` is what --index says.
+    """
+    members = checked_members(connect(rpc, files[0]), files[0], path)
+    index, peers = own_index(members, files[0], address), peers_of(members, files)
+    if claimed not in (None, index):
+        raise ConfigurationError(
+            f"{to_hex(address)} is member {index}, not {claimed}; give --index {index}, or another key"
+        )
+    url = peers[index].url
+    if listen is None:
+        if url is None:
+            raise ConfigurationError(f"{path} names no URL for this node; give --listen HOST:PORT")
+        return url, None
+    host, _, port = listen.rpartition(":")
+    if not host or not port.isdecimal():
+        raise InvalidValueError(f"--listen wants HOST:PORT, got {listen!r}")
+    like = [url] if url else [peer.url for peer in peers if peer.url]
+    scheme = TLS if any(known.startswith(TLS) for known in like) else TCP
+    if scheme == TLS and url is None and peers[index].tls is None:
+        sys.stderr.write(
+            f"members with https URLs cannot let this node in: write its URL into everybody's {path.name}\n"
+        )
+    host = host.strip("[]")
+    return url, f"{scheme}://{f'[{host}]' if ':' in host else host}:{port}"
+
+
+def run_in(directory: Path, own: Equipment, run: Run, inputs: Sequence[Path | None], *, as_json: bool) -> int:
+    """Run the node in a directory, and return the exit code; `inputs` are the other files that it read."""
+    written = [directory / name for name in (peers_note.FILE, chain_place.FILE, MARKER, DATABASE_FILE)]
+    require_spared([own.path, *run.following, *inputs], written, "move it, or choose another --dir")
+    with claimed_directory(directory, own.file):
+        say, show = _StartOnStdout(as_json), None if as_json else _show
+        return run_node(directory, own, run, as_json=as_json, say=say, show=show)
+
+
+@contextmanager
+def claimed_directory(directory: Path, file: FederationFile) -> Iterator[None]:
+    """Hold a directory for the federation of `file`, and leave that file there for `serve` and `audit`.
+
+    ConfigurationError: another process runs the node, or the directory is another federation's.
+    """
+    with held(directory), _first_lock(directory):
+        if federation_of(directory) not in (None, file.federation):
+            raise ConfigurationError(f"{directory} belongs to another federation; choose another with --dir")
+        if not (directory / FOUNDED).exists():
+            write_federation_file(directory / FOUNDED, file)
+        yield
+
+
+def federation_of(directory: Path) -> Federation | None:
+    """Return the federation that a directory of any release belongs to; None for a new directory."""
+    if (directory / FOUNDED).exists():
+        return read_federation_file(directory / FOUNDED).federation
+    try:
+        record = json.loads((directory / EARLIER).read_bytes())
+        return Federation.from_document({key: record[key] for key in ("chain_id", "contract")})
+    except FileNotFoundError:
+        return None
+    except (ValueError, KeyError, TypeError) as error:
+        raise ConfigurationError(
+            f"{directory / EARLIER} names no federation ({error!r:.100}); bring it back, or choose another "
+            "directory with --dir"
+        ) from error
+
+
+@contextmanager
+def _first_lock(directory: Path) -> Iterator[None]:
+    with ExitStack() as stack:
+        try:
+            stack.enter_context(locked(directory / FIRST_LOCK, wait=False))
+        except BlockingIOError as error:
+            raise ConfigurationError(
+                f"another process runs the node of {directory}; stop it first"
+            ) from error
+        yield
+
+
+class _StartOnStdout(Teller):
+    """Prints the line of the start on stdout, where scripts wait for it."""
+
+    def __call__(self, event: str, text: str, **fields: object) -> None:
+        if event == "started" and not self.as_json:
+            emit({}, as_json=False, lines=[text])
+        else:
+            super().__call__(event, text, **fields)
+
+
+def _show(progress: Progress) -> None:
+    gas = f"  {progress.gas:,} gas" if progress.gas else ""
+    line = f"round {progress.round:>4}  {progress.step:<12} {progress.detail}{gas}"
+    typer.secho(line, fg=_COLOURS.get(progress.step), err=True)
