@@ -57,7 +57,7 @@ def write_backup(output: Path, home: Path, address: str, decisions: Path) -> lis
     with tempfile.TemporaryDirectory(prefix=".", dir=output.parent) as scratch:
         draft = Path(scratch, "backup")
         draft.touch(mode=0o600)
-        with zipfile.ZipFile(draft, "w", zipfile.ZIP_DEFLATED) as archive:
+        with zipfile.ZipFile(draft, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
             archive.writestr(ABOUT, json.dumps({"format": FORMAT, "address": address}, indent=1))
             for name, path in _files(home, Path(scratch)):
                 if not (output.exists() and path.samefile(output)):
