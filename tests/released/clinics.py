@@ -1,0 +1,178 @@
+"""The tutorial's four clinics as processes, each run by today's program or by a released one."""
+
+from __future__ import annotations
+
+import io
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tarfile
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from pathlib import Path
+
+from command_line import PROGRAM
+from node_processes import Running
+from ports import reserved_port
+
+ROOT = Path(__file__).parents[2]
+FOUNDER, *PARTNERS = NAMES = ("north", "south", "east", "west")
+ROUND_SECONDS = 400.0
+"""Enough for a round that is given up and the one after it, on a busy machine."""
+
+
+@dataclass(frozen=True)
+class Program:
+    """One version of `ledgerfed`; `source` is where a released one is unpacked."""
+
+    source: Path | None = None
+
+    @property
+    def environment(self):
+        found = {"LEDGERFED_PRETRAINED": "", "OPENBLAS_NUM_THREADS": "1"}
+        if self.source is not None:
+            found["PYTHONPATH"] = os.pathsep.join(map(str, (self.source, self.source / "api")))
+        return found
+
+    def command(self, *arguments):
+        python, *rest = PROGRAM
+        return python, "-P", *rest, *map(str, arguments), "--json"  # -P: not the working directory's code
+
+    def start(self, *arguments):
+        return Running(*self.command(*arguments), **self.environment)
+
+    def __call__(self, *arguments):
+        """Run a command to its end, and return what it prints."""
+        surroundings = os.environ | self.environment
+        done = subprocess.run(self.command(*arguments), capture_output=True, text=True, env=surroundings)
+        assert done.returncode == 0, f"{arguments}: {done.stdout}{done.stderr}"
+        return json.loads(done.stdout.splitlines()[-1])
+
+
+TODAY = Program()
+
+
+def released(commit, place):
+    """Unpack a released commit from the repository's history into a new directory; return its program."""
+    taken = subprocess.run(["git", "-C", str(ROOT), "archive", commit], capture_output=True)
+    assert taken.returncode == 0, (
+        f"commit {commit} is not in the history of {ROOT}; use a whole clone (git fetch --unshallow): "
+        f"{taken.stderr.decode().strip()}"
+    )
+    with tarfile.open(fileobj=io.BytesIO(taken.stdout)) as archive:
+        archive.extractall(place, filter="data")
+    program = Program(place)
+    where = (PROGRAM[0], "-P", "-c", "import ledgerfed; print(ledgerfed.__file__)")
+    found = subprocess.check_output(where, text=True, env=os.environ | program.environment)
+    assert Path(found.strip()).is_relative_to(place), f"{found} is not the code of {commit}"
+    return program
+
+
+def founder_port():
+    """Return the first of the three neighbouring ports of a founder, all reserved."""
+    while True:
+        first = reserved_port()
+        try:
+            reserved_port(first + 1), reserved_port(first + 2)
+        except (OSError, OverflowError):
+            continue
+        return first
+
+
+@dataclass
+class Clinics:
+    """A folder with four tables, federation.toml, and a node's directory for each of `NAMES`."""
+
+    folder: Path
+    nodes: dict[str, Running] = field(default_factory=dict)
+
+    @property
+    def decisions(self):
+        return self.folder / "federation.toml"
+
+    def found(self, program):
+        """Go through the tutorial of a released program, until the federation is founded."""
+        founder = ("--dir", self.folder / FOUNDER, "--file", self.decisions)
+        for name in NAMES:
+            shutil.copy(program.source / "docs" / "tutorial" / f"{name}.csv", self.folder)
+        program("init", self.folder / "north.csv", "--target", "visits", "--file", self.decisions)
+        address = f'address = "127.0.0.1:{founder_port()}"'
+        self.decisions.write_text(re.sub('(?m)^address = "[^"]*"', address, self.decisions.read_text()))
+        self.start(FOUNDER, program).expect(lambda line: line["event"] == "partners", ROUND_SECONDS)
+        for name, line in program("invite", *PARTNERS, *founder)["invitations"].items():
+            own = ("--data", self.folder / f"{name}.csv", "--dir", self.folder / name)
+            self.nodes[name] = program.start("join", line.split()[-1], *own)
+        for name in PARTNERS:
+            self._told(FOUNDER, f"{name} asks to join")
+        program("approve", *PARTNERS, "--yes", *founder)
+
+    def start(self, name, program):
+        """Run a member's node, after Ctrl-C to the one that runs."""
+        if name in self.nodes:
+            self.nodes[name].end()
+        decided = ("--file", self.decisions) if name == FOUNDER else ()
+        self.nodes[name] = program.start("up", "--dir", self.folder / name, *decided)
+        return self.nodes[name]
+
+    def await_started(self):
+        for node in self.nodes.values():
+            node.expect(lambda line: line["event"] == "started", ROUND_SECONDS)
+
+    def await_round(self, after):
+        """Wait until all forecast with the model of a round later than `after`; return its number."""
+        deadline = time.monotonic() + ROUND_SECONDS
+        while True:
+            first, *others = (self._newest(name) for name in NAMES)
+            if first[0] > after and all(other == first for other in others):
+                return first[0]
+            last = {name: (node.said[-4:], node.errors[-4:]) for name, node in self.nodes.items()}
+            assert all(node.process.poll() is None for node in self.nodes.values()), f"one ended: {last}"
+            assert time.monotonic() < deadline, f"no round after {after} was certified: {last}"
+            time.sleep(0.2)
+
+    def pass_days(self, days):
+        """Fill in each table's next days as a week before, plus two visits, and plan as many days more."""
+        for name in NAMES:
+            table = self.folder / f"{name}.csv"
+            separator, written = (";", "%d.%m.%Y") if name == "south" else (",", "%Y-%m-%d")
+            rows = [line.split(separator) for line in table.read_text().splitlines()]
+            for at in [at for at, row in enumerate(rows) if not row[1]][:days]:
+                rows[at][1] = str(int(rows[at - 7][1]) + 2)
+                day = datetime.strptime(rows[-1][0], written) + timedelta(days=1)
+                rows.append([day.strftime(written), "", "0"])
+            draft = table.with_suffix(".draft")
+            draft.write_text("".join(separator.join(row) + "\n" for row in rows))
+            draft.replace(table)
+
+    def stop(self):
+        """Press Ctrl-C everywhere; the founder, who runs the chain, is last."""
+        for name in sorted(self.nodes, key=lambda name: name == FOUNDER):
+            self.nodes.pop(name).end()
+
+    def _told(self, name, words):
+        self.nodes[name].expect(lambda line: words in line.get("detail", ""), ROUND_SECONDS)
+
+    def _newest(self, name):
+        """Return the newest round whose forecasts a member has kept, and its model."""
+        record = self.folder / name / "member.json"
+        data = json.loads(record.read_text()) if record.exists() else {}
+        number = data.get("round") or 0
+        is_kept = any((self.folder / name / "forecasts").glob(f"round-*{number}.csv"))
+        return (number, data["model"]) if number and is_kept else (0, None)
+
+
+@contextmanager
+def running(folder) -> Iterator[Clinics]:
+    """Yield the clinics of a folder, and kill their nodes at the end."""
+    clinics = Clinics(folder)
+    try:
+        yield clinics
+    finally:
+        for node in clinics.nodes.values():
+            node.end(signal.SIGKILL)

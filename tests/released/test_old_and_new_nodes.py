@@ -1,0 +1,75 @@
+"""A federation of f92c6ee goes on with today's program: all at once, from backups, or node by node."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+from released.clinics import FOUNDER, NAMES, TODAY, released, running
+from released.stored_clinics import BACKED_UP, answers, relocate, unpack
+
+from ledgerfed.store.directory_version import MARKER
+
+pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(1800)]
+
+
+def next_round(clinics, after):
+    clinics.await_started()
+    clinics.pass_days(1)
+    return clinics.await_round(after)
+
+
+def audited(clinics):
+    """Return the rounds of the founder's bundle by number, as today's program verifies them."""
+    bundle = clinics.folder / "bundle.zip"
+    TODAY("audit", "export", "--dir", clinics.folder / FOUNDER, "-o", bundle)
+    report = TODAY("audit", "verify", bundle)
+    assert report["passed"]
+    return {entry["number"]: entry for entry in report["rounds"]}
+
+
+def require_stored_rounds(rounds):
+    for before in answers()["verify"]["rounds"]:
+        assert before.items() <= rounds[before["number"]].items()
+
+
+def test_the_stored_federation_goes_on(tmp_path):
+    unpack(tmp_path)
+    with running(tmp_path) as clinics:
+        for name in NAMES:
+            clinics.start(name, TODAY)
+        number = next_round(clinics, 2)
+        rounds = audited(clinics)
+    require_stored_rounds(rounds)
+    assert rounds[number]["admitted"] == [0, 1, 2, 3]
+
+
+def test_the_stored_federation_goes_on_from_its_backups(tmp_path):
+    port = unpack(tmp_path)
+    (tmp_path / "federation.toml").unlink()
+    for name in BACKED_UP:
+        shutil.rmtree(tmp_path / name)
+        TODAY("restore", tmp_path / f"{name}.backup", "--dir", tmp_path / name)
+    relocate(tmp_path, port)
+    with running(tmp_path) as clinics:
+        for name in NAMES:
+            clinics.start(name, TODAY)
+        number = next_round(clinics, 2)
+        rounds = audited(clinics)
+    require_stored_rounds(rounds)
+    assert rounds[number]["admitted"] == [0, 1, 2, 3]
+
+
+def test_nodes_are_upgraded_one_at_a_time(tmp_path):
+    old, folder, upgraded = released("f92c6ee", tmp_path / "program"), tmp_path / "clinics", set()
+    folder.mkdir()
+    with running(folder) as clinics:
+        clinics.found(old)
+        numbers = [clinics.await_round(0)]
+        for name in ("south", FOUNDER, "east", "west"):
+            clinics.start(name, TODAY)
+            upgraded.add(name)
+            numbers.append(next_round(clinics, numbers[-1]))
+            assert {name for name in NAMES if (folder / name / MARKER).exists()} == upgraded
+        rounds = audited(clinics)
+    assert [rounds[number]["admitted"] for number in numbers] == [[0, 1, 2, 3]] * 5

@@ -1,0 +1,83 @@
+"""The directories and backups of a federation of f92c6ee open, and say all that they said to f92c6ee."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+from node_processes import called
+from released.clinics import FOUNDER, TODAY
+from released.stored_clinics import BACKED_UP, answers, relocate, served, signed, unpack
+
+from ledgerfed.store import open_store
+
+pytestmark = pytest.mark.integration
+
+SAID = answers()
+REFITTED = 0.05
+"""How far a forecast may move: the member's own model is fitted again, by today's code."""
+
+
+@pytest.fixture
+def port(tmp_path):
+    return unpack(tmp_path)
+
+
+def run(*arguments):
+    ended = called(*map(str, arguments), "--json")
+    assert ended.code == 0, ended.err
+    return ended.document
+
+
+def require_same(found, said, tolerance=1e-9, where=""):
+    """Require all that was `said`; an object may have more keys now."""
+    if isinstance(said, dict):
+        for key, value in said.items():
+            assert key in found, f"{where}/{key} is gone"
+            require_same(found[key], value, tolerance, f"{where}/{key}")
+    elif isinstance(said, list):
+        assert len(found) == len(said), where
+        for index, pair in enumerate(zip(found, said, strict=True)):
+            require_same(*pair, tolerance, f"{where}/{index}")
+    else:
+        assert found == (pytest.approx(said, rel=tolerance) if isinstance(said, float) else said), where
+
+
+def require_member(home, said):
+    require_same(run("key", "show", "--dir", home), said["key"])
+    require_same(run("accuracy", "--dir", home), said["accuracy"])
+    forecast = {key: value for key, value in said["forecast"].items() if key != "notes"}
+    require_same(run("forecast", "--horizon", "3", "--dir", home), forecast, REFITTED)
+
+
+@pytest.mark.parametrize("name", [FOUNDER, "west"])
+def test_a_directory_keeps_key_forecasts_journal_and_outbox(tmp_path, port, name):
+    open_store(tmp_path / name).close()  # west was killed: its rows are in the write-ahead log
+    assert signed(tmp_path / name) == SAID[name]["signed"]
+    require_member(tmp_path / name, SAID[name])
+
+
+@pytest.mark.parametrize("name", BACKED_UP)
+def test_a_backup_is_restored_whole(tmp_path, port, name):
+    shutil.rmtree(tmp_path / name)
+    restored = run("restore", tmp_path / f"{name}.backup", "--dir", tmp_path / name)
+    assert restored["files"] == SAID[name]["backup"]["files"]
+    assert restored["contract"] == SAID["verify"]["contract"]
+    assert signed(tmp_path / name) == SAID[name]["backup"]["signed"]
+    relocate(tmp_path, port)
+    require_member(tmp_path / name, SAID[name])
+
+
+def test_the_history_is_exported_and_verified(tmp_path, port):
+    bundle = tmp_path / "bundle.zip"
+    run("audit", "export", "--dir", tmp_path / FOUNDER, "-o", bundle)
+    facts = ("passed", "proved_by", "contract", "rounds", "disputes", "epochs", "members", "statements")
+    report = run("audit", "verify", bundle)
+    require_same(report, {key: SAID["verify"][key] for key in facts})
+    steps = {step["number"]: step["status"] for step in report["steps"]}
+    assert all(steps[step["number"]] == step["status"] for step in SAID["verify"]["steps"])
+    require_same(run("statement", "show", "--dir", tmp_path / FOUNDER), SAID["statements"])
+
+
+def test_the_api_answers_as_it_did_and_knows_its_reader(tmp_path, port):
+    require_same(served(TODAY, tmp_path / FOUNDER, SAID["reader_key"]), SAID["served"])
