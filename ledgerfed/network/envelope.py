@@ -84,18 +84,17 @@ def write_credentials(envelope: Envelope, signature: bytes) -> bytes:
     return head + envelope.topic.encode()
 
 
-def read_credentials(raw: bytes) -> tuple[Envelope, bytes]:
-    """Parse what `write_credentials` returns; the signature is not checked here.
-
-    Raises:
-        NewerVersionError: the envelope says that a later release wrote it.
-        InvalidValueError: it is malformed.
-    """
+def require_known(raw: bytes) -> None:
+    """Raise NewerVersionError if these credentials say that a later release wrote them."""
     if raw and raw[0] > _VERSION:
         raise NewerVersionError(
             f"a message came in an envelope of version {raw[0]}, and this program knows versions up to "
             f"{_VERSION}; if a member runs a later release, upgrade ledgerfed"
         )
+
+
+def read_credentials(raw: bytes) -> tuple[Envelope, bytes]:
+    """Parse what `write_credentials` returns; the signature is not checked here."""
     is_whole = _HEAD.size < len(raw) <= _HEAD.size + MAX_TOPIC_BYTES
     if not is_whole or raw[0] != _VERSION or raw[1] >= len(Kind):
         raise InvalidValueError("the envelope is of another version, or cut off")

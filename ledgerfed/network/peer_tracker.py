@@ -31,6 +31,7 @@ from ledgerfed.network.envelope import (
     SeenMessages,
     read_credentials,
     require_authentic,
+    require_known,
 )
 from ledgerfed.network.in_process import MAX_MESSAGE_BYTES, Newest
 from ledgerfed.network.peer import Peer
@@ -126,12 +127,14 @@ class PeerTracker:
         """
         if attachment is None or payload is None or len(payload) > MAX_MESSAGE_BYTES:
             raise InvalidValueError("no message")
+        credentials = attachment.to_bytes()
         try:
-            envelope, signature = read_credentials(attachment.to_bytes())
+            require_known(credentials)
         except NewerVersionError as error:
             if self._first_newer.acquire(blocking=False):  # once: nobody has signed what the envelope says
                 _log.warning("%s", error)
             raise
+        envelope, signature = read_credentials(credentials)
         if envelope.sender >= len(self.peers):
             raise VerificationError("the sender is no member")
         known, second = self._of(envelope.sender), int(time.monotonic())
