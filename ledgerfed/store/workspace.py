@@ -10,6 +10,7 @@ from ledgerfed.store.blobs import BlobStore
 from ledgerfed.store.database import Database, sqlite_url
 from ledgerfed.store.directory_version import mark_current, require_known
 from ledgerfed.store.journal import Journal
+from ledgerfed.store.migrated_copy import MigratedCopy, is_read_only
 from ledgerfed.store.migrations import upgrade
 from ledgerfed.store.outbox import Outbox
 from ledgerfed.store.states import States
@@ -46,6 +47,7 @@ def open_store(directory: Path, database_url: str | None = None) -> Store:
     """Open the store under `directory`; create it, or update its schema, if necessary.
 
     `database_url` is `sqlite:///path` or `postgresql://user@host/name`; by default a file in the directory.
+    A read-only SQLite file of an earlier schema stays as it is, and is read through a copy.
     Raises:
         NewerVersionError: a later release has written to the directory or the database; nothing was changed.
         StoreError: the directory cannot be created, or the database is of an unknown version, another
@@ -60,8 +62,15 @@ def open_store(directory: Path, database_url: str | None = None) -> Store:
         ) from error
     database = Database(database_url or sqlite_url(directory / DATABASE_FILE))
     try:
-        upgrade(database)
-        mark_current(directory)
+        try:
+            upgrade(database)
+        except StoreError as error:
+            if not is_read_only(error):
+                raise
+            original, database = database, MigratedCopy(database)
+            original.close()
+        else:
+            mark_current(directory)
         return Store(directory, database)
     except BaseException:
         database.close()

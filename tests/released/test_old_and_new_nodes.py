@@ -67,6 +67,9 @@ def test_nodes_are_upgraded_one_at_a_time(tmp_path):
         clinics.found(old)
         numbers = [clinics.await_round(0)]
         for name in ("south", FOUNDER, "east", "west"):
+            if name == "east":  # today's program migrates a directory in which the old node still runs
+                TODAY("audit", "export", "--dir", folder / "west", "-o", tmp_path / "west.zip")
+                upgraded.add("west")
             clinics.start(name, TODAY)
             upgraded.add(name)
             numbers.append(next_round(clinics, numbers[-1]))

@@ -9,7 +9,9 @@ from node_processes import called
 from released.clinics import FOUNDER, TODAY
 from released.stored_clinics import BACKED_UP, answers, relocate, served, signed, unpack
 
+from ledgerfed.errors import StoreError
 from ledgerfed.store import open_store
+from ledgerfed.store.directory_version import MARKER
 
 pytestmark = pytest.mark.integration
 
@@ -55,6 +57,19 @@ def test_a_directory_keeps_key_forecasts_journal_and_outbox(tmp_path, port, name
     open_store(tmp_path / name).close()  # west was killed: its rows are in the write-ahead log
     assert signed(tmp_path / name) == SAID[name]["signed"]
     require_member(tmp_path / name, SAID[name])
+
+
+def test_a_read_only_database_is_read_and_stays_as_it_is(tmp_path, port):
+    home = tmp_path / "east"
+    before = (home / "ledgerfed.sqlite").read_bytes()
+    url = f"sqlite:///file:{home}/ledgerfed.sqlite?mode=ro&uri=true"  # rights would not stop root
+    with open_store(home, url) as store:
+        (federation,) = store.journal.federations()
+        assert f"0x{federation.contract.hex()}" == SAID["verify"]["contract"]
+        with pytest.raises(StoreError, match="readonly"):
+            store.journal.mark_restored(with_chain=False)
+    assert (home / "ledgerfed.sqlite").read_bytes() == before
+    assert not (home / MARKER).exists()
 
 
 @pytest.mark.parametrize("name", BACKED_UP)
