@@ -6,58 +6,55 @@
     member = lf.open("ledgerfed-node")   # what a member of a real federation gets from its node
 
 A third party adds a model family: a class like `Family`, registered under the entry point group
-`ledgerfed.models`. Each name is loaded when it is used.
+`ledgerfed.models`. The other names are the parts of a node and of an audit, for programs that assemble their
+own. Each name is loaded when it is used; `__init__.pyi` tells type checkers about them.
 """
 
 from __future__ import annotations
 
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from ledgerfed.errors import (
-        ConfigurationError,
-        FitError,
-        InvalidValueError,
-        LedgerFedError,
-        NotFoundError,
-    )
-    from ledgerfed.exchange import Basis, Design
-    from ledgerfed.models import Family, Fitted
-    from ledgerfed.node.member import Member, open_node
-    from ledgerfed.simulation.simulated import Simulation, simulate
-
-    open = open_node  # noqa: A001
+from typing import Any
 
 _HOME = {
+    "AuditReport": "audit.AuditReport",
     "Basis": "exchange.Basis",
+    "ChannelTerm": "exchange.ChannelTerm",
     "ConfigurationError": "errors.ConfigurationError",
     "Design": "exchange.Design",
     "Family": "models.Family",
+    "FederationConfig": "compat.python.configuration.FederationConfig",
     "FitError": "errors.FitError",
     "Fitted": "models.Fitted",
+    "Gates": "protocol.configuration.Gates",
+    "Information": "exchange.Information",
     "InvalidValueError": "errors.InvalidValueError",
     "LedgerFedError": "errors.LedgerFedError",
+    "LedgerGateway": "ledger.LedgerGateway",
+    "LocalSigner": "ledger.LocalSigner",
     "Member": "node.member.Member",
+    "Modality": "series.Modality",
+    "NodeAgent": "node.NodeAgent",
     "NotFoundError": "errors.NotFoundError",
+    "Panel": "series.Panel",
+    "Ports": "node.Ports",
+    "RoundInput": "consensus.RoundInput",
     "Simulation": "simulation.simulated.Simulation",
+    "TrustInputs": "audit.TrustInputs",
+    "Windows": "protocol.configuration.Windows",
+    "authenticate": "consensus.authenticate",
+    "decide": "consensus.decide",
+    "deploy": "ledger.deploy",
+    "load_family": "models.load_family",
+    "load_transit": "datasets.load_transit",
     "open": "node.member.open_node",
+    "open_store": "store.open_store",
+    "run_rounds": "node.run_rounds",
     "simulate": "simulation.simulated.simulate",
+    "split": "series.split",
+    "verify_bundle": "audit.verify_bundle",
+    "write_bundle": "audit.write_bundle",
 }
-__all__ = [
-    "Basis",
-    "ConfigurationError",
-    "Design",
-    "Family",
-    "FitError",
-    "Fitted",
-    "InvalidValueError",
-    "LedgerFedError",
-    "Member",
-    "NotFoundError",
-    "Simulation",
-    "simulate",
-]
+__all__ = sorted(_HOME.keys() - {"open"})
 """What `from ledgerfed import *` gives; `open` stays out, for it would hide Python's own."""
 
 
@@ -70,3 +67,8 @@ def __getattr__(name: str) -> Any:
 
 def __dir__() -> list[str]:
     return sorted(_HOME)
+
+
+def _keep_released(package: str) -> None:
+    """Give a package the names and calls that it had in a release; the last line of its `__init__`."""
+    import_module("ledgerfed.compat.python").keep(package)

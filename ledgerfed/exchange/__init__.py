@@ -1,5 +1,6 @@
 """Converts between fitted models (floats) and the integers that members exchange and hash."""
 
+from ledgerfed import _keep_released
 from ledgerfed.exchange.basis import Basis
 from ledgerfed.exchange.design import Design, design
 from ledgerfed.exchange.information import Information, information, noise_about
@@ -19,3 +20,5 @@ __all__ = [
     "noise_about",
     "quantise",
 ]
+
+_keep_released(__name__)

@@ -13,8 +13,9 @@ Rules:
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from typing import Any
 
 from ledgerfed.errors import InvalidValueError
@@ -26,7 +27,10 @@ STANDARD = "standard"
 ANY = "any"
 HELD = "held"
 OBSERVED = "observed"
-TRANSFORMS = (STANDARD, ANY, HELD, OBSERVED)
+AGE = "age"
+MEAN = "mean"
+SD = "sd"
+TRANSFORMS = (STANDARD, ANY, HELD, OBSERVED, AGE, f"{MEAN}:k", f"{SD}:k")
 WEEKDAYS = tuple(f"weekday:{day}" for day in range(7))
 """Calendar terms: 1 on that day of the week, Monday is 0; known ahead."""
 CYCLES = {"day": 86_400, "week": 604_800, "year": 31_556_952}
@@ -38,7 +42,8 @@ WAVES = tuple(
 """Calendar terms: sine and cosine with k periods in a cycle; known ahead."""
 MICRO = 1_000_000
 """A fixed centre or scale is given in millionths of the channel's unit."""
-_MAX_LAG = 1 << 16
+MAX_LAG = 1 << 16
+_MAX_SPAN = 1 << 10
 
 
 def fourier(cycle: str, harmonics: int = 1) -> tuple[str, ...]:
@@ -60,7 +65,10 @@ class ChannelTerm:
 
     - `held` is the value that stands at that lag in units of the node's own spread, cut at 4 of them, and 0,
       the node's mean, where nothing stands;
-    - `observed` is 1 where a reading stands, else 0.
+    - `observed` is 1 where a reading stands, else 0;
+    - `age` is 1 / (1 + periods since the reading), and 0 where nothing stands;
+    - `mean:k` and `sd:k` are mean and population deviation of `held` over the readings that stand in the k
+      grid steps up to that lag, and 0 if there is none.
 
     `scale` and `centre`, in millionths of the channel's unit, replace the node's own spread and mean; the
     scale 0 and the centre None leave them.
@@ -75,11 +83,25 @@ class ChannelTerm:
 
     def __post_init__(self) -> None:
         _require_units(self.modality, self.scale, self.centre)
-        require_range(f"the lag of {self.modality!r}", self.lag, 0, _MAX_LAG)
-        if self.transform not in TRANSFORMS:
+        require_range(f"the lag of {self.modality!r}", self.lag, 0, MAX_LAG)
+        kind, colon, steps = self.transform.partition(":")
+        if kind in (MEAN, SD) and colon:
+            if not re.fullmatch("[1-9][0-9]{0,3}", steps) or not 2 <= int(steps) <= _MAX_SPAN:
+                raise InvalidValueError(f"{self.transform!r} needs 2..{_MAX_SPAN} grid steps after the colon")
+        elif self.transform not in TRANSFORMS:
             raise InvalidValueError(f"a transform is one of {list(TRANSFORMS)}, got {self.transform!r}")
         if not self.channels or (self.transform != ANY and len(self.channels) > 1):
             raise InvalidValueError(f"{self.transform!r} cannot take the channels {list(self.channels)}")
+
+    @property
+    def kind(self) -> str:
+        """The transform without its number of steps."""
+        return self.transform.partition(":")[0]
+
+    @property
+    def span(self) -> int:
+        """How many grid steps the column uses, the last of them `lag` steps back."""
+        return int(self.transform.partition(":")[2] or 1)
 
     @property
     def padded(self) -> bool:
@@ -91,6 +113,11 @@ class ChannelTerm:
         """The column's name, such as `weather/temp@1` or `labs/lactate:held@1`."""
         suffix = f":{self.transform}" if self.padded else ""
         return f"{self.modality}/{'|'.join(self.channels)}{suffix}@{self.lag}"
+
+
+def masked(modality: str, channel: str, lag: int) -> tuple[ChannelTerm, ...]:
+    """Return the three columns `held`, `observed` and `age` of a channel that is often missing."""
+    return tuple(ChannelTerm(modality, (channel,), lag, transform) for transform in (HELD, OBSERVED, AGE))
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,13 +155,13 @@ class Basis:
         if self.logarithm and (self.scale or self.centre is not None):
             raise InvalidValueError(f"{self.target!r} is taken in logarithms; pin neither scale nor centre")
         for lag in self.lags:
-            require_range("a lag of the target", lag, 1, _MAX_LAG)
+            require_range("a lag of the target", lag, 1, MAX_LAG)
         for term in self.calendar:
             if term not in WEEKDAYS and term not in WAVES:
                 raise InvalidValueError(
                     f"no calendar term {term!r}; one of {list(WEEKDAYS)} or such as {WAVES[0]!r}"
                 )
-        require_range("the hold of a basis", self.hold, 0, _MAX_LAG)
+        require_range("the hold of a basis", self.hold, 0, MAX_LAG)
         if not self.names or len(set(self.names)) != len(self.names):
             raise InvalidValueError(f"a basis needs different columns, got {list(self.names)}")
 
@@ -178,12 +205,32 @@ class Basis:
         """
         if self.ahead:
             return 2 * self.ahead
-        return max((0, *(lag + self.hold for lag in self.lags), *(term.lag for term in self.channels)))
+        lags = (lag + self.hold for lag in self.lags)
+        return max((0, *lags, *(term.lag + term.span - 1 for term in self.channels)))
 
     @property
     def basis_id(self) -> bytes:
         """The keccak-256 of the canonical document (32 bytes)."""
         return document_hash(self.document())
+
+    def at_horizon(self, steps: int) -> Basis:
+        """Return the basis of direct forecasts `steps` grid steps ahead; for 1 step, the basis itself.
+
+        Lags of the target and of channels move back by `steps` - 1, so that row t holds only what is known
+        at t - `steps`. Calendar terms and channels at lag 0 are known ahead and stay.
+        Raises:
+            InvalidValueError: less than 1 step, a lag would become too long, or the basis has `ahead`.
+        """
+        require_range("the steps of a horizon", steps, 1, MAX_LAG)
+        if self.ahead and steps > 1:
+            raise InvalidValueError(
+                f"a basis for every horizon has no lags to move {steps} steps; use it as is"
+            )
+        return replace(
+            self,
+            lags=tuple(lag + steps - 1 for lag in self.lags),
+            channels=tuple(replace(t, lag=t.lag + steps - 1) if t.lag else t for t in self.channels),
+        )
 
     def document(self) -> dict[str, Any]:
         """Return the basis as a JSON-able document of integers, strings and booleans."""

@@ -16,7 +16,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.ahead import columns_ahead, leads, weights
-from ledgerfed.exchange.basis import ANY, CYCLES, HELD, MICRO, OBSERVED, Basis, ChannelTerm
+from ledgerfed.exchange.basis import AGE, ANY, CYCLES, MEAN, MICRO, OBSERVED, STANDARD, Basis, ChannelTerm
 from ledgerfed.series.arrays import Booleans, Floats, Times
 from ledgerfed.series.panel import Panel
 from ledgerfed.series.split import Window
@@ -32,7 +32,8 @@ class Design:
     """A panel as regression rows: `X` float64 [T, d], `y` float64 [T], both standardised, NaN where missing.
 
     `rows` bool [T] marks the rows that count: complete, and inside the window; `times` datetime64[s] [T].
-    `weights` float64 [T] are the rows' weights in fits and scores, by default 1.
+    `weights` float64 [T] are the rows' weights in fits and scores, by default 1. `standing` bool [T, d] is
+    false where a column is missing, or padded with 0; without it, every value that is not NaN stands.
     """
 
     basis: Basis
@@ -41,6 +42,13 @@ class Design:
     y: Floats
     rows: Booleans
     weights: Floats | None = None
+    standing: Booleans | None = None
+
+    @property
+    def present(self) -> Booleans:
+        """The columns that stand in at least one row that counts, bool [d]; the others are only padding."""
+        standing = ~np.isnan(self.X) if self.standing is None else self.standing
+        return np.asarray(standing[self.rows].any(axis=0))
 
     def within(self, window: Window) -> Design:
         """Return the design cut at the end of `window`, counting only the rows inside it.
@@ -48,9 +56,11 @@ class Design:
         Later rows are removed, so that no fit can look ahead; earlier rows stay, because lags and filters
         need them.
         Raises:
-            InvalidValueError: the window holds no complete row.
+            InvalidValueError: the window ends after the design, or holds no complete row.
         """
         stop = window.stop
+        if stop > len(self.times):
+            raise InvalidValueError(f"the window ends at row {stop}, the design at {len(self.times)}")
         inside = np.arange(stop) >= window.start
         rows = self.rows[:stop] & inside
         if not rows.any():
@@ -64,6 +74,7 @@ class Design:
             y=self.y[:stop],
             rows=rows,
             weights=None if self.weights is None else self.weights[:stop],
+            standing=None if self.standing is None else self.standing[:stop],
         )
 
     def sample(self) -> tuple[Floats, Floats]:
@@ -107,8 +118,11 @@ def design(panel: Panel, basis: Basis, scale: Standardisation) -> Design:
     columns += [calendar_column(panel.times, term) for term in basis.calendar]
     columns += [np.ones_like(y)] * basis.intercept
     X = np.column_stack(columns)
+    standing = ~np.isnan(X)
+    padded = [basis.past + place for place, term in enumerate(basis.channels) if term.padded]
+    X[:, padded] = np.nan_to_num(X[:, padded])
     rows = ~(np.isnan(X).any(axis=1) | np.isnan(y))
-    return Design(basis, panel.times, X, y, rows, counts)
+    return Design(basis, panel.times, X, y, rows, counts, standing)
 
 
 def _hold(values: Floats, steps: int) -> Floats:
@@ -119,9 +133,9 @@ def _hold(values: Floats, steps: int) -> Floats:
 
 
 def _channel(panel: Panel, term: ChannelTerm, scale: Standardisation) -> Floats:
-    """Return the column at its lag, float64 [T]; where there is no reading, 0 if it is padded, else NaN."""
+    """Return the column at its lag, float64 [T]; NaN where there is no reading, even if it is padded."""
     if term.padded and not panel.has(term.modality, term.channels[0]):
-        return np.zeros(len(panel.times))
+        return np.full(len(panel.times), np.nan)
     modality = panel.modality(term.modality)
     if term.lag == 0 and not modality.known_ahead:
         raise InvalidValueError(f"{term.name!r} would look ahead; {modality.name!r} needs a lag of 1 or more")
@@ -131,13 +145,27 @@ def _channel(panel: Panel, term: ChannelTerm, scale: Standardisation) -> Floats:
         values = (readings != 0).any(axis=0).astype(np.float64)
     elif term.transform == OBSERVED:
         values = np.ones(len(panel.times))
-    elif term.transform == HELD and not term.scale and not scale.moments[column][1]:
+    elif term.transform == AGE:
+        seconds = 0 if modality.age is None else modality.age[:, modality.channels.index(term.channels[0])]
+        values = np.ones(len(panel.times)) / (1 + np.maximum(seconds, 0) / panel.period)
+    elif term.padded and not term.scale and not scale.moments[column][1]:
         values = np.zeros(len(panel.times))  # a channel without spread has no unit
     else:
-        bound = HELD_BOUND if term.transform == HELD else np.inf
+        bound = np.inf if term.transform == STANDARD else HELD_BOUND
         values = np.clip(_in_units(scale, column, readings[0], term), -bound, bound)
-    found = back(np.where(np.isnan(readings).any(axis=0), np.nan, values), term.lag)
-    return np.nan_to_num(found) if term.padded else found
+    found = np.where(np.isnan(readings).any(axis=0), np.nan, values)
+    return back(_rolling(found, term) if term.span > 1 else found, term.lag)
+
+
+def _rolling(values: Floats, term: ChannelTerm) -> Floats:
+    """Return mean or deviation of the values in the term's span up to each row; NaN if there is none."""
+    padded = np.concatenate([np.full(term.span - 1, np.nan), values])
+    windows = np.lib.stride_tricks.sliding_window_view(padded, term.span)
+    count = (~np.isnan(windows)).sum(axis=1)
+    found = np.nansum(windows, axis=1) / np.maximum(count, 1)
+    if term.kind != MEAN:
+        found = np.sqrt(np.nansum((windows - found[:, None]) ** 2, axis=1) / np.maximum(count, 1))
+    return np.where(count > 0, found, np.nan)
 
 
 def calendar_column(times: Times, term: str) -> Floats:

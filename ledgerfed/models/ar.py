@@ -2,11 +2,18 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from typing import ClassVar
 
+import numpy as np
+
+from ledgerfed.errors import FitError
 from ledgerfed.exchange.design import Design
+from ledgerfed.models.iterated import iterate, system_of
 from ledgerfed.models.least_squares import Linear, fit_linear, nested_order
+from ledgerfed.models.orders import ROWS_PER_COEFFICIENT
+from ledgerfed.series.arrays import Floats
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,8 +28,30 @@ class ARX:
         return fit_linear(self.name, design, tuple(range(design.basis.width)))
 
 
-class VARX(ARX):
-    """The target's equation of a vector autoregression of target and channels, with exogenous terms.
+@dataclass(frozen=True, slots=True)
+class FittedVARX:
+    """One equation for each variable (`iterated.System`), the target's first, by column of the basis."""
+
+    equations: tuple[tuple[float, ...], ...]
+    family: ClassVar[str] = "varx"
+
+    @property
+    def parameters(self) -> tuple[float, ...]:
+        """All coefficients, equation by equation."""
+        return tuple(value for equation in self.equations for value in equation)
+
+    def one_step(self, design: Design) -> Floats:
+        """Return X θ of the target's equation, float64 [T]; NaN where a column is missing."""
+        return Linear(tuple(range(design.basis.width)), self.equations[0]).one_step(design)
+
+    def ahead(self, design: Design, steps: int) -> Floats:
+        """Return predictions made `steps` grid steps before, float64 [T]; NaN where a column is missing."""
+        return iterate(design, self.equations, steps)
+
+
+@dataclass(frozen=True, slots=True)
+class VARX:
+    """Vector autoregression of the target and the lagged channels, with exogenous terms.
 
     All equations have the same regressors, so least squares of each alone equals generalised least squares of
     the whole system (Zellner 1962, J. American Statistical Association 57, 348-368). One step ahead only the
@@ -30,6 +59,23 @@ class VARX(ARX):
     """
 
     name: ClassVar[str] = "varx"
+    exchange_weight: ClassVar[float] = 1.0
+
+    def fit(self, design: Design) -> FittedVARX:
+        """Return the least-squares fit of each equation; raises FitError when the target has too few rows."""
+        system = system_of(design.basis)
+        target = fit_linear(self.name, design, range(design.basis.width)).parameters
+        youngest = (system.youngest(variable) for variable in range(1, system.size))
+        return FittedVARX((target, *(self._equation(design, c, system.lag[c]) for c in youngest)))
+
+    def _equation(self, design: Design, column: int, lag: int) -> tuple[float, ...]:
+        """Return the equation of a column's channel; with too few rows or no noise, it stays as it was."""
+        response = np.concatenate([design.X[lag:, column], np.full(min(lag, len(design.y)), np.nan)])
+        rows, columns = design.rows & ~np.isnan(response), range(design.basis.width)
+        if rows.sum() >= ROWS_PER_COEFFICIENT * len(columns):
+            with suppress(FitError):
+                return fit_linear(self.name, replace(design, y=response, rows=rows), columns).parameters
+        return tuple(float(other == column) for other in columns)
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,9 +16,10 @@ from typing import ClassVar, Final
 import numpy as np
 
 from ledgerfed.errors import FitError
-from ledgerfed.exchange.design import Design
+from ledgerfed.exchange.design import Design, back
 from ledgerfed.models.arma_forms import InnovationsForm, dense, innovations_form, with_season
 from ledgerfed.models.arma_likelihood import fit_likelihood
+from ledgerfed.models.iterated import require_steps
 from ledgerfed.models.orders import ROWS_PER_COEFFICIENT, Order, aicc, grid, near_unit_root, season_of
 from ledgerfed.models.state_space import on_grid, stretch
 from ledgerfed.series.arrays import Floats
@@ -43,6 +44,15 @@ class FittedARIMA:
     ar: tuple[float, ...]
     ma: tuple[float, ...]
     seasonal_ma: tuple[float, ...]
+    s2: float = 1.0
+    family: str = "arima"
+
+    @property
+    def parameters(self) -> tuple[float, ...]:
+        """The order (p, d, q), (P, D, Q) and the season, then the mean, φ, θ, Θ and the noise variance."""
+        order, seasonal = self.order, self.order.season > 0
+        numbers = (order.p, order.d, order.q, 0, seasonal, seasonal, order.season)
+        return (*map(float, numbers), self.mean, *self.ar, *self.ma, *self.seasonal_ma, self.s2)
 
     def one_step(self, design: Design) -> Floats:
         """Return predictions of the series itself, float64 [T]; NaN before the rows that are filtered.
@@ -50,29 +60,48 @@ class FittedARIMA:
         The first values of an episode, which have nothing before them to take a difference from, are
         predicted as 0.
         """
+        return self.ahead(design, 1)
+
+    def ahead(self, design: Design, steps: int) -> Floats:
+        """Return predictions made `steps` grid steps before, float64 [T]; NaN where the past is too short.
+
+        Predictions replace the values that are not known yet (Box & Jenkins, Time Series Analysis, 5.1).
+        """
+        require_steps(steps)
         given = stretch(design, self.order.season)
         ma, _ = with_season(self.ma, self.seasonal_ma, self.order.season)
         form = innovations_form(np.array([1.0, *(-value for value in self.ar)]), dense(ma, 1.0))
         parts = np.split(given.y, np.flatnonzero(given.restarts)[1:])
-        return given.placed(np.concatenate([self._episode(form, part) for part in parts]))
+        episodes = [self._episode(form, part) for part in parts]
+        first, values, states = (np.concatenate(column) for column in zip(*episodes, strict=True))
+        found, difference = [first], self.order.difference
+        for h in range(2, steps + 1):
+            states = states @ form.F.T
+            total = self.mean + back(states[:, 0], h - 1)
+            for lag in (np.flatnonzero(difference[1:]) + 1).tolist():
+                total -= difference[lag] * back(found[h - 1 - lag] if lag < h else values, lag)
+            found.append(total)
+        return given.placed(found[-1])
 
-    def _episode(self, form: InnovationsForm, y: Floats) -> Floats:
+    def _episode(self, form: InnovationsForm, y: Floats) -> tuple[Floats, Floats, Floats]:
+        """Return the predictions [T], y with them in its gaps [T], and the state before each row [T, m]."""
         difference, lost, missing = self.order.difference[1:], self.order.lost, np.isnan(y)
         values, predictions = y.copy(), np.zeros(len(y))
         for t in np.flatnonzero(missing[:lost]).tolist():
             values[t] = values[t - 1] if t else 0.0
         state, error = np.zeros(len(form.K)), form.P
+        states = np.full((len(y), len(state)), np.nan)
         for t in range(lost, len(y)):
             past = float((difference * values[t - lost : t][::-1]).sum())
             predictions[t] = self.mean - past + state[0]
-            state = form.advance(state)
+            states[t], state = state, form.advance(state)
             if missing[t]:
                 values[t] = predictions[t]
                 error = form.advance(form.advance(error).T) + np.outer(form.K, form.K)
                 continue
             gain, error = _learn(form, error)
             state += gain * (y[t] - predictions[t])
-        return predictions
+        return predictions, values, states
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,7 +163,7 @@ def _fit_best(family: str, design: Design, candidates: Sequence[Order]) -> Fitte
     mean, s2 = on_grid((fit.mean, fit.s2))
     if s2 == 0:
         raise FitError(f"{family!r} leaves a noise variance of {fit.s2}; the series is constant")
-    return FittedARIMA(order, mean, *map(on_grid, (fit.ar, fit.ma, fit.seasonal_ma)))
+    return FittedARIMA(order, mean, on_grid(fit.ar), on_grid(fit.ma), on_grid(fit.seasonal_ma), s2, family)
 
 
 def _learn(form: InnovationsForm, error: Floats) -> tuple[Floats, Floats]:

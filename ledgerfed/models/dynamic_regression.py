@@ -35,6 +35,12 @@ class FittedDynamicRegression:
     columns: tuple[int, ...]
     variances: tuple[float, ...]
     coefficients: tuple[float, ...]
+    family: ClassVar[str] = "dynamic_regression"
+
+    @property
+    def parameters(self) -> tuple[float, ...]:
+        """1 if the coefficients drift and else 0, then the variances and the coefficients."""
+        return (float(len(self.variances) == 3), *self.variances, *self.coefficients)
 
     def one_step(self, design: Design) -> Floats:
         """Return the filtered predictions, float64 [T].

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from functools import cache
 from importlib.metadata import EntryPoint, entry_points
-from typing import Protocol, runtime_checkable
+from typing import TYPE_CHECKING, NoReturn, Protocol, runtime_checkable
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.exchange.design import Design
@@ -20,13 +20,41 @@ from ledgerfed.series.arrays import Floats
 GROUP = "ledgerfed.models"
 
 
+class _Optional:
+    """Names a member of a protocol that a class may lack; a subclass can define it in any way."""
+
+    def __get__(self, instance: object, owner: type) -> NoReturn:
+        raise AttributeError(f"{owner.__name__} does not have this optional member of `Fitted`")
+
+
 class Fitted(Protocol):
-    """A fitted model of one family."""
+    """A fitted model of one family; nodes call only `one_step`.
+
+    It may also have `family`, the name of its family, and `parameters`, its native numbers as a tuple of
+    floats, which never leave the node. The models of the built-in families have both.
+    """
+
+    if not TYPE_CHECKING:
+        family = _Optional()
+        parameters = _Optional()
 
     def one_step(self, design: Design) -> Floats:
         """Return predictions of `design.y`, float64 [T], standardised; NaN where there is not enough past.
 
         The prediction of row t uses y up to t - 1 and the columns X[t].
+        """
+        ...
+
+
+@runtime_checkable
+class Iterated(Protocol):
+    """A fitted model that also predicts further ahead, by its own recursion."""
+
+    def ahead(self, design: Design, steps: int) -> Floats:
+        """Return predictions of `design.y` made `steps` grid steps before, float64 [T], standardised.
+
+        The prediction of row t uses y up to t - `steps`, and terms that are known ahead; NaN where the past
+        is too short. One step is `one_step`.
         """
         ...
 

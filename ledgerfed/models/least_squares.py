@@ -10,6 +10,7 @@ import numpy as np
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.exchange.design import Design
 from ledgerfed.exchange.information import information
+from ledgerfed.models.iterated import iterate, system_of
 from ledgerfed.models.orders import ROWS_PER_COEFFICIENT, aicc
 from ledgerfed.models.state_space import on_grid
 from ledgerfed.series.arrays import Floats
@@ -21,10 +22,28 @@ class Linear:
 
     columns: tuple[int, ...]
     parameters: tuple[float, ...]
+    family: str = "arx"
 
     def one_step(self, design: Design) -> Floats:
         """Return X θ on the columns, float64 [T]; NaN where one of them is missing."""
         return np.asarray(design.X[:, self.columns] @ np.array(self.parameters), dtype=np.float64)
+
+    def ahead(self, design: Design, steps: int) -> Floats:
+        """Return predictions made `steps` grid steps before, float64 [T]; NaN where a column is missing.
+
+        Raises:
+            InvalidValueError: they need a value of a channel that is not known so early.
+        """
+        system = system_of(design.basis)
+        equations = np.zeros((system.size, design.basis.width))
+        equations[0, list(self.columns)] = self.parameters
+        for column in np.flatnonzero(equations[0]).tolist():
+            if system.variable[column] > 0 and system.lag[column] < steps:
+                raise InvalidValueError(
+                    f"{self.family!r} does not predict {design.basis.names[column]!r}, needed {steps} steps "
+                    "ahead; take 'varx'"
+                )
+        return iterate(design, equations, steps)
 
 
 def fit_linear(
@@ -47,7 +66,7 @@ def fit_linear(
     except InvalidValueError as error:
         raise FitError(f"{family!r} cannot be fitted: {error}") from error
     theta = dict(zip(used, found, strict=True))
-    return Linear(tuple(columns), on_grid([theta.get(column, 0.0) for column in columns]))
+    return Linear(tuple(columns), on_grid([theta.get(column, 0.0) for column in columns]), family)
 
 
 def nested_order(X: Floats, y: Floats, fixed: int) -> int:

@@ -45,6 +45,13 @@ class FittedLinearStateSpace:
     theta: tuple[float, ...]
     sigma2: float
     inputs: tuple[float, ...]
+    family: ClassVar[str] = "linear_state_space"
+
+    @property
+    def parameters(self) -> tuple[float, ...]:
+        """The order, φ, the gain K = φ + θ, σ² and d."""
+        gain = (phi + theta for phi, theta in zip(self.phi, self.theta, strict=True))
+        return (float(len(self.phi)), *self.phi, *gain, self.sigma2, *self.inputs)
 
     def one_step(self, design: Design) -> Floats:
         """Return the filtered predictions, float64 [T].

@@ -37,6 +37,12 @@ class FittedMarkovSwitching:
     variances: tuple[float, float]
     stay: tuple[float, float]
     beta: tuple[float, ...]
+    family: ClassVar[str] = "markov_switching"
+
+    @property
+    def parameters(self) -> tuple[float, ...]:
+        """The intercepts, variances and probabilities of staying, then β."""
+        return (*self.intercepts, *self.variances, *self.stay, *self.beta)
 
     def one_step(self, design: Design) -> Floats:
         """Return the mean of both regimes, weighted by their probability given the past, float64 [T].

@@ -25,7 +25,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from ledgerfed.errors import FitError
-from ledgerfed.exchange.design import Design
+from ledgerfed.exchange.design import Design, back
 from ledgerfed.series.arrays import Booleans, Floats
 
 _GRID: Final = 20
@@ -174,6 +174,15 @@ def predictions(models: Sequence[Any], parameters: ArrayLike) -> Floats:
     At the start of an episode they are the model's mean.
     """
     return np.concatenate([filtered.forecasts[0] for filtered in _filtered(models, parameters)])
+
+
+def predictions_ahead(models: Sequence[Any], parameters: ArrayLike, steps: int) -> Floats:
+    """Return predictions made `steps` rows before, float64 [T], by models whose matrices are constant."""
+    found = []
+    for filtered in _filtered(models, parameters):
+        further = np.linalg.matrix_power(filtered.transition[:, :, 0], steps - 1)
+        found.append(filtered.design[0, :, 0] @ further @ filtered.predicted_state[:, :-1])
+    return back(np.concatenate(found), steps - 1)
 
 
 def _filtered(models: Sequence[Any], parameters: ArrayLike) -> Iterator[Any]:

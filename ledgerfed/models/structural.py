@@ -15,8 +15,17 @@ import numpy as np
 
 from ledgerfed.errors import FitError
 from ledgerfed.exchange.design import Design
+from ledgerfed.models.iterated import require_steps
 from ledgerfed.models.orders import aicc, season_of
-from ledgerfed.models.state_space import Stretch, maximise, noisy, on_grid, predictions, stretch
+from ledgerfed.models.state_space import (
+    Stretch,
+    maximise,
+    noisy,
+    on_grid,
+    predictions,
+    predictions_ahead,
+    stretch,
+)
 from ledgerfed.series.arrays import Floats
 
 SEASONS: Final = 4
@@ -66,11 +75,24 @@ class FittedStructural:
 
     components: Components
     variances: tuple[float, ...]
+    family: str = "structural"
+
+    @property
+    def parameters(self) -> tuple[float, ...]:
+        """The variances; where the family chooses its components, first the trend (0 or 1) and the season."""
+        chosen = (float(self.components.trend), float(self.components.season))
+        return self.variances if self.family == LocalLevel.name else (*chosen, *self.variances)
 
     def one_step(self, design: Design) -> Floats:
         """Return the filtered predictions, float64 [T]; NaN before the history, 0 (the mean) at its start."""
         given = stretch(design, self.components.season)
         return given.placed(predictions(self.components.models(given), self.variances))
+
+    def ahead(self, design: Design, steps: int) -> Floats:
+        """Return predictions made `steps` grid steps before, float64 [T]; NaN where the past is too short."""
+        require_steps(steps)
+        given = stretch(design, self.components.season)
+        return given.placed(predictions_ahead(self.components.models(given), self.variances, steps))
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,4 +155,4 @@ def _estimate(
         n += max(0, int(seen[-1]) - burn)
     best = maximise(family, models, components.starts(given.scale(family)))
     variances = noisy(family, on_grid(best.parameters))
-    return aicc(-2 * best.loglike, n, len(variances)), FittedStructural(components, variances)
+    return aicc(-2 * best.loglike, n, len(variances)), FittedStructural(components, variances, family)

@@ -1,5 +1,6 @@
 """The program of one member's node: training, validating, relaying, forecasting."""
 
+from ledgerfed import _keep_released
 from ledgerfed.node.agent import NodeAgent, run_rounds
 from ledgerfed.node.context import Ports, Progress
 from ledgerfed.node.federation_file import FederationFile, read_federation_file, write_federation_file
@@ -21,3 +22,5 @@ __all__ = [
     "run_rounds",
     "write_federation_file",
 ]
+
+_keep_released(__name__)

@@ -15,6 +15,7 @@ from ledgerfed.models import Family
 from ledgerfed.node.challenger import Challenger
 from ledgerfed.node.context import NodeContext, Ports, Progress, SilentError
 from ledgerfed.node.federation_file import Validators
+from ledgerfed.node.messages import Statement
 from ledgerfed.node.news import News
 from ledgerfed.node.own_rows import OwnRows, Reading
 from ledgerfed.node.recovery import Recovery
@@ -23,6 +24,7 @@ from ledgerfed.node.series_behind import SeriesBehind
 from ledgerfed.node.statements import Statements
 from ledgerfed.node.trainer import Trainer, UpdateMaker, honest_update
 from ledgerfed.node.validator import Validator
+from ledgerfed.node.walk import personalise
 from ledgerfed.node.witnesses import Witnesses, settled_transcript
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
@@ -30,6 +32,8 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
+from ledgerfed.replay.rounds import CertifiedRound
+from ledgerfed.series.arrays import Floats
 
 
 class NodeAgent:
@@ -133,6 +137,22 @@ class NodeAgent:
     def manifests(self) -> tuple[Manifest, ...]:
         """Return the manifests of the certified rounds, in order."""
         return tuple(self.node.archive.manifest(done.manifest) for done in self.view.certified)
+
+    def config_of(self, done: CertifiedRound) -> FederationConfig:
+        """Return the configuration that decided a round; NotFoundError: nobody has it."""
+        return self.node.archive.config(done.config_hash)
+
+    def fetch(self, digest: bytes) -> bytes:
+        """Return the bytes with this hash, from this node or a peer; NotFoundError: nobody has them."""
+        return self.node.fetch(digest)
+
+    def personal_model(self) -> Floats:
+        """Return the coefficients of the node's first series with the global model as prior, float64 [d]."""
+        return personalise(*self._rows.fits()[0], self.base_model())
+
+    def receipts(self) -> tuple[Statement, ...]:
+        """Return the receipts for this node's leaf in the current round."""
+        return tuple(one for one in self.node.notebook.receipts.values() if one.index == self.index)
 
     def _act(self) -> None:
         node = self.node

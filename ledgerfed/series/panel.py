@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.series.arrays import Floats, Times, read_only_floats, read_only_times
+from ledgerfed.series.arrays import Booleans, Floats, Integers, Times, read_only_floats, read_only_times
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -17,7 +17,9 @@ class Modality:
     `times` is datetime64[s] [n], strictly increasing; `values` float64 [n, channels], NaN where a reading is
     missing. A modality that is `known_ahead` (a calendar, a fixture list) is known before its time and may be
     used for a forecast at lag 0. A reading is valid until the next one, but no longer than `valid_for`
-    seconds if that is given.
+    seconds if that is given. `units`, if given, name the unit of each channel.
+
+    `align` sets `age`, int64 [n, channels]: the seconds since each reading was made, -1 where there is none.
     """
 
     name: str
@@ -26,15 +28,26 @@ class Modality:
     values: Floats
     known_ahead: bool = False
     valid_for: int | None = None
+    units: tuple[str, ...] = ()
+    age: Integers | None = None
 
     def __post_init__(self) -> None:
         require_names(f"the channels of {self.name!r}", self.channels)
+        if self.units and len(self.units) != len(self.channels):
+            raise InvalidValueError(
+                f"{self.name!r} has {len(self.channels)} channels but {len(self.units)} units"
+            )
         if self.valid_for is not None and self.valid_for < 0:
             raise InvalidValueError(f"{self.name!r}: valid_for must be 0 s or more, got {self.valid_for}")
         times = read_only_times(f"the times of {self.name!r}", self.times)
         shape = (len(times), len(self.channels))
         object.__setattr__(self, "times", times)
         object.__setattr__(self, "values", read_only_floats(f"{self.name!r}", self.values, shape))
+
+    @property
+    def observed(self) -> Booleans:
+        """Where there is a reading, bool [n, channels]."""
+        return ~np.isnan(self.values)
 
     def column(self, channel: str) -> Floats:
         """Return one channel, float64 [n]; NotFoundError: there is none of this name."""
@@ -51,7 +64,8 @@ class Modality:
         if self.known_ahead:
             return self
         n = int(np.searchsorted(self.times, time))
-        return replace(self, times=self.times[:n], values=self.values[:n])
+        age = None if self.age is None else self.age[:n]
+        return replace(self, times=self.times[:n], values=self.values[:n], age=age)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -129,11 +143,13 @@ def _on_grid(modality: Modality, grid: Times) -> Modality:
     readings = np.where(np.isnan(modality.values), -1, np.arange(n)[:, None])
     latest = np.vstack([np.full((1, channels), -1), np.maximum.accumulate(readings, axis=0)])
     row = latest[np.searchsorted(modality.times, grid, side="right")]
-    valid = row >= 0
+    valid, age = row >= 0, (grid[:, None] - modality.times[row]).astype(np.int64)
     if modality.valid_for is not None:
-        valid &= (grid[:, None] - modality.times[row]).astype(np.int64) <= modality.valid_for
+        valid &= age <= modality.valid_for
+    if modality.age is not None and modality.age.shape == modality.values.shape:  # it was aligned before
+        age += modality.age[row, np.arange(channels)]
     values = np.where(valid, modality.values[row, np.arange(channels)], np.nan)
-    return replace(modality, times=grid, values=values, valid_for=0)
+    return replace(modality, times=grid, values=values, valid_for=0, age=np.where(valid, age, -1))
 
 
 def require_names(what: str, names: tuple[str, ...], least: int = 1) -> None:

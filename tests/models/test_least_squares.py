@@ -96,7 +96,8 @@ def test_one_step_ahead_the_system_is_its_first_equation() -> None:
     whole, windows = designed(chain())
     train = whole.within(windows.train)
     system, single = VARX().fit(train), ARX().fit(train)
-    assert system == single
+    assert system.equations[0] == single.parameters
+    np.testing.assert_array_equal(system.one_step(whole), single.one_step(whole))
 
 
 def test_too_few_rows_are_a_fit_error_or_a_smaller_model() -> None:

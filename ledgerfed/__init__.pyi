@@ -1,0 +1,63 @@
+from ledgerfed.audit.bundle import write_bundle
+from ledgerfed.audit.report import AuditReport
+from ledgerfed.audit.trust import TrustInputs
+from ledgerfed.audit.verify import verify_bundle
+from ledgerfed.compat.python.datasets import load_transit
+from ledgerfed.compat.python.deployment import deploy
+from ledgerfed.compat.python.gateway import LedgerGateway
+from ledgerfed.consensus import RoundInput, authenticate, decide
+from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError, LedgerFedError, NotFoundError
+from ledgerfed.exchange import Basis, Design, Information
+from ledgerfed.exchange.basis import ChannelTerm
+from ledgerfed.ledger.keys import LocalSigner
+from ledgerfed.models import Family, Fitted, load_family
+from ledgerfed.node import NodeAgent, Ports, run_rounds
+from ledgerfed.node.member import Member, open_node
+from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
+from ledgerfed.series import Panel, split
+from ledgerfed.series.panel import Modality
+from ledgerfed.simulation.simulated import Simulation, simulate
+from ledgerfed.store import open_store
+
+__all__ = [
+    "AuditReport",
+    "Basis",
+    "ChannelTerm",
+    "ConfigurationError",
+    "Design",
+    "Family",
+    "FederationConfig",
+    "FitError",
+    "Fitted",
+    "Gates",
+    "Information",
+    "InvalidValueError",
+    "LedgerFedError",
+    "LedgerGateway",
+    "LocalSigner",
+    "Member",
+    "Modality",
+    "NodeAgent",
+    "NotFoundError",
+    "Panel",
+    "Ports",
+    "RoundInput",
+    "Simulation",
+    "TrustInputs",
+    "Windows",
+    "authenticate",
+    "decide",
+    "deploy",
+    "load_family",
+    "load_transit",
+    "open_store",
+    "run_rounds",
+    "simulate",
+    "split",
+    "verify_bundle",
+    "write_bundle",
+]
+
+open = open_node  # noqa: A001
+
+def _keep_released(package: str) -> None: ...

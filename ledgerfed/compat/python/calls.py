@@ -1,0 +1,84 @@
+"""Lets one function take today's calls and those of a release, and gives a class its released members."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+from inspect import Parameter, Signature, signature
+from typing import Any, TypeVar
+
+from ledgerfed.compat.notes import warn
+
+Function = Callable[..., Any]
+Kind = TypeVar("Kind", bound=type)
+
+
+def besides(
+    today: Function, old: str, instead: str, when: Callable[..., bool] | None = None
+) -> Callable[[Function], Function]:
+    """Make a function with a released signature into one that also takes the calls of `today`.
+
+    A call is an old one if `when` says so of its arguments; by default, if only the released signature takes
+    it. It warns that `old` is deprecated, and what to use `instead`.
+    """
+
+    def decorate(released: Function) -> Function:
+        present, former = signature(today), signature(released)
+
+        def only_former(*args: Any, **kwargs: Any) -> bool:
+            return not _takes(present, args, kwargs) and _takes(former, args, kwargs)
+
+        is_old = when or only_former
+
+        @wraps(today)
+        def call(*args: Any, **kwargs: Any) -> Any:
+            if not is_old(*args, **kwargs):
+                return today(*args, **kwargs)
+            warn(old, instead)
+            return released(*args, **kwargs)
+
+        vars(call)["__signature__"] = _either(present, former)
+        return call
+
+    return decorate
+
+
+def amends(today: type) -> Callable[[Kind], Kind]:
+    """Copy the methods and properties of the decorated class to the class `today`."""
+
+    def decorate(members: Kind) -> Kind:
+        for name, member in vars(members).items():
+            if callable(member) or isinstance(member, property):
+                setattr(today, name, member)
+        return members
+
+    return decorate
+
+
+def _takes(parameters: Signature, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bool:
+    try:
+        parameters.bind(*args, **kwargs)
+    except TypeError:
+        return False
+    return True
+
+
+def _either(present: Signature, former: Signature) -> Signature:
+    """Return the parameters at the places that both agree on, then `*args`, then all others by name."""
+    shared = []
+    for new, old in zip(present.parameters.values(), former.parameters.values(), strict=False):
+        if new.name != old.name or not new.kind == old.kind == Parameter.POSITIONAL_OR_KEYWORD:
+            break
+        shared.append(new)
+    taken = {parameter.name for parameter in shared}
+    others = {
+        parameter.name: parameter.replace(
+            kind=Parameter.KEYWORD_ONLY,
+            default=... if parameter.default is Parameter.empty else parameter.default,
+        )
+        for parameter in (*former.parameters.values(), *present.parameters.values())
+        if parameter.name not in taken and parameter.kind is not Parameter.VAR_KEYWORD
+    }
+    return present.replace(
+        parameters=[*shared, Parameter("args", Parameter.VAR_POSITIONAL), *others.values()]
+    )

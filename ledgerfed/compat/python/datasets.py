@@ -1,0 +1,33 @@
+"""The transit data with the units of its channels, and its released basis with home games."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from ledgerfed.datasets import transit
+from ledgerfed.exchange.basis import ANY, ChannelTerm
+from ledgerfed.series.panel import Panel
+
+_UNITS: Final = {
+    "degF": ("temp_min", "temp", "temp_max", "temp_change", "dew"),
+    "percent": ("humidity",),
+    "inHg": ("pressure", "pressure_change"),
+    "mph": ("wind", "wind_max", "gust", "gust_max"),
+    "in": ("percip", "percip_max"),
+    "share": ("weather_rain", "weather_snow", "weather_cloud", "weather_storm"),
+    "flag": transit.GAMES,
+}
+_HOME_GAME: Final = ChannelTerm("games", ("Blackhawks_Home", "Bulls_Home", "Bears_Home"), 0, ANY)
+TRANSIT_EVENTS_BASIS: Final = replace(
+    transit.TRANSIT_BASIS, channels=(*transit.TRANSIT_BASIS.channels, _HOME_GAME)
+)
+"""The transit basis with home games, which are known ahead."""
+
+
+def load_transit() -> tuple[Panel, ...]:
+    """Return one panel per station, by name: thousand riders a day, and the shared weather and games."""
+    panels = transit.load_transit()
+    unit = {channel: unit for unit, channels in _UNITS.items() for channel in channels}
+    shared = tuple(replace(m, units=tuple(unit[c] for c in m.channels)) for m in panels[0].modalities)
+    return tuple(replace(panel, modalities=shared) for panel in panels)

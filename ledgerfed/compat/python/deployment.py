@@ -1,0 +1,71 @@
+"""`deploy` with its released options: the expected chain id, and how to wait for the receipt."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import Any
+
+from ledgerfed.errors import ConfigurationError, WaitTimeoutError
+from ledgerfed.ledger.chain import connected_chain_id
+from ledgerfed.ledger.deployment import Deployment, create, creation_payload
+from ledgerfed.ledger.deployment import deploy as deploy_today
+from ledgerfed.ledger.keys import Signer
+from ledgerfed.ledger.outbox import POLL_INTERVAL, RECEIPT_TIMEOUT
+from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.protocol.configuration import FederationConfig
+
+_WHAT = "the deployment of RoundLedger"
+
+
+def deploy(
+    url: str,
+    signer: Signer,
+    config: FederationConfig,
+    members: tuple[bytes, ...],
+    model: bytes,
+    reputations: bytes,
+    *,
+    owner: bytes | None = None,
+    chain_id: int | None = None,
+    receipt_timeout: float = RECEIPT_TIMEOUT,
+    sleep: Callable[[float], None] = time.sleep,
+    clock: Callable[[], float] = time.monotonic,
+) -> Deployment:
+    """Deploy a federation and wait until it is mined, as `ledgerfed.ledger.deployment.deploy` does.
+
+    With `chain_id`, any other chain is refused with ChainUnreachableError. The transaction may take
+    `receipt_timeout` seconds of `clock`; `sleep` waits between two requests for its receipt.
+    """
+    if chain_id is not None:
+        connected_chain_id(JsonRpc(url), chain_id)
+    if (receipt_timeout, sleep, clock) == (RECEIPT_TIMEOUT, time.sleep, time.monotonic):
+        return deploy_today(url, signer, config, members, model, reputations, owner=owner)
+    payload = creation_payload(config, members, model, reputations, owner)
+    try:
+        return create(_Waiting(url, receipt_timeout, sleep, clock), signer, _WHAT, payload)
+    except RpcError as error:
+        raise ConfigurationError(
+            f"the chain refuses {_WHAT} ({error}); check the URL, and that its EVM has the rules of Cancun"
+        ) from error
+
+
+class _Waiting(JsonRpc):
+    """A connection that answers a request for a receipt only when the transaction is mined."""
+
+    def __init__(
+        self, url: str, seconds: float, sleep: Callable[[float], None], clock: Callable[[], float]
+    ) -> None:
+        super().__init__(url)
+        self._patience = seconds, sleep, clock
+
+    def call(self, method: str, *params: object) -> Any:
+        if method != "eth_getTransactionReceipt":
+            return super().call(method, *params)
+        seconds, sleep, clock = self._patience
+        deadline = clock() + seconds
+        while (receipt := super().call(method, *params)) is None:
+            if clock() >= deadline:
+                raise WaitTimeoutError(f"{_WHAT} is not mined after {seconds:g} s (transaction {params[0]})")
+            sleep(POLL_INTERVAL)
+        return receipt
