@@ -33,6 +33,7 @@ from ledgerfed.node import UpdateMaker, honest_update
 from ledgerfed.node.forecasting import trained
 from ledgerfed.node.forecasts import Forecast, forecast
 from ledgerfed.node.terms import configuration
+from ledgerfed.node.walk import LocalModel
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.score import ONE
@@ -228,10 +229,15 @@ def demo_members(seed: int, scenario: DemoScenario = TRANSIT) -> tuple[Member, .
     )
 
 
-def errors_of_nodes(members: Sequence[Member], model: GlobalModel, scenario: DemoScenario) -> Errors:
-    """Return every node's errors on the test window, which nothing before this has looked at."""
+def errors_of_nodes(
+    members: Sequence[Member], model: GlobalModel, scenario: DemoScenario, own: Sequence[LocalModel] = ()
+) -> Errors:
+    """Return every node's errors on the test window, which nothing before this has looked at.
+
+    `own` are the models that the nodes have fitted; without them, they are fitted again.
+    """
     found = Errors()
-    one_step = one_step_errors(members, model, scenario.basis, scenario.windows, scenario.naive_lag)
+    one_step = one_step_errors(members, model, scenario.basis, scenario.windows, scenario.naive_lag, own)
     for member in members:
         windows, panel = scenario.windows(member.panel), member.panel
         tested = len(panel) - windows.test.start

@@ -15,7 +15,7 @@ import numpy as np
 
 from ledgerfed.exchange import Basis, model_to_theta
 from ledgerfed.models import load_family
-from ledgerfed.node.walk import fit_local, inform, personalise, prepare
+from ledgerfed.node.walk import LocalModel, fit_local, inform, personalise, prepare
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Split, Window
 from ledgerfed.series.arrays import Floats
@@ -25,19 +25,28 @@ ONE_STEP_MODELS: Final = ("local", "global", "personal", "centralized")
 
 
 def one_step_errors(
-    members: Sequence[Member], model: GlobalModel, basis: Basis, windows: Callable[[Panel], Split], lag: int
+    members: Sequence[Member],
+    model: GlobalModel,
+    basis: Basis,
+    windows: Callable[[Panel], Split],
+    lag: int,
+    fitted: Sequence[LocalModel] = (),
 ) -> dict[Member, dict[str, float]]:
     """Return each member's RMSE by model, relative to the naive forecast, which repeats `lag` rows before.
 
+    `fitted` are the members' own models, if their nodes have them: fitting them again takes seconds.
     Before the first certified round, `personal` comes from the member's own rows.
     """
     series = {member: prepare(member.panel, windows(member.panel), basis) for member in members}
     samples = [prepared.train.sample() for member, prepared in series.items() if member.attack is None]
     X, y = (np.concatenate(parts) for parts in zip(*samples, strict=True))
     centralized = np.linalg.lstsq(X, y)[0]
+    fitted = fitted or [
+        fit_local(prepared, load_family(member.family)) for member, prepared in series.items()
+    ]
     found = {}
-    for member, prepared in series.items():
-        local, split = fit_local(prepared, load_family(member.family)), windows(member.panel)
+    for (member, prepared), local in zip(series.items(), fitted, strict=True):
+        split = windows(member.panel)
         personal = (
             personalise(prepared, local, model)
             if model.contributors
