@@ -33,9 +33,14 @@ def read_rows(
         raise ConfigurationError("a node needs data: give --panel FILE, or --demo-station NAME to try it")
     basis = Basis.from_bytes(file.config.basis)
     panel = _station(str(station)) if table is None else read_panel(table, basis, known_ahead)
-    windows = split(panel, *_lengths(lengths or (OF_STATION if table is None else OF_TABLE)))
+    rows = _lengths(lengths or (OF_STATION if table is None else OF_TABLE))
+    if sum(rows) > len(panel):
+        raise InvalidValueError(
+            f"{panel.name!r} has {len(panel)} rows, and holdout, training and test take {sum(rows)}; "
+            "shorten a window with --rows"
+        )
     try:
-        return Reading((prepare(panel, windows, basis),))
+        return Reading((prepare(panel, split(panel, *rows), basis),))
     except NotFoundError as error:
         raise ConfigurationError(f"{panel.name} does not fit the federation's basis: {error}") from error
 

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import pytest
 from zenoh import ZBytes
 
-from ledgerfed.errors import ConflictError
+from ledgerfed.errors import ConflictError, NewerVersionError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.network import Peer
 from ledgerfed.network import peer_tracker as peer_tracker_module
@@ -141,3 +141,12 @@ def test_old_messages_that_somebody_sends_again_do_not_silence_their_sender(
     with pytest.raises(ConflictError, match="exceeds its limit"):
         read(old)
     read(new)
+
+
+def test_envelopes_of_a_later_release_are_reported_once(caplog: pytest.LogCaptureFixture) -> None:
+    tracker = PeerTracker(Federation(1, bytes([7]) * 20), 0, [Peer(key.address) for key in KEYS])
+    for _ in range(2):
+        with pytest.raises(NewerVersionError):
+            tracker.open(ZBytes(b"\x03 of any length"), ZBytes(b""))
+    (warning,) = caplog.messages
+    assert "upgrade ledgerfed" in warning
