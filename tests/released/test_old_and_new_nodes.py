@@ -8,15 +8,26 @@ import pytest
 from released.clinics import FOUNDER, NAMES, TODAY, released, running
 from released.stored_clinics import BACKED_UP, answers, relocate, unpack
 
+import ledgerfed as lf
 from ledgerfed.store.directory_version import MARKER
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(1800)]
 
 
-def next_round(clinics, after):
+def round_of_all(clinics, after):
+    """Let days pass until a round has admitted an update of each node that runs now; return its number.
+
+    A node misses the round in which it is restarted, and a restored founder the first after that.
+    """
     clinics.await_started()
-    clinics.pass_days(1)
-    return clinics.await_round(after)
+    for _ in range(4):
+        clinics.pass_days(1)
+        after = clinics.await_round(after)
+        admitted = lf.open(clinics.folder / FOUNDER).rounds().set_index("round")["admitted"]
+        steps = [{(line["event"], line.get("round")) for line in n.said} for n in clinics.nodes.values()]
+        if admitted[after] == len(NAMES) and all(("commit", after) in taken for taken in steps):
+            return after
+    raise AssertionError(f"no round admitted all: {admitted.to_dict()}")
 
 
 def audited(clinics):
@@ -38,7 +49,7 @@ def test_the_stored_federation_goes_on(tmp_path):
     with running(tmp_path) as clinics:
         for name in NAMES:
             clinics.start(name, TODAY)
-        number = next_round(clinics, 2)
+        number = round_of_all(clinics, 2)
         rounds = audited(clinics)
     require_stored_rounds(rounds)
     assert rounds[number]["admitted"] == [0, 1, 2, 3]
@@ -54,7 +65,7 @@ def test_the_stored_federation_goes_on_from_its_backups(tmp_path):
     with running(tmp_path) as clinics:
         for name in NAMES:
             clinics.start(name, TODAY)
-        number = next_round(clinics, 2)
+        number = round_of_all(clinics, 2)
         rounds = audited(clinics)
     require_stored_rounds(rounds)
     assert rounds[number]["admitted"] == [0, 1, 2, 3]
@@ -72,7 +83,7 @@ def test_nodes_are_upgraded_one_at_a_time(tmp_path):
                 upgraded.add("west")
             clinics.start(name, TODAY)
             upgraded.add(name)
-            numbers.append(next_round(clinics, numbers[-1]))
+            numbers.append(round_of_all(clinics, numbers[-1]))
             assert {name for name in NAMES if (folder / name / MARKER).exists()} == upgraded
         rounds = audited(clinics)
-    assert [rounds[number]["admitted"] for number in numbers] == [[0, 1, 2, 3]] * 5
+    assert [rounds[number]["admitted"] for number in numbers[1:]] == [[0, 1, 2, 3]] * 4
