@@ -44,7 +44,7 @@ def epoch_show(
     from ledgerfed.ledger.views import Notice
     from ledgerfed.node.federation_file import read_federation_file
 
-    note("`ledgerfed epoch show`", "`ledgerfed config show`, or the page of `ledgerfed serve`")
+    note("`ledgerfed epoch show`", "/v1/federations/0x…/epochs of `ledgerfed serve`")
     ledger = connect(rpc, read_federation_file(federation))
     state, proposal, committee = ledger.state(), ledger.proposal(), ledger.committee()
     members = [shown_address(address) for address in ledger.members()]

@@ -23,7 +23,7 @@ from ledgerfed.cli.workspace import connect
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import require_spared
 from ledgerfed.network import peers_note
-from ledgerfed.network.peer import TCP, TLS
+from ledgerfed.network.peer import TCP, TLS, Peer
 from ledgerfed.node.context import Progress
 from ledgerfed.node.federation_file import (
     FOUNDED,
@@ -84,7 +84,9 @@ def own_place(
 def run_in(directory: Path, own: Equipment, run: Run, inputs: Sequence[Path | None], *, as_json: bool) -> int:
     """Run the node in a directory, and return the exit code; `inputs` are the other files that it read."""
     written = [directory / name for name in (peers_note.FILE, chain_place.FILE, MARKER, DATABASE_FILE)]
-    require_spared([own.path, *run.following, *inputs], written, "move it, or choose another --dir")
+    remedy = "move it, or choose another --dir"
+    require_spared([own.path], written, remedy)  # if it is the directory's own file, that is not written
+    require_spared([*run.following, *inputs], [*written, directory / FOUNDED], remedy)
     with claimed_directory(directory, own.file):
         say, show = _StartOnStdout(as_json), None if as_json else _show
         return run_node(directory, own, run, as_json=as_json, say=say, show=show)
@@ -97,17 +99,22 @@ def claimed_directory(directory: Path, file: FederationFile) -> Iterator[None]:
     ConfigurationError: another process runs the node, or the directory is another federation's.
     """
     with held(directory), _first_lock(directory):
-        if federation_of(directory) not in (None, file.federation):
+        path = directory / FOUNDED
+        kept = read_federation_file(path) if path.exists() else None
+        if (_recorded(directory) if kept is None else kept.federation) not in (None, file.federation):
             raise ConfigurationError(f"{directory} belongs to another federation; choose another with --dir")
-        if not (directory / FOUNDED).exists():
-            write_federation_file(directory / FOUNDED, file)
+        if kept is None or (_is_bare(kept) and not _is_bare(file)):
+            write_federation_file(path, file)
         yield
 
 
-def federation_of(directory: Path) -> Federation | None:
-    """Return the federation that a directory of any release belongs to; None for a new directory."""
-    if (directory / FOUNDED).exists():
-        return read_federation_file(directory / FOUNDED).federation
+def _is_bare(file: FederationFile) -> bool:
+    """Return whether a file has only the members' addresses, as one that `serve` has made from the chain."""
+    return all(peer == Peer(peer.address) for peer in file.members)
+
+
+def _recorded(directory: Path) -> Federation | None:
+    """Return the federation in `federation.json`, a short record or a whole file; None if there is none."""
     try:
         record = json.loads((directory / EARLIER).read_bytes())
         return Federation.from_document({key: record[key] for key in ("chain_id", "contract")})

@@ -20,7 +20,8 @@ from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.evaluation.demo import demo_config
 from ledgerfed.ledger.keys import demo_key, write_keystore
-from ledgerfed.node.federation_file import read_federation_file
+from ledgerfed.network import Peer
+from ledgerfed.node.federation_file import read_federation_file, write_federation_file
 from ledgerfed.store.lock import locked
 
 pytestmark = pytest.mark.integration
@@ -174,6 +175,11 @@ def test_a_directory_of_the_first_release_is_taken_by_its_own_federation_only(fo
         says(node(founded), 2, "another process runs the node")
     with claimed_directory(home, file):
         assert read_federation_file(home / "founded.json") == file
+    bare = replace(file, members=tuple(Peer(peer.address) for peer in file.members))
+    write_federation_file(home / "founded.json", bare)
+    for given in (file, bare):
+        with claimed_directory(home, given):
+            assert read_federation_file(home / "founded.json") == file
     other = replace(file, federation=replace(file.federation, chain_id=5))
     with pytest.raises(ConfigurationError, match="another federation"), claimed_directory(home, other):
         pass
