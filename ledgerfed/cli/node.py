@@ -89,8 +89,17 @@ class Equipment:
         file, family = read_federation_file(home / FOUNDED), load_family(startup.family)
         rows = partial(read_table, startup.source, Basis.from_bytes(file.config.basis))
         return cls(
-            *(home / FOUNDED, file, own_signer(home), rows, family),
-            *(startup.rpc, startup.url, startup.bind, startup.news_rows, startup.links, startup.anchor_chain),
+            home / FOUNDED,
+            file,
+            own_signer(home),
+            rows,
+            family,
+            startup.rpc,
+            startup.url,
+            startup.bind,
+            startup.news_rows,
+            startup.links,
+            startup.anchor_chain,
             MemberData(startup.source, horizon=startup.horizon),
         )
 
