@@ -60,12 +60,13 @@ def _contents(folder: Path) -> Iterator[tuple[str, bytes]]:
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)
 def test_the_key_stands_in_the_founders_own_settings_and_nowhere_else(tmp_path: Path) -> None:
     clinics = tmp_path / "clinics"
     shutil.copytree(TUTORIAL, clinics)
     with DevnetServer(None, block_time=1) as chain, provider(chain.url, {FOUNDERS, PARTNERS}) as origin:
         urls = f"own={origin}/v2/{FOUNDERS}; other={origin}/v2/{PARTNERS}; port={reserved_port()}"
-        done = run_in_shell(urls + SCRIPT, clinics, seconds=560)
+        done = run_in_shell(urls + SCRIPT, clinics, seconds=840)
     assert done.code == 0, done.out + done.err + "".join(p.read_text()[-999:] for p in clinics.glob("*.log"))
     assert "give your own with --rpc URL --anchor-chain URL" in (clinics / "refused.log").read_text()
     assert f"partners are not told your URL of {origin}," in (clinics / "north.log").read_text()

@@ -26,7 +26,10 @@ from ledgerfed.files import require_spared
 from ledgerfed.node import pretrained
 
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
-READ = {"files", "file", "bundle", "authority", "following", "federation", "backup", "directory"}
+READ = {
+    *("files", "file", "bundle", "predecessor", "authority", "following", "federation", "backup"),
+    *("keystore", "password_file", "directory"),
+}
 """Parameters of type Path that name what a command reads, or the directory that it keeps its own files in."""
 WRITTEN = {
     ("simulate", "output"): "simulate t.csv -o t.csv",
