@@ -36,6 +36,14 @@ with open_store(Path(directory)):
 print(ledgerfed.__file__)
 """
 """A program that reads every file that the wheel carries beside the code."""
+STUDY = """
+import runpy, sys
+wheel, *packages = sys.argv[1:]
+sys.path[:] = [wheel, *sys.path, *packages]
+sys.argv[1:] = ["--help"]
+runpy.run_module("ledgerfed.evaluation.quantisation_study", run_name="__main__")
+"""
+"""What `python -m` does with the name that a study had at 80fc69b."""
 
 
 def run(*command: str | Path, cwd: Path) -> str:
@@ -64,6 +72,7 @@ def test_the_wheel_carries_every_file_of_the_packages_the_contract_and_the_migra
         "api/ledgerfed_api": "ledgerfed_api",
         "contracts": "ledgerfed/ledger/contracts",
         "migrations": "ledgerfed/store/migrations",
+        "studies": "ledgerfed/compat/shipped/studies",
     }
     for source, home in homes.items():
         files = [path for path in (ROOT / source).rglob("*") if path.is_file() and path.suffix != ".pyc"]
@@ -91,6 +100,12 @@ def test_the_unpacked_wheel_finds_its_data_contract_migrations_and_families(
     routes, found = said.splitlines()
     assert int(routes) > 0
     assert Path(found).is_relative_to(unpacked)
+
+
+def test_the_unpacked_wheel_runs_a_study_under_its_released_name(wheel: Path, tmp_path: Path) -> None:
+    zipfile.ZipFile(wheel).extractall(tmp_path)
+    packages = [path for path in sys.path if Path(path).name in ("site-packages", "dist-packages")]
+    assert "--days" in run(sys.executable, "-IS", "-c", STUDY, tmp_path, *packages, cwd=tmp_path)
 
 
 @pytest.mark.slow

@@ -80,6 +80,8 @@ def test_the_last_line_is_one_object_with_every_promised_field(demonstration: De
 def test_joining_pays_on_average(demonstration: Demonstration) -> None:
     errors = demonstration[1]["errors"]
     assert errors["together"] < errors["alone"] < errors["naive"]
+    assert errors["global"] != errors["personal"]
+    assert max(errors["global"], errors["personal"]) < errors["local"] < errors["centralized"]
 
 
 def test_the_bundle_verifies_in_another_process_and_the_report_is_a_page_too(

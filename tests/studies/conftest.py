@@ -1,4 +1,4 @@
-"""Studies are no part of what is installed, and their figures change seldom: `make test-all` tries them."""
+"""Studies are no part of the product, and their figures change seldom: `make test-all` tries them."""
 
 from __future__ import annotations
 

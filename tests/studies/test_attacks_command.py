@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from node_processes import called
 
 from studies.attack_study.__main__ import main
 
@@ -50,6 +51,21 @@ def test_attacks_go_on_from_what_was_kept_and_are_checked(
     (tmp_path / "changed.json").write_text(json.dumps(changed), "utf-8")
     assert attack(tmp_path / "again", "--check", str(tmp_path / "changed.json")) == 1
     assert "1 figures differ" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_the_released_command_exits_with_3_and_spares_the_file_that_it_checks(
+    attacked: tuple[Path, dict[str, Any]], tmp_path: Path
+) -> None:
+    shutil.copytree(attacked[0], tmp_path, dirs_exist_ok=True)
+    results = tmp_path / "attacks.json"
+    changed = json.loads(results.read_text("utf-8"))
+    changed["attacks"][0]["trials"][0]["growth"] += 1
+    results.write_text(json.dumps(changed), "utf-8")
+    flags = "--attacks", "--quick", "--scenario", "industry", "--dir", str(tmp_path)
+    assert called("evaluate", *flags, "--check", str(results)).code == 3
+    assert json.loads(results.read_text("utf-8")) == changed
 
 
 def test_attacks_on_what_does_not_exist_are_one_line(
