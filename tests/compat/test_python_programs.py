@@ -1,6 +1,7 @@
 """Programs written against release 80fc69b find today what they found with that release."""
 
 import json
+import shutil
 import subprocess
 import sys
 import warnings
@@ -50,6 +51,12 @@ def test_a_network_with_faults_delivers_the_same_messages(tmp_path):
 @pytest.mark.integration
 def test_a_gateway_moves_the_contract_with_calls_that_name_only_the_round(tmp_path):
     require_as_released("gateway", tmp_path)
+
+
+@pytest.mark.integration
+def test_a_bundle_is_verified_read_and_written_with_separate_certificates(tmp_path, demonstration):
+    shutil.copy(demonstration[1]["bundle"], tmp_path / "bundle.zip")
+    require_as_released("audit", tmp_path)
 
 
 @dataclass(frozen=True)

@@ -37,6 +37,7 @@ def besides(
             warn(old, instead)
             return released(*args, **kwargs)
 
+        del vars(call)["__wrapped__"]  # it has two functions behind it, and a signature of its own
         vars(call)["__signature__"] = _either(present, former)
         return call
 

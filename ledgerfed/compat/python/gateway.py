@@ -165,7 +165,7 @@ class LedgerGateway(Gateway):
         found = self._rpc.call("eth_getTransactionByHash", to_hex(tx_hash))
         if found is None:
             raise NotFoundError(f"the chain has no transaction {to_hex(tx_hash)}")
-        call, calldata = functions()[TransactionKind.SEAL_LEAVES], data(found["input"])
+        call, calldata = functions(self.contract)[TransactionKind.SEAL_LEAVES], data(found["input"])
         contract = self.federation.contract
         if data(found["to"] or "0x") != contract or calldata[:4] != call.selector:
             raise NotFoundError(
