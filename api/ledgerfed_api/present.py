@@ -11,6 +11,7 @@ from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.model import decode_model
+from ledgerfed.protocol.predictions import PREDICTIONS
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD
 from ledgerfed.protocol.transcript import Phase
@@ -157,14 +158,19 @@ def model(view: View, left_by: RoundRecord, digest: bytes) -> schemas.Model:
 
     found = decode_model(view.store.blobs.get(digest))
     config = FederationConfig.from_bytes(view.store.blobs.get(view.epoch_of(left_by).config_hash))
+    predicts = found.kind == PREDICTIONS
+    names = (
+        [f"prediction {k}" for k in range(found.width)] if predicts else Basis.from_bytes(config.basis).names
+    )
     return schemas.Model(
         hash=to_hex(found.hash()),
         schema_hash=to_hex(found.schema),
+        exchange="predictions" if predicts else "information",
         contributors=found.contributors,
         width=found.width,
         coefficients=[
             schemas.Coefficient(column=column, value=round(ldexp(value, -found.theta.scale), 6))
-            for column, value in zip(Basis.from_bytes(config.basis).names, found.theta.values, strict=True)
+            for column, value in zip(names, found.theta.values, strict=True)
         ],
         theta=[str(v) for v in found.theta.values],
         theta_scale=found.theta.scale,

@@ -437,16 +437,19 @@ class Coefficient(Schema):
 
 
 class Model(Schema):
-    """Coefficients on the shared basis: theta[i] * 2^-theta_scale."""
+    """Coefficients on the shared basis, or predictions on the shared probe: theta[i] * 2^-theta_scale."""
 
     hash: Hash
     schema_hash: Hash
+    exchange: Literal["information", "predictions"] = Field(description="What the members' updates hold")
     contributors: int
     width: int
     coefficients: list[Coefficient] = Field(description="theta as real numbers, rounded, with their columns")
     theta: list[Decimal]
     theta_scale: int
-    precision: list[Decimal] = Field(description="Upper triangle of the precision by rows")
+    precision: list[Decimal] = Field(
+        description="Upper triangle of the precision by rows; one number for predictions"
+    )
     precision_scale: int
 
 

@@ -182,6 +182,8 @@ def test_the_newest_model_has_real_numbers_by_column(serve) -> None:
     assert model["hash"] == served.get("/rounds/4/model").json()["model"]["hash"]
     columns = {entry["column"]: entry["value"] for entry in model["coefficients"]}
     assert list(columns) == ["visits@1", "visits@7"]
+    assert model["exchange"] == "information"
+    assert served.get(f"/models/{model['hash']}").json()["model"] == model
     assert columns["visits@1"] == pytest.approx(int(model["theta"][0]) / 2 ** model["theta_scale"], abs=1e-6)
 
 
