@@ -6,7 +6,8 @@
 Give what you know from somebody else than the author of the bundle:
 --genesis  the transcript with which the federation began, from any member;
 --block    the hash of the block at which the bundle was made, from any explorer of the chain;
---code     what `vyper -f bytecode_runtime contracts/RoundLedger.vy` printed when you compiled the contract.
+--code     what `vyper -f bytecode_runtime contracts/RoundLedger.vy` printed when you compiled the contract,
+           in the release that deployed it.
 
 Each line says PASS, FAIL or SKIPPED, and what was found or why not. Exit 0 if nothing failed, otherwise 3.
 This is a second opinion: it shares no line with `ledgerfed audit verify`.
@@ -59,6 +60,8 @@ NOT_SCORED = {-(1 << 31), -(1 << 31) + 1}  # the first: never held
 WINDOWS = ("commit", "force", "score", "certify", "challenge")
 FIXED = ("name", "basis", "width", "depth", "windows", "prior", "theta_scale", "precision_scale")
 FIXED += ("leaves_on_chain", "exchange")
+FORMATS = [("ledgerfed-audit-bundle-1", "LFR-2"), ("ledgerfed-audit-bundle-2", "LFR-2")]
+FIRST_CONTRACT = bytes.fromhex("81b83affc3d5e038a95f836574782f861634169b12b026b5d4db0daa5ac8b8c3")  # H(code)
 LEFT_OPEN = (
     "whether the blocks before the newest one are on its chain: any explorer tells, by their hashes",
     "whether verdicts, weights and reputations follow the rules V1 to V8: `ledgerfed audit verify` tells",
@@ -152,10 +155,11 @@ def read_archive(path):
     need(again.getvalue() == data, "the archive holds bytes besides its files")
     manifest = document(files.pop("manifest.json"))
     formats = manifest["format"], manifest["protocol"]
-    same("the format", formats, ("ledgerfed-audit-bundle-2", "LFR-2"))
+    need(formats in FORMATS, f"this verifier does not know the format {formats}; take a newer one")
     same("SHA-256", {name: hashlib.sha256(files[name]).digest() for name in files}, manifest["files"])
     blobs = {H(content): content for name, content in files.items() if name.startswith("blobs/")}
-    names = {"chain.json", "config.json", "proofs.rlp", *(f"blobs/{digest.hex()}" for digest in blobs)}
+    names = {"chain.json", "config.json", *(f"blobs/{digest.hex()}" for digest in blobs)}
+    names |= set() if formats == FORMATS[0] else {"proofs.rlp"}
     same("the names of the files", sorted(files), sorted(names))
     return manifest, files, blobs
 
@@ -382,7 +386,7 @@ def check_evidence(turn, evidence, depth, home, blobs):
         same(f"the opened leaf of member {item['index']}", leaf, leaves[item["index"]])
     faults, heard = (len(committee) - 1) // 3, {item["index"] for item in evidence["reveals"]}
     need(len(heard) > 2 * faults, "too few validators revealed their scores")
-    need(not heard & (turn["removed"] | turn["faulted"]), "scores of somebody with a proven fault are heard")
+    need(not heard & turn["silenced"], "scores of somebody with a proven fault are heard")
     holders = {i: sum(item["scores"][i] != min(NOT_SCORED) for item in evidence["reveals"]) for i in leaves}
     openings = {item["index"]: item for item in evidence["openings"] if holders[item["index"]] > faults}
     held = {index for index, count in holders.items() if count > faults}
@@ -517,7 +521,7 @@ def verify(path, genesis="", block="", code=""):
     for event, certificate in zip(certified, chain["certificates"], strict=True):
         same("the round of a certificate", certificate["round"], event["round"])
         event["signatures"] = certificate["signatures"]
-    proofs = Proofs(files["proofs.rlp"])
+    proofs = Proofs(files.get("proofs.rlp", b"\xc0"))
     if proofs.nodes:
         check_blocks(chain, proofs)
         yield "PASS", f"{len(events)} events stand in their blocks, and lead to what the contract held"
@@ -532,10 +536,22 @@ def verify(path, genesis="", block="", code=""):
     same("what never changes", [first["depth"], *first["windows"], first["leaves_on_chain"]], fixed)
     d, founders = config["width"], sum("member" in event and event["epoch"] == 0 for event in events)
     prior = [int(config["prior"]) * (a == b) for a in range(d) for b in range(a, d)]
-    same("the first model", model_hash(config, 0, [0] * d, prior), first["model"])
-    found = reputation_root([config["genesis_reputation"]] * founders, [EMPTY] * founders, config["depth"])
+    model, rows = model_hash(config, 0, [0] * d, prior), [config["genesis_reputation"]] * founders
+    need(
+        config.get("rules", 2) <= 3,
+        f"this verifier does not know rules {config.get('rules')}; take a newer one",
+    )
+    if "predecessor" in config:
+        model, rows = H(config["predecessor"]["model"]), config["predecessor"]["reputations"]
+        yield (
+            "SKIPPED",
+            "what it took over from its predecessor: `ledgerfed audit verify --predecessor` tells",
+        )
+    same("the first model", model, first["model"])
+    found = reputation_root(rows, [EMPTY] * founders, config["depth"])
     same("the first reputations", found, first["reputations"])
     genesis, block, code = (bytes.fromhex(text.strip().removeprefix("0x")) for text in (genesis, block, code))
+    is_first = H(code) == FIRST_CONTRACT if code else "proofs.rlp" not in files
     code = code and H(code + words(*fixed))
     questions = {
         "genesis": (genesis, first["transcript"], "this is the federation that you mean"),
@@ -563,6 +579,7 @@ def verify(path, genesis="", block="", code=""):
         evidence = document(blobs[manifest["evidence"]])
         about = [manifest[name] for name in ("chain_id", "contract", "round", "base_model", "model")]
         same("what a manifest is about", words(*about), home + words(turn["number"], base, end["model"]))
+        turn["silenced"] = turn["removed"] | (set() if is_first else turn["faulted"])
         openings = check_evidence(turn, evidence, config["depth"], home, blobs)
         check_outcome(turn, now, evidence, manifest, openings, blobs)
         base, salts = end["model"], {item["salt"] for item in evidence["openings"]} & {*blobs}

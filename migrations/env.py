@@ -12,4 +12,5 @@ context.configure(
     render_as_batch=True,
     transactional_ddl=True,
 )
+context.config.attributes["began_at"] = context.get_context().get_current_revision()
 context.run_migrations()

@@ -37,13 +37,13 @@ from ledgerfed.node.forecasting import until
 from ledgerfed.node.forecasts import forecast_all, newest
 from ledgerfed.node.pretrained import place
 from ledgerfed.node.terms import DAY, hostile_bound, shared_columns
+from ledgerfed.protocol.rule import Rule
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.backtest import most_tested
 from ledgerfed.simulation.rounds import play
 from ledgerfed.simulation.worth import TOGETHER, places
 from studies.vectors.grid import GRID_BITS, Stack
-from studies.vectors.rule import Rule
 from studies.vectors.rules import aggregate
 from studies.worth_joining import KNOWN, MEMBERS, tables
 

@@ -21,12 +21,14 @@ from ledgerfed.aggregation.bounds import unit
 from ledgerfed.aggregation.integers import Integers, factor
 from ledgerfed.aggregation.solving import back_substitute, solve_half_even
 from ledgerfed.aggregation.wide import Wide, weighted_sum
-from ledgerfed.protocol.fixedpoint import FixedVector, divide_half_even, dot
+from ledgerfed.protocol.fixedpoint import FixedVector, divide_half_even, dot, shift_half_even
 from ledgerfed.protocol.payload import EXPONENT_MAX, Update
 
 ROW_SCALE = EXPONENT_MAX
 PRODUCT_SCALE = 2 * ROW_SCALE
 WEIGHT_SCALE = 16
+GRAM_BITS = 51
+"""Inner products for the robust rules are cut to so many bits; rounded up, they still fit their 2^52."""
 SPAN = 7
 """Rows whose exponents differ by less than this are multiplied together: a mantissa of 16 bits moved by 6 has
 22, and 1,024 products of two such sum below 2^53."""
@@ -191,6 +193,28 @@ def distance(information: ExactInformation, theta: FixedVector) -> int:
 def least_distances(updates: Sequence[ExactInformation], thetas: Sequence[FixedVector]) -> Iterator[Integers]:
     """Yield for each update a lower bound of its `distance` to every theta, int64 [m]."""
     return bounds.least_distances([u.rows for u in updates], [u.z for u in updates], thetas, ROW_SCALE)
+
+
+def gram_about(
+    updates: Sequence[ExactInformation], caps: Sequence[int], prior: int, base: FixedVector
+) -> Integers:
+    """Return (theta_i - base)' M (theta_j - base), int64 [n, n], with M the sum of the capped information.
+
+    theta_i is the solution of update i, capped by its Q16 factor, about the `prior` at scale 2^-96.
+    """
+    pairs = list(zip(updates, caps, strict=True))
+    own = (alone(update, cap, prior, base.scale).values for update, cap in pairs)
+    beyond = [[a - b for a, b in zip(theta, base.values, strict=True)] for theta in own]
+    metric = pool(pairs, 0, len(base.values)).gram
+    turned = [[dot(row, vector) for row in metric] for vector in beyond]
+    return on_common_grid([[dot(left, right) for right in turned] for left in beyond])
+
+
+def on_common_grid(gram: Sequence[Sequence[int]]) -> Integers:
+    """Return the entries shifted right, half to even, until all fit the robust rules: int64 [n, n]."""
+    largest = max(abs(value) for row in gram for value in row)
+    shift = max(0, largest.bit_length() - GRAM_BITS)
+    return np.array([[shift_half_even(value, shift) for value in row] for row in gram], np.int64)
 
 
 def aligned(left: ExactInformation, right: ExactInformation, bits: int) -> bool:

@@ -16,8 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ledgerfed.aggregation import information
-from ledgerfed.aggregation.information import ExactInformation
+from ledgerfed.aggregation.space import COEFFICIENTS, Contribution, Space
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.score import ONE, weighted_median
 
@@ -26,11 +25,12 @@ KNEE = 4
 
 
 def robust_centre(
-    updates: Sequence[ExactInformation],
+    updates: Sequence[Contribution],
     caps: Sequence[int],
     influences: Sequence[int],
     prior: int,
     theta_scale: int,
+    space: Space = COEFFICIENTS,
 ) -> FixedVector:
     """Return the robust centre of at least one update.
 
@@ -40,14 +40,15 @@ def robust_centre(
         influences: Q16 weights above 0.
         prior: precision of the zero model, at scale 2^-96.
         theta_scale: binary scale of the coefficients.
+        space: where the updates are summed and compared.
     """
     weighted_caps = [cap * influence >> 16 for cap, influence in zip(caps, influences, strict=True)]
-    theta = _medoid(updates, caps, influences, prior, theta_scale)
+    theta = _medoid(updates, caps, influences, prior, theta_scale, space)
     for _ in range(STEPS):
-        weights = dampings(updates, influences, theta)
+        weights = dampings(updates, influences, theta, space)
         factors = [cap * weight >> 16 for cap, weight in zip(weighted_caps, weights, strict=True)]
-        pooled = information.pool(zip(updates, factors, strict=True), prior, updates[0].width)
-        theta = information.solve(pooled, theta_scale)
+        pooled = space.pool(zip(updates, factors, strict=True), prior, updates[0].width)
+        theta = space.solve(pooled, theta_scale)
     return theta
 
 
@@ -58,31 +59,35 @@ def damping(distance: int, median: int) -> int:
 
 
 def dampings(
-    updates: Sequence[ExactInformation], influences: Sequence[int], theta: FixedVector
+    updates: Sequence[Contribution],
+    influences: Sequence[int],
+    theta: FixedVector,
+    space: Space = COEFFICIENTS,
 ) -> tuple[int, ...]:
     """Return the Q16 factor on each update's weight for its distance from a centre."""
-    distances = [information.distance(update, theta) for update in updates]
+    distances = [space.distance(update, theta) for update in updates]
     median = max(ONE, weighted_median(distances, influences))
     return tuple(damping(distance, median) for distance in distances)
 
 
 def _medoid(
-    updates: Sequence[ExactInformation],
+    updates: Sequence[Contribution],
     caps: Sequence[int],
     influences: Sequence[int],
     prior: int,
     theta_scale: int,
+    space: Space,
 ) -> FixedVector:
     candidates = [
-        information.alone(update, cap, prior, theta_scale) for update, cap in zip(updates, caps, strict=True)
+        space.alone(update, cap, prior, theta_scale) for update, cap in zip(updates, caps, strict=True)
     ]
-    least = zip(*(bound.tolist() for bound in information.least_distances(updates, candidates)), strict=True)
+    least = zip(*(bound.tolist() for bound in space.least_distances(updates, candidates)), strict=True)
     bounds = sorted((weighted_median(column, influences), place) for place, column in enumerate(least))
     best: tuple[int, int] | None = None
     for bound, place in bounds:
         if best is not None and bound > best[0]:
             break
-        distances = [information.distance(update, candidates[place]) for update in updates]
+        distances = [space.distance(update, candidates[place]) for update in updates]
         found = weighted_median(distances, influences), place
         best = found if best is None else min(best, found)
     return candidates[best[1] if best else 0]

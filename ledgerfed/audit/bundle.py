@@ -2,7 +2,7 @@
 
 Rules of a bundle:
 - a zip of stored entries in ascending name: `blobs/<keccak-256>`, chain.json, config.json, manifest.json and
-  proofs.rlp;
+  proofs.rlp, which version 1 of the format lacks;
 - manifest.json (RFC 8785) names the format, the federation and the SHA-256 of every other file;
 - its files together are no longer than the archive, so that reading it cannot take more memory than its size;
 - the bytes equal their own re-encoding, so the same history gives the same archive, and nothing can hide
@@ -13,25 +13,28 @@ from __future__ import annotations
 
 import hashlib
 import io
+import json
 import os
 import re
 import zipfile
+import zlib
 from collections.abc import Mapping
 from dataclasses import dataclass
 from importlib.metadata import version
 from pathlib import Path
 from typing import ClassVar
 
-from ledgerfed.audit.history import FederationHistory, read_history
+from ledgerfed.audit.history import NO_PROOFS, FederationHistory, read_history, without_log_indices
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError, VerificationError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.canonical import fields
-from ledgerfed.protocol.configuration import PROTOCOL
+from ledgerfed.protocol.configuration import PROTOCOL, require_known_protocol
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.versions import BUNDLE
 
-FORMAT = "ledgerfed-audit-bundle-2"
+FORMAT = BUNDLE.name
 MAX_BUNDLE_BYTES = 1 << 30
 MANIFEST, CONFIG, CHAIN, PROOFS = "manifest.json", "config.json", "chain.json", "proofs.rlp"
 BLOBS = "blobs/"
@@ -43,8 +46,9 @@ _EPOCH = (1980, 1, 1, 0, 0, 0)
 class _Manifest(Document):
     """The content of manifest.json; `software` wrote the bundle, `files` has the SHA-256 of each file."""
 
-    CONSTANTS: ClassVar = {"format": FORMAT, "protocol": PROTOCOL}
+    CONSTANTS: ClassVar = {"protocol": PROTOCOL}
 
+    format: str
     federation: Federation
     software: str
     files: Mapping[str, str]
@@ -58,12 +62,13 @@ class _Manifest(Document):
 class Archive:
     """The files of a bundle by name, digests checked, and the SHA-256 of the whole archive.
 
-    `federation` is that in the manifest, which `history` compares with chain.json.
+    `federation` is that in the manifest, which `history` compares with chain.json; `version` is the format's.
     """
 
     digest: bytes
     federation: Federation
     files: Mapping[str, bytes]
+    version: int = BUNDLE.version
 
     def history(self) -> FederationHistory:
         """Return the history in the files; InvalidValueError: there is none."""
@@ -72,7 +77,8 @@ class Archive:
             for name, data in self.files.items()
             if name.startswith(BLOBS)
         }
-        history = read_history(self.files[CONFIG], self.files[CHAIN], self.files[PROOFS], blobs)
+        chain = self.files[CHAIN] if self.version > 1 else without_log_indices(self.files[CHAIN])
+        history = read_history(self.files[CONFIG], chain, self.files.get(PROOFS, NO_PROOFS), blobs)
         if history.federation != self.federation:
             raise InvalidValueError(
                 f"{MANIFEST} is about {_name(self.federation)}, {CHAIN} about {_name(history.federation)}"
@@ -104,6 +110,7 @@ def open_archive(path: Path) -> Archive:
 
     Raises:
         NotFoundError: there is no file.
+        NewerVersionError: a later release wrote it.
         VerificationError: the archive is damaged, a digest differs, or it holds other files.
     """
     try:
@@ -114,16 +121,16 @@ def open_archive(path: Path) -> Archive:
         raise NotFoundError(
             f"there is no audit bundle at {path}; give the path of an exported one"
         ) from error
-    files = _entries(path, data)
+    format_version, files = _entries(path, data)
     if encode_archive(files) != data:
         raise VerificationError(f"{path} carries bytes besides its files; export it again")
     federation = _check_digests(path, files, files.pop(MANIFEST))
-    return Archive(hashlib.sha256(data).digest(), federation, files)
+    return Archive(hashlib.sha256(data).digest(), federation, files, format_version)
 
 
 def manifest_bytes(files: Mapping[str, bytes], federation: Federation, software: str) -> bytes:
     """Return manifest.json for the other files of a bundle."""
-    return _Manifest(federation, software, _digests(files)).to_bytes()
+    return _Manifest(FORMAT, federation, software, _digests(files)).to_bytes()
 
 
 def encode_archive(files: Mapping[str, bytes]) -> bytes:
@@ -138,30 +145,52 @@ def encode_archive(files: Mapping[str, bytes]) -> bytes:
     return stream.getvalue()
 
 
-def _entries(path: Path, data: bytes) -> dict[str, bytes]:
+def _entries(path: Path, data: bytes) -> tuple[int, dict[str, bytes]]:
+    """Return the version of the format, and the files."""
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            _require_names(path, archive.infolist())
+            found = _version(path, archive, len(data))
+            _require_names(path, archive.infolist(), found)
             _require_apart(path, archive.infolist(), len(data))
-            return {entry.filename: archive.read(entry) for entry in archive.infolist()}
-    except (zipfile.BadZipFile, EOFError, NotImplementedError, ValueError, RuntimeError) as error:
+            return found, {entry.filename: archive.read(entry) for entry in archive.infolist()}
+    except (zipfile.BadZipFile, EOFError, NotImplementedError, ValueError, RuntimeError, zlib.error) as error:
         raise VerificationError(
             f"{path} is not a whole audit bundle ({str(error) or 'it ends early'}); fetch or export it again"
         ) from error
 
 
-def _require_names(path: Path, entries: list[zipfile.ZipInfo]) -> None:
+def _version(path: Path, archive: zipfile.ZipFile, size: int) -> int:
+    """Return the version that the manifest names, before any rule of today's format is applied.
+
+    Where it names none, today's is assumed, and the checks that follow say what is wrong.
+    """
+    try:
+        if archive.getinfo(MANIFEST).compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
+            return BUNDLE.version
+        with archive.open(MANIFEST) as stream:
+            named = dict(json.loads(stream.read(size)))
+    except (KeyError, TypeError, ValueError, RecursionError):
+        return BUNDLE.version
+    require_known_protocol(named, path)
+    try:
+        return BUNDLE.read(named.get("format"), f"{MANIFEST} of {path}")
+    except InvalidValueError as error:
+        raise VerificationError(str(error)) from error
+
+
+def _require_names(path: Path, entries: list[zipfile.ZipInfo], format_version: int) -> None:
     seen: set[str] = set()
+    needed = {MANIFEST, CONFIG, CHAIN} | ({PROOFS} if format_version > 1 else set())
     for entry in entries:
         name = entry.filename
-        if name not in (MANIFEST, CONFIG, CHAIN, PROOFS) and not _BLOB_NAME.fullmatch(name):
+        if name not in needed and not _BLOB_NAME.fullmatch(name):
             raise VerificationError(f"{path} holds {name!r}, which has no place in an audit bundle")
         if name in seen:
             raise VerificationError(f"{path} holds {name} twice; export it again")
         if entry.compress_type != zipfile.ZIP_STORED or entry.file_size != entry.compress_size:
             raise VerificationError(f"{path} holds {name} compressed; a bundle stores its files as they are")
         seen.add(name)
-    if missing := {MANIFEST, CONFIG, CHAIN, PROOFS} - seen:
+    if missing := needed - seen:
         raise VerificationError(f"{path} has no {', '.join(sorted(missing))}; it is not an audit bundle")
 
 

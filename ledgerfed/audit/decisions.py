@@ -24,6 +24,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.reputation import NEWCOMER, Reputation
+from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 from ledgerfed.replay.rounds import RoundTrace
 
 CHUNK = 50
@@ -46,6 +47,7 @@ class Decision:
     reputations: tuple[Reputation, ...]
     before: tuple[Certificate, ...]
     blobs: Mapping[bytes, bytes]
+    contract: Contract = NEWEST_CONTRACT
 
     def replay(self) -> None:
         """Decide the round again; VerificationError: the result is another manifest.
@@ -70,6 +72,7 @@ class Decision:
                 past,
                 trace.faulted,
                 self.earlier,
+                self.contract,
             )
             try:
                 manifest = decide(RoundInput(config, *standing)).manifest()
@@ -94,6 +97,7 @@ def decisions(
     base: GlobalModel,
     reputations: tuple[Reputation, ...],
     blobs: Mapping[bytes, bytes],
+    contract: Contract = NEWEST_CONTRACT,
 ) -> Iterator[Decision]:
     """Yield the decisions of a history in order, starting from the model and reputations at genesis."""
     models = [base.hash()]
@@ -104,7 +108,7 @@ def decisions(
         openings += [o for rules, _, done in before for o in held_openings(rules, done.evidence)]
         payloads = {o.update_hash: blobs[o.update_hash] for o in openings if o.update_hash in blobs}
         earlier = tuple(models[-2 : -2 - config.gates.stale_rounds : -1])
-        yield Decision(certificate, base, earlier, reputations, before, payloads)
+        yield Decision(certificate, base, earlier, reputations, before, payloads, contract)
         base, reputations = documents.model, documents.manifest.reputations
         models.append(base.hash())
 

@@ -29,6 +29,9 @@ from ledgerfed.protocol.hashing import (
 )
 from ledgerfed.replay.events import Certified, LedgerEvent, event_document, read_event
 
+NO_PROOFS = b"\xc0"
+"""The empty list in RLP."""
+
 
 @dataclass(frozen=True, slots=True)
 class ChainHead(Record):
@@ -117,6 +120,26 @@ def read_history(
         blobs=blobs,
         proofs=_read_proofs(proofs),
     )
+
+
+def without_log_indices(chain: bytes) -> bytes:
+    """Return `chain.json` of a bundle of version 1 as today's; its events named their `log_index`, too.
+
+    Raises:
+        InvalidValueError: it is not canonical, or the events are not in chain order, once each.
+    """
+    record = fields("chain.json", parse_canonical(chain), _KEYS)
+    events = [dict(event) if isinstance(event, dict) else {} for event in rows("events", record["events"])]
+    order = [
+        (
+            require_range("block_number", event.get("block_number", -1), 0, MAX_NUMBER),
+            require_range("log_index", event.pop("log_index", -1), 0, MAX_NUMBER),
+        )
+        for event in events
+    ]
+    if order != sorted(set(order)):
+        raise InvalidValueError(f"events must stand in chain order, once each, got {order}")
+    return canonical_json(record | {"events": events})
 
 
 _KEYS = ("chain_id", "contract", "code_hash", "events", "certificates", "head")

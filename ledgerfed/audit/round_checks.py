@@ -27,6 +27,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, decode_model
 from ledgerfed.protocol.transition import Dispute, Force, Scores, Transition
+from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract, rules_of
 from ledgerfed.replay.events import Certified, Disputed, LedgerEvent, Scored, Sealed
 from ledgerfed.replay.rounds import RoundTrace
 
@@ -122,11 +123,16 @@ def check_openings(config: FederationConfig, documents: RoundDocuments, blobs: M
     return len(evidence.openings)
 
 
-def check_signatures(config: FederationConfig, trace: RoundTrace, documents: RoundDocuments) -> int:
+def check_signatures(
+    config: FederationConfig,
+    trace: RoundTrace,
+    documents: RoundDocuments,
+    contract: Contract = NEWEST_CONTRACT,
+) -> int:
     """Check every signature of leaves and score commitments; return how many there are."""
     evidence, (sealed, _) = documents.evidence, _anchors(trace)
     members, block = trace.epoch.members, sealed.at.block_number
-    unheard = trace.removed | trace.faulted
+    unheard = trace.removed | trace.faulted if rules_of(config, contract).voids_scores else trace.removed
     found = authenticate(config, members, evidence, block, unheard)
     same("the transcript that the evidence leads to", found, trace.scored_at)
     return len(evidence.leaves) + len(evidence.commitments)

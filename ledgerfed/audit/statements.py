@@ -6,13 +6,13 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
+from ledgerfed.audit.contract import unread_state
 from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.replay import replay_events
 from ledgerfed.audit.round_checks import RoundDocuments, unfold
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.statement import MemberStatement, bound_statement
-from ledgerfed.replay import FederationState
 from ledgerfed.replay.events import Certified
 from ledgerfed.replay.rounds import RoundTrace
 
@@ -51,7 +51,7 @@ class StatementSummary:
 
 def statements_in(history: FederationHistory) -> tuple[StatementSummary, ...]:
     """Return the statements in a trusted history, such as one's own, without checking the certificates."""
-    traces = replay_events(FederationState(history.federation), history.events).rounds
+    traces = replay_events(unread_state(history), history.events).rounds
     ended = [(trace, trace.ended) for trace in traces if isinstance(trace.ended, Certified)]
     rounds = ((trace, unfold(event, history.blobs)) for trace, event in ended)
     return statement_summaries(history.federation, rounds, history.blobs)

@@ -6,14 +6,15 @@ when something is wrong, with round and value, and UnprovableError when the bund
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import astuple
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
 
 from ledgerfed.audit import decisions as replayed
 from ledgerfed.audit.bundle import Archive, open_archive
-from ledgerfed.audit.contract import contract_code_hash, contract_source
+from ledgerfed.audit.contract import contract_code_hash, contract_of, contract_source, unread_state
 from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.places import check_places
 from ledgerfed.audit.replay import Replay, replay_events
@@ -32,11 +33,13 @@ from ledgerfed.audit.round_checks import (
 )
 from ledgerfed.audit.statements import StatementSummary, statement_summaries
 from ledgerfed.audit.trust import TrustInputs
+from ledgerfed.consensus.succession import Succession, require_succession
 from ledgerfed.errors import InvalidValueError, UnprovableError, VerificationError
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.model import GlobalModel, decode_model
 from ledgerfed.protocol.reputation import Reputation, reputation_tree
+from ledgerfed.protocol.versions import Contract, rules_of
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.replay.certificates import contradiction, is_signed
 from ledgerfed.replay.epochs import Epoch
@@ -51,6 +54,7 @@ class Case:
     history: FederationHistory
     config: FederationConfig
     configs: dict[bytes, FederationConfig]
+    contract: Contract
     genesis: Genesis
     base: GlobalModel
     documents: dict[int, RoundDocuments]
@@ -71,7 +75,7 @@ class Case:
 
     def reputations(self) -> tuple[Reputation, ...]:
         """Return the reputations at genesis, in registry order."""
-        return (self.config.genesis_reputation,) * self.founded.founders
+        return self.config.genesis_reputations(self.founded.founders)
 
 
 # 1
@@ -87,6 +91,7 @@ def documents(case: Case) -> str:
     """Check that every document is there and canonical, with known keys and integers only."""
     case.history = history = case.archive.history()
     case.config = FederationConfig.from_bytes(history.config)
+    case.contract = contract_of(case.config, history.code_hash)
     genesis_events = [event for event in history.events if isinstance(event, Genesis)]
     same("the number of Genesis events", len(genesis_events), 1)
     case.genesis = genesis_events[0]
@@ -106,7 +111,7 @@ def documents(case: Case) -> str:
 
 # 3
 def contract(case: Case) -> str:
-    """Check that the contract runs this package's code with this configuration, which Genesis names."""
+    """Check that the contract runs a released code with this configuration, which Genesis names."""
     config, event, trust = case.config, case.genesis, case.trust
     same("the configuration hash of Genesis", event.config_hash, config.hash())
     same("the committee of Genesis", event.committee, config.committee)
@@ -116,15 +121,20 @@ def contract(case: Case) -> str:
     same("leaves_on_chain of Genesis", event.leaves_on_chain, config.leaves_on_chain)
     _as_trusted("the configuration hash", config.hash(), trust.config_hash)
     _as_trusted("the contract code", case.history.code_hash, trust.contract_code_hash)
-    if trust.contract_code_hash is None:
-        same("the hash of the contract's code", case.history.code_hash, contract_code_hash(config))
-    return f"configuration {to_hex(config.hash())}, code of {contract_source()}"
+    found, released = case.history.code_hash, contract_code_hash(config, case.contract)
+    if trust.contract_code_hash is None and found != released:
+        raise VerificationError(
+            f"the hash of the contract's code is {to_hex(found)}, expected {to_hex(released)} or that of an "
+            "earlier release; if a later release deployed it, upgrade ledgerfed"
+        )
+    code = f"contract version {case.contract.version}, code of {contract_source(case.contract)}"
+    return f"configuration {to_hex(config.hash())}, {code}"
 
 
 # 4
 def registry(case: Case) -> str:
     """Check that one transaction registered every founder once, at its index, and set the owner."""
-    state = FederationState(case.history.federation)
+    state = FederationState(case.history.federation, contract=case.contract)
     events = case.history.events
     for event in events[: _after_genesis(events)]:
         state = apply(state, event)
@@ -140,13 +150,16 @@ def registry(case: Case) -> str:
 
 # 5
 def genesis(case: Case) -> str:
-    """Check that the federation started from the first model and reputations of its configuration."""
+    """Check that the federation started from the first model and reputations of its configuration.
+
+    Those that it took over are compared with its predecessor's bundle, if that is given.
+    """
     config, event = case.config, case.genesis
     same("the genesis model", event.model, config.genesis_model().hash())
     root = reputation_tree(case.reputations(), config.depth).root
     same("the reputation root of Genesis", event.reputations, root)
     _as_trusted("the genesis transcript", event.transcript, case.trust.genesis_transcript)
-    return to_hex(event.transcript)
+    return to_hex(event.transcript) + _link(case)
 
 
 # 6
@@ -156,7 +169,7 @@ def rounds(case: Case) -> str:
     case.replay = replay_events(case.founded, history.events[_after_genesis(history.events) :])
     followed = (epoch for epoch in case.replay.state.epochs if epoch.config_hash in case.configs)
     for before, after in pairwise(followed):
-        _check_configuration(case.configs, before, after)
+        _check_configuration(case, before, after)
     for config, trace, found in case.certified():
         with in_round(trace.number):
             check_roots(history.federation, config, trace, found)
@@ -202,7 +215,7 @@ def signatures(case: Case) -> str:
     found = 0
     for config, trace, item in case.certified():
         with in_round(trace.number):
-            found += check_signatures(config, trace, item)
+            found += check_signatures(config, trace, item, case.contract)
     return f"{found} signatures"
 
 
@@ -221,9 +234,10 @@ def models(case: Case) -> str:
 def decisions(case: Case) -> str:
     """Check that every decision, replayed, gives the same manifest, model and reputations byte by byte."""
     certified = tuple(case.certified())
-    found = replayed.decisions(certified, case.base, case.reputations(), case.history.blobs)
+    found = replayed.decisions(certified, case.base, case.reputations(), case.history.blobs, case.contract)
     replayed.replay_all(found, len(certified), case.workers)
-    return f"{len(certified)} decisions, bit for bit"
+    used = sorted({rules_of(config, case.contract).version for config in case.configs.values()})
+    return f"{len(certified)} decisions under rules {' and '.join(map(str, used))}, bit for bit"
 
 
 # 12
@@ -257,6 +271,29 @@ def places(case: Case) -> str:
     return f"{blocks} blocks with events, head {to_hex(head.hash)}"
 
 
+def _link(case: Case) -> str:
+    """Check the link to the predecessor as far as that is possible, and return what to say of it."""
+    link, path = case.config.predecessor, case.trust.predecessor
+    if link is None:
+        if path is not None:
+            raise VerificationError(f"this federation has no predecessor, so {path} is not its bundle")
+        return ""
+    said = f"; continues {to_hex(link.federation.contract)} from its transcript {to_hex(link.transcript)}"
+    if path is None:
+        return f"{said}; give that federation's bundle with --predecessor to check what was taken over"
+    before = open_archive(path).history()
+    documents = {keccak(before.config): before.config, **before.blobs}
+    told = Succession(case.config, case.founded.members, case.founded.owner)
+    block = case.genesis.at.block_number
+    if before.federation == link.federation and before.head.number < block:
+        raise VerificationError(
+            f"{path} ends with block {before.head.number}, before the move in block {block}; export it again"
+        )
+    fetch = partial(blob, "the document", blobs=documents)
+    require_succession(told, block, unread_state(before), before.events, fetch)
+    return f"{said}, with its members, model and reputations"
+
+
 def _after_genesis(events: Sequence[LedgerEvent]) -> int:
     """Return the number of events of the deployment: members, Genesis, and the owner."""
     return 2 + next(place for place, event in enumerate(events) if isinstance(event, Genesis))
@@ -278,11 +315,11 @@ def _epochs_to_judge(history: FederationHistory, certificates: Sequence[Certifie
             yield epoch
 
 
-def _check_configuration(configs: Mapping[bytes, FederationConfig], before: Epoch, after: Epoch) -> None:
+def _check_configuration(case: Case, before: Epoch, after: Epoch) -> None:
     """Check that an epoch's configuration may follow the last one and matches what the contract enforces."""
-    config, what = configs[after.config_hash], f"epoch {after.number}"
+    config, what = case.configs[after.config_hash], f"epoch {after.number}"
     try:
-        configs[before.config_hash].require_successor(config)
+        case.configs[before.config_hash].require_successor(config, case.contract)
     except InvalidValueError as error:
         raise VerificationError(f"{what}: {error}") from error
     same(f"{what}: the committee of its configuration", config.committee, after.committee)

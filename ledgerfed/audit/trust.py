@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from pathlib import Path
 
 from ledgerfed.protocol.anchor import Anchor
 from ledgerfed.protocol.federation import require_address
@@ -18,7 +19,8 @@ class TrustInputs:
     genesis model and reputations. `final_transcript`, read from the chain, shows that no later events are
     missing; so does `block_hash`, the hash of the block at which the history was read, which any explorer of
     the chain shows. `anchors` are the entries on the second chain that the configuration names (ADR 46).
-    `blocks` maps the numbers of all blocks with events to their hashes on a trusted chain.
+    `blocks` maps the numbers of all blocks with events to their hashes on a trusted chain. `predecessor` is
+    the bundle of the federation that this one continues.
     """
 
     genesis_transcript: bytes | None = None
@@ -29,6 +31,7 @@ class TrustInputs:
     block_hash: bytes | None = None
     anchors: tuple[Anchor, ...] = ()
     blocks: Mapping[int, bytes] | None = None
+    predecessor: Path | None = None
 
     def __post_init__(self) -> None:
         hashes = ("genesis_transcript", "config_hash", "contract_code_hash", "final_transcript", "block_hash")

@@ -25,7 +25,7 @@ from ledgerfed.audit.report import (
 )
 from ledgerfed.audit.steps import Case
 from ledgerfed.audit.trust import TrustInputs
-from ledgerfed.errors import InvalidValueError, UnprovableError, VerificationError
+from ledgerfed.errors import InvalidValueError, NewerVersionError, UnprovableError, VerificationError
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.reputation import NEWCOMER
@@ -51,7 +51,7 @@ STEPS = (
     Step(2, "canonical documents", (1,), steps.documents),
     Step(3, "contract and configuration", (2,), steps.contract),
     Step(4, "registry", (2,), steps.registry),
-    Step(5, "genesis transcript", (3, 4), steps.genesis),
+    Step(5, "genesis transcript", (3, 4), lambda case: _genesis(case)),
     Step(6, "rounds, disputes, epochs", (5,), steps.rounds),
     Step(7, "score commitments", (6,), steps.scores),
     Step(8, "openings and payloads", (7,), steps.openings),
@@ -96,6 +96,14 @@ def verify_bundle(path: Path, trust: TrustInputs = NO_TRUST, workers: int = 1) -
     )
 
 
+def _genesis(case: Case) -> str:
+    """Check the genesis; a predecessor's bundle counts only if it verifies itself."""
+    path = case.trust.predecessor
+    if path is not None and not (before := verify_bundle(path, workers=case.workers)).passed:
+        raise VerificationError(f"the predecessor's bundle {path} does not hold: {before.verdict}")
+    return steps.genesis(case)
+
+
 def _run(step: Step, case: Case, before: Sequence[StepResult]) -> StepResult:
     missing = [r.number for r in before if r.number in step.needs and r.status is not Status.PASS]
     if missing:
@@ -104,7 +112,7 @@ def _run(step: Step, case: Case, before: Sequence[StepResult]) -> StepResult:
         found = step.check(case)
     except UnprovableError as error:
         return StepResult(step.number, step.title, Status.SKIPPED, str(error))
-    except (VerificationError, InvalidValueError) as error:
+    except (VerificationError, InvalidValueError, NewerVersionError) as error:
         return StepResult(step.number, step.title, Status.FAIL, str(error))
     return StepResult(step.number, step.title, Status.PASS, found)
 

@@ -32,6 +32,7 @@ from ledgerfed.cli.serve import serve
 from ledgerfed.cli.simulate import compare, simulate
 from ledgerfed.cli.statement import statement_app
 from ledgerfed.cli.up import up
+from ledgerfed.cli.upgrade import upgrade
 from ledgerfed.compat.commands import add_released_spellings
 from ledgerfed.errors import ConfigurationError, LedgerFedError
 
@@ -55,7 +56,7 @@ app.add_typer(owner_app, name="owner")
 app.add_typer(statement_app, name="statement")
 for command in (
     *(init, up, invite, join, approve, remove),
-    *(peers, relay, backup, restore),
+    *(peers, relay, backup, restore, upgrade),
     *(forecast, accuracy, pretrained, serve),
     *(simulate, compare, evaluate, demo),
 ):
@@ -89,13 +90,23 @@ def devnet(
 
 @app.command()
 def version(as_json: options.AsJson = False) -> None:
-    """Print the versions of program and protocol."""
+    """Print the versions of the program, and of all that it stores.
+
+    It opens what has these versions or earlier ones.
+    """
     from importlib.metadata import version as version_of
 
     from ledgerfed.protocol.configuration import PROTOCOL
+    from ledgerfed.protocol.versions import FORMATS
 
     found = {"ledgerfed": version_of("ledgerfed"), "protocol": PROTOCOL}
-    emit(found, as_json=as_json, lines=[f"ledgerfed {found['ledgerfed']}, protocol {PROTOCOL}"])
+    stored = {key: kind.version for key, kind in FORMATS.items()}
+    lines = [f"{key.replace('_', ' ')} {number}" for key, number in stored.items()]
+    emit(
+        found | stored,
+        as_json=as_json,
+        lines=[f"ledgerfed {found['ledgerfed']}, protocol {PROTOCOL}", *lines],
+    )
 
 
 add_released_spellings(app)

@@ -6,6 +6,7 @@ import shutil
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -23,6 +24,7 @@ if TYPE_CHECKING:
     from ledgerfed.evaluation.demo import DemoScenario, Errors
     from ledgerfed.node import Progress
     from ledgerfed.node.forecasts import Forecast
+    from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.simulation.federation import Member, SimulatedFederation
 
 SEED_FILE = "seed"
@@ -33,6 +35,7 @@ OWN = {
     *(EARLIER, "names.json"),  # of earlier versions
 }
 """What a demonstration leaves in its workspace, besides the files of the database."""
+_OWN_BEGINNINGS = ("ledgerfed.sqlite", ".founded.json", "founded-", "member.lock")
 STEPS = ("commit", "open", "score", "reveal", "certify")
 """What every node does in a round."""
 
@@ -83,6 +86,7 @@ def demo(
         first, file, ledger = federation.agents[0], federation.file, federation.ledger
         history = read_history(ledger, file.deployed_in, federation.fetch)
         deployment, gas = gas_by_round(ledger, JsonRpc(url), file.deployed_in)
+        own = [agent.local_model() for agent in federation.agents]
         model, reputations = first.base_model(), [r.trainer.value / 65536 for r in first.reputations()]
         known = TrustInputs(  # without the bundle: rules, members, the chain's transcript
             config_hash=file.config.hash(),
@@ -90,12 +94,14 @@ def demo(
             final_transcript=ledger.transcript(),
         )
         with open_store(directory) as store:  # `ledgerfed serve` answers from it when the chain is away
+            for data in (history.config, *history.blobs.values()):  # the first release kept them apart
+                store.blobs.put(data)
             observe(store, ledger, file.federation, file.deployed_in, Finality(0)).advance()
     bundle = directory / "bundles" / f"round-{first.view.round - 1:04d}.zip"
     bundle.parent.mkdir(exist_ok=True)
     write_bundle(history, bundle)
     report = verify_bundle(bundle, known)
-    errors = errors_of_nodes(members, model, chosen)
+    errors = errors_of_nodes(members, model, chosen, own)
     forecasts = next_rows(panels, model, chosen.basis)
     draw(panels, forecasts).savefig(directory / PICTURE, dpi=110)
     document = {
@@ -128,7 +134,7 @@ def _claim(directory: Path, seed: str, *, fresh: bool) -> None:
         raise ConfigurationError(f"{directory} holds something else; choose another directory with --dir")
     if fresh and mark.exists():
         others = {entry.name for entry in directory.iterdir()} - OWN - {MARKER}
-        if foreign := [n for n in sorted(others) if not n.startswith(("ledgerfed.sqlite", ".founded.json"))]:
+        if foreign := [n for n in sorted(others) if not n.startswith(_OWN_BEGINNINGS)]:
             raise ConfigurationError(
                 f"{directory} holds something else too: {foreign[0]}; move it away, or choose another --dir"
             )
@@ -142,7 +148,6 @@ def _claim(directory: Path, seed: str, *, fresh: bool) -> None:
             f"{directory} holds the demonstration with seed {found or 'unknown'}, not {seed}; "
             "give those, another --dir, or --fresh to start over"
         )
-    founded(directory)
 
 
 @contextmanager
@@ -162,7 +167,7 @@ def _federation(
             what = f"{names[progress.index]}, {progress.step}: {progress.detail}"
             sys.stderr.write(f"round {progress.round}: {what}\n")
 
-    config = demo_config(len(members), scenario)
+    config = _configuration(directory, url, names) or demo_config(len(members), scenario)
     about = (directory, url, config, members, scenario.basis, scenario.windows)
     with simulated_nodes(*about, on_progress=told) as federation:
         with progress_bar(rounds * len(members) * len(STEPS)) as forward:
@@ -173,6 +178,22 @@ def _federation(
                         for line in round_in_words(manifest, dict(enumerate(names))):
                             sys.stderr.write(f"round {number}: {line}\n")
         yield federation
+
+
+def _configuration(directory: Path, url: str, names: Sequence[str]) -> FederationConfig | None:
+    """Return the configuration of the workspace's federation, which goes on under it; None if it is new.
+
+    The members of one that the first release made get their names.
+    """
+    from ledgerfed.node.federation_file import FOUNDED, write_federation_file
+
+    file = founded(directory, url)
+    if file is None:
+        return None
+    if not any(peer.name for peer in file.members):
+        members = tuple(replace(peer, name=name) for peer, name in zip(file.members, names, strict=True))
+        write_federation_file(directory / FOUNDED, replace(file, members=members))
+    return file.config
 
 
 def _details(

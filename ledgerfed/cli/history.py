@@ -17,7 +17,6 @@ from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.transactions import observe_transaction
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
-from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Manifest
@@ -51,7 +50,7 @@ def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> Feder
         code_hash=keccak(ledger.code()),
         events=events,
         head=ChainHead(head.number, head.hash, ledger.transcript(head.number)),
-        blobs=_documents(ledger.federation, events, config, fetch),
+        blobs=_documents(FederationState(ledger.federation, contract=ledger.contract), events, config, fetch),
         proofs=proofs,
     )
 
@@ -72,7 +71,7 @@ def gas_by_round(
 
 
 def _documents(
-    federation: Federation, events: tuple[LedgerEvent, ...], config: bytes, fetch: Fetch
+    state: FederationState, events: tuple[LedgerEvent, ...], config: bytes, fetch: Fetch
 ) -> dict[bytes, bytes]:
     """Return what the history refers to by hash: of the certificates that stand manifests, evidences, models,
     available payloads and members' statements, and the rules of the later epochs in which they came about."""
@@ -83,7 +82,7 @@ def _documents(
         return blobs[digest]
 
     rules, standing = FederationConfig.from_bytes(config), frozenset(standing_certificates(events))
-    new_rules, state = EMPTY, FederationState(federation)
+    new_rules = EMPTY
     for event in events:
         state = apply(state, event)
         if isinstance(event, Genesis):

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 KEY, PASSWORD, JOINED = "key.json", "key.password", "joined.json"
 EARLIER: Final = "federation.json"
-"""Where earlier versions named the federation of a demonstration or a simulation, instead of `FOUNDED`."""
+"""Where the first release named the federation of a directory, instead of `FOUNDED`."""
 LOCK: Final = "member.lock"
 FIRST_PORT, LAST_PORT = 9100, 30_000
 FOUNDER_PORTS: Final = 3
@@ -122,28 +122,30 @@ def own_signer(home: Path) -> Signer:
     return read_keystore(key, password.read_text("utf-8").strip())
 
 
-def founded(home: Path) -> FederationFile | None:
+def founded(home: Path, rpc: str | None = None) -> FederationFile | None:
     """Return the federation that the member belongs to, None before it is founded.
 
-    ConfigurationError: the file is damaged, or the directory is a demonstration of an earlier version.
+    A directory of the first release gets its federation file now; that may take the chain at `rpc`.
+    ConfigurationError: the file is damaged.
     """
-    from ledgerfed.node.federation_file import FOUNDED, read_federation_file
+    from ledgerfed.node.federation_file import FOUNDED, read_federation_file, write_federation_file
     from ledgerfed.store.directory_version import require_known
 
     require_known(home)
     if (home / FOUNDED).exists():
         return read_federation_file(home / FOUNDED)
     if (home / EARLIER).exists():
-        raise ConfigurationError(
-            f"an earlier version made {home}, and this one cannot go on with it; delete it and make it anew, "
-            "a demonstration with `ledgerfed demo --fresh`"
-        )
+        from ledgerfed.cli.first_directory import federation_file_of
+
+        file = federation_file_of(home / EARLIER, rpc)
+        write_federation_file(home / FOUNDED, file)
+        return file
     return None
 
 
-def require_founded(home: Path) -> FederationFile:
+def require_founded(home: Path, rpc: str | None = None) -> FederationFile:
     """Return the federation of a member, or of a demonstration; NotFoundError: there is none yet."""
-    file = founded(home)
+    file = founded(home, rpc)
     if file is None:
         raise NotFoundError(
             f"{home} holds no federation yet; name the directory of a node, a demonstration or a simulation "

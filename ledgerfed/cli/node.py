@@ -35,6 +35,7 @@ from ledgerfed.node.member import MemberData, continued, signed_statement
 from ledgerfed.node.own_rows import Reading, read_table
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.versions import NEWEST_CONTRACT
 from ledgerfed.store import open_store
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
@@ -128,7 +129,8 @@ def run_node(
     require_key_fits_chain(signer, file.federation.chain_id)
     with ExitStack() as stack:
         store = stack.enter_context(open_store(home))
-        if store.journal.federations() - {file.federation}:
+        link = file.config.predecessor
+        if store.journal.federations() - {file.federation, link and link.federation}:
             raise ConfigurationError(
                 f"the node of {home} has signed for another federation than {FOUNDED} names; bring that file "
                 "back, or choose another directory with --dir"
@@ -139,6 +141,9 @@ def run_node(
         stop = stack.enter_context(until_told())
         looks = {"poll_interval": run.poll, "sleep": _sleeper(stop)}
         ledger = LedgerGateway.connect(own.rpc, contract, store.outbox, chain_id=chain_id, **looks)
+        if ledger.contract != NEWEST_CONTRACT:
+            flawed = f"contract version {ledger.contract.version} has known flaws (docs/upgrading.md)"
+            say("warning", f"{flawed}; `ledgerfed upgrade` moves the federation to today's")
         for later in following:
             store.blobs.put(later.config.to_bytes())
         members = checked_members(ledger, file, own.path)

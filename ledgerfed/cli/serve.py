@@ -73,7 +73,7 @@ def serve(
 
     if as_json:
         log_as_json()
-    contract = "0x" + require_founded(directory).federation.contract.hex()
+    contract = "0x" + require_founded(directory, rpc).federation.contract.hex()
     settings = _settings(directory)
     listener = listen(host, port, "give another --port")
     with closing(listener), _server(settings, rpc, finality) as server:

@@ -9,13 +9,15 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
 import typer
 
-from ledgerfed.cli.home import EARLIER, held
+from ledgerfed.cli import moving
+from ledgerfed.cli.first_directory import first_lock
+from ledgerfed.cli.home import EARLIER, founded, held
 from ledgerfed.cli.node import Equipment, Run, checked_members, run_node
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.telling import Teller
@@ -35,13 +37,10 @@ from ledgerfed.node.federation_file import (
 )
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.store import chain_place
+from ledgerfed.store import chain_place, open_store
 from ledgerfed.store.directory_version import MARKER
-from ledgerfed.store.lock import locked
 from ledgerfed.store.workspace import DATABASE_FILE
 
-FIRST_LOCK: Final = "node.lock"
-"""What a running node of the first release holds."""
 _COLOURS: Final = {"certified": "green", "reverted": "yellow", "trouble": "red", "chain away": "red"}
 
 
@@ -87,19 +86,23 @@ def run_in(directory: Path, own: Equipment, run: Run, inputs: Sequence[Path | No
     remedy = "move it, or choose another --dir"
     require_spared([own.path], written, remedy)  # if it is the directory's own file, that is not written
     require_spared([*run.following, *inputs], [*written, directory / FOUNDED], remedy)
-    with claimed_directory(directory, own.file):
+    with claimed_directory(directory, own):
         say, show = _StartOnStdout(as_json), None if as_json else _show
         return run_node(directory, own, run, as_json=as_json, say=say, show=show)
 
 
 @contextmanager
-def claimed_directory(directory: Path, file: FederationFile) -> Iterator[None]:
-    """Hold a directory for the federation of `file`, and leave that file there for `serve` and `audit`.
+def claimed_directory(directory: Path, own: Equipment) -> Iterator[None]:
+    """Hold a directory for the node's federation, and leave its file there for `serve` and `audit`.
 
+    The directory of its predecessor follows it to the new contract.
     ConfigurationError: another process runs the node, or the directory is another federation's.
     """
-    with held(directory), _first_lock(directory):
-        path = directory / FOUNDED
+    with held(directory), first_lock(directory):
+        path, file, link = directory / FOUNDED, own.file, own.file.config.predecessor
+        if link is not None and (old := founded(directory, own.rpc)) and moving.continues(file, old):
+            with open_store(directory) as store:
+                moving.follow(store, own.rpc, old, file, own.path)
         kept = read_federation_file(path) if path.exists() else None
         if (_recorded(directory) if kept is None else kept.federation) not in (None, file.federation):
             raise ConfigurationError(f"{directory} belongs to another federation; choose another with --dir")
@@ -125,18 +128,6 @@ def _recorded(directory: Path) -> Federation | None:
             f"{directory / EARLIER} names no federation ({error!r:.100}); bring it back, or choose another "
             "directory with --dir"
         ) from error
-
-
-@contextmanager
-def _first_lock(directory: Path) -> Iterator[None]:
-    with ExitStack() as stack:
-        try:
-            stack.enter_context(locked(directory / FIRST_LOCK, wait=False))
-        except BlockingIOError as error:
-            raise ConfigurationError(
-                f"another process runs the node of {directory}; stop it first"
-            ) from error
-        yield
 
 
 class _StartOnStdout(Teller):

@@ -11,7 +11,8 @@ Rules, each checked against the members and the transcript (a failure names the 
 5. every opening is the preimage of the leaf that counts for its node; every reveal opens its commitment;
 6. every update that f + 1 reveals hold is opened, so that a proposer cannot leave an honest node out;
 7. scores of a validator with a proven fault (`convicted`, or by a dispute of the history) are left out for
-   the rest of the epoch, and in later ones until an outcome has charged it with the fault.
+   the rest of the epoch, and in later ones until an outcome has charged it with the fault (under rules 1,
+   for the rest of the epoch only: the caller chooses `convicted`).
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ledgerfed.aggregation.information import ExactInformation
+from ledgerfed.aggregation.space import Contribution
 from ledgerfed.consensus.likeness import Alike
 
 
@@ -29,7 +29,7 @@ class Shown:
 
     round: int
     index: int
-    information: ExactInformation
+    information: Contribution
 
 
 @dataclass(frozen=True, slots=True)

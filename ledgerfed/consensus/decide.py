@@ -19,14 +19,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from ledgerfed.aggregation.information import pool, precision_triangle, solve
 from ledgerfed.consensus import reputation as rule
 from ledgerfed.consensus.gates import MEASURE_MAX, Candidate, RoundInput, information_of, pass_gates
 from ledgerfed.consensus.history import shown_openings
 from ledgerfed.consensus.regret import quality, regret, share, usual_score
 from ledgerfed.consensus.scores import ScorerWeights, counted_scores, scorers, validated, weigh_scorers
 from ledgerfed.consensus.stability import stabilise
-from ledgerfed.consensus.standing import Standing, standings
+from ledgerfed.consensus.standing import Standing, standings, weights
 from ledgerfed.errors import InvalidValueError, RoundAbortedError
 from ledgerfed.protocol.manifest import Drift, Outcome, Reason, Scorer, Verdict
 from ledgerfed.protocol.model import GlobalModel
@@ -47,7 +46,6 @@ def decide(given: RoundInput) -> Outcome:
         raise RoundAbortedError(f"{len(reveals)} score reveals, {needed} are needed; the round aborts")
     candidates, scorer_weights = pass_gates(given, available(given)), weigh_scorers(given)
     try:
-        given.config.aggregation.require_known()
         found = standings(given, [c for c in candidates if c.reason is None])
         judged = [_judge(given, c, found, scorer_weights) for c in candidates]
         judged, regrets = _regrets(given, judged, found)
@@ -138,9 +136,9 @@ def _weighed(
             f"{votes} updates are good enough to count, {given.config.min_updates} are needed; "
             "the round aborts"
         )
-    scale = given.config.gates.regret_scale
+    full, scale = weights(given, admitted, found), given.config.gates.regret_scale
     weighed = tuple(
-        replace(v, weight=found[v.index].weight * share(regrets[v.index], scale) >> 16) if v.admitted else v
+        replace(v, weight=full[v.index] * share(regrets[v.index], scale) >> 16) if v.admitted else v
         for v in judged
     )
     if not any(v.weight for v in weighed):
@@ -155,11 +153,11 @@ def _aggregate(
     weighed = [
         (information_of(c), v.weight) for c, v in zip(candidates, verdicts, strict=True) if v.weight > 0
     ]
-    pooled = pool(weighed, given.prior, given.config.width)
-    exact = solve(pooled, given.config.theta_scale)
+    pooled = given.space.pool(weighed, given.prior, given.config.width)
+    exact = given.space.solve(pooled, given.config.theta_scale)
     theta, stabilised = stabilise(exact, given.config.lags, given.config.gates.model_root_bound)
-    precision = precision_triangle(pooled, given.config.precision_scale)
-    model = GlobalModel(given.config.schema, len(weighed), theta, precision)
+    precision = given.space.precision(pooled, given.config.precision_scale)
+    model = GlobalModel(given.config.schema, len(weighed), theta, precision, given.base.kind)
     return model, stabilised
 
 

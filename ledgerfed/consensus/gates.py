@@ -19,11 +19,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, lru_cache
 
-from ledgerfed.aggregation.information import ExactInformation, alone, distance
+from ledgerfed.aggregation.information import ExactInformation
+from ledgerfed.aggregation.space import SPACES, Contribution, Space, expand
 from ledgerfed.consensus.authenticate import culprits, effective_leaves, equivocators
 from ledgerfed.consensus.claims import are_consistent, claims_of
 from ledgerfed.consensus.copies import Copied, Shown, find_copies, find_rings
-from ledgerfed.consensus.likeness import Likeness
+from ledgerfed.consensus.likeness import Likeness, ProbeLikeness
 from ledgerfed.consensus.stability import is_stable, largest_coefficient
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
@@ -32,10 +33,12 @@ from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.payload import Update, decode_update, update_hash
+from ledgerfed.protocol.payload import Update, update_hash
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.transition import Force
+from ledgerfed.protocol.update import AnyUpdate, Exchange, read_payload
+from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract, Rules, rules_of
 
 MEASURE_MAX = (1 << 53) - 1
 COPY_OF = "copy_of"
@@ -48,12 +51,12 @@ class PastUpdate:
 
     round: int
     index: int
-    update: Update
+    update: AnyUpdate
 
     @cached_property
-    def information(self) -> ExactInformation:
+    def information(self) -> Contribution:
         """The update expanded to integers; cached for every round that remembers it."""
-        return ExactInformation(self.update)
+        return expand(self.update)
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +67,7 @@ class RoundInput:
     before this one; `reputations` are those after the last certified round, in registry order, without
     evidence for members who joined since; `faulted` are the indices convicted in disputes since then, whose
     scores the evidence must not hold. `earlier` are the hashes of the models before the base model, newest
-    first, down to the genesis model; only the first `stale_rounds` are used.
+    first, down to the genesis model; only the first `stale_rounds` are used. `contract` is the federation's.
     """
 
     config: FederationConfig
@@ -75,10 +78,11 @@ class RoundInput:
     history: tuple[PastUpdate, ...]
     faulted: frozenset[int] = frozenset()
     earlier: tuple[bytes, ...] = ()
+    contract: Contract = NEWEST_CONTRACT
 
     def __post_init__(self) -> None:
         config, base = self.config, self.base
-        if (base.schema, base.width) != (config.schema, config.width):
+        if (base.schema, base.width, base.kind) != (config.schema, config.width, config.model_kind):
             raise InvalidValueError("the base model has another basis than the configuration")
         if not self.config.committee[-1] < len(self.reputations) <= self.config.capacity:
             raise InvalidValueError(
@@ -92,7 +96,7 @@ class RoundInput:
                 f"{sorted(self.faulted)} of {len(self.reputations)} nodes"
             )
         heard = self.faulted & {reveal.index for reveal in self.evidence.reveals}
-        if heard:
+        if heard and self.rules.voids_scores:
             raise InvalidValueError(
                 f"round {self.evidence.round}: the evidence holds scores of {sorted(heard)}, who have a "
                 "proven fault; leave them out"
@@ -107,6 +111,16 @@ class RoundInput:
         """Return how many models `base_model` is older than the round's; None if it may not be used."""
         usable = (self.base.hash(), *self.earlier[: self.config.gates.stale_rounds])
         return usable.index(base_model) if base_model in usable else None
+
+    @property
+    def rules(self) -> Rules:
+        """The rules that decide the round."""
+        return rules_of(self.config, self.contract)
+
+    @property
+    def space(self) -> Space:
+        """Where the round's updates are summed and compared."""
+        return SPACES[self.config.exchange]
 
     @property
     def prior(self) -> int:
@@ -128,8 +142,8 @@ class Candidate:
     index: int
     reason: Reason | None
     opening: Opening | None = None
-    update: Update | None = None
-    information: ExactInformation | None = None
+    update: AnyUpdate | None = None
+    information: Contribution | None = None
     measures: tuple[tuple[str, int], ...] = ()
     staleness: int = 0
 
@@ -159,7 +173,7 @@ def _passed(given: RoundInput, available: frozenset[int]) -> tuple[Candidate, ..
     return tuple(_check_copies(given, candidates))
 
 
-def information_of(candidate: Candidate) -> ExactInformation:
+def information_of(candidate: Candidate) -> Contribution:
     """Return the information of an update that passed the gates.
 
     Raises:
@@ -202,7 +216,7 @@ def _examine(given: RoundInput, index: int, opening: Opening | None) -> Candidat
     staleness = given.staleness(opening.base_model)
     if staleness is None:
         return replace(candidate, reason=Reason.WRONG_BASE)
-    information = ExactInformation(candidate.update)
+    information = expand(candidate.update)
     current = replace(candidate, information=information, staleness=staleness)
     return _check_values(given.config, given.base, current)
 
@@ -211,7 +225,7 @@ def decoded(config: FederationConfig, opening: Opening, payload: bytes) -> Candi
     """Return the update in a payload, or why it is none of this federation's (gate V4)."""
     try:
         fits = len(payload) <= config.gates.max_payload_bytes
-        update = decode_update(payload, opening) if fits else None
+        update = read_payload(payload, opening, config.exchange) if fits else None
     except InvalidValueError:
         update = None
     if update is None:
@@ -223,24 +237,24 @@ def decoded(config: FederationConfig, opening: Opening, payload: bytes) -> Candi
 def _check_values(config: FederationConfig, base: GlobalModel, candidate: Candidate) -> Candidate:
     information = information_of(candidate)
     update = information.update
-    gates = config.gates
+    gates, space = config.gates, SPACES[config.exchange]
     if update.n_samples < config.min_samples:
         measured = replace(candidate, measures=(("samples", update.n_samples),))
         return replace(measured, reason=Reason.TOO_FEW_SAMPLES)
-    noise = update.residual // update.n_samples
-    known = {"staleness": candidate.staleness, "noise": noise}
+    noise = update.residual // update.n_samples if isinstance(update, Update) else None
+    known = {"staleness": candidate.staleness} | ({} if noise is None else {"noise": noise})
     try:
-        theta = alone(information, ONE, _prior(config), config.theta_scale)
+        theta = space.alone(information, ONE, _prior(config), config.theta_scale)
     except InvalidValueError:  # its coefficients do not fit the grid of the model
         return replace(candidate, reason=Reason.OUT_OF_RANGE, measures=_measures(known))
     largest = largest_coefficient(theta)
     measures = known | {
-        "base_distance": distance(information, base.theta),
+        "base_distance": space.distance(information, base.theta),
         "largest_coefficient": largest,
     }
     candidate = replace(candidate, measures=_measures(measures))
     lags = config.lags
-    if noise * gates.noise_band < ONE * ONE or noise > gates.noise_band:
+    if noise is not None and (noise * gates.noise_band < ONE * ONE or noise > gates.noise_band):
         return replace(candidate, reason=Reason.INCONSISTENT_NOISE)
     if largest > gates.norm_bound:
         return replace(candidate, reason=Reason.OUT_OF_RANGE)
@@ -254,8 +268,9 @@ def _check_values(config: FederationConfig, base: GlobalModel, candidate: Candid
 
 def _check_claims(config: FederationConfig, candidate: Candidate) -> Candidate:
     information = information_of(candidate)
-    update = information.update
-    claims = claims_of(update, information, config.lags)
+    if not isinstance(information, ExactInformation):  # predictions claim nothing about rows
+        return candidate
+    claims = claims_of(information.update, information, config.lags)
     claimed = {
         "lag_spread": claims.spread,
         "moment_highest": max(claims.moments),
@@ -275,7 +290,8 @@ def _check_copies(given: RoundInput, candidates: Sequence[Candidate]) -> list[Ca
         for c in candidates
         if c.information and c.reason is None
     ]
-    likeness = Likeness(given.config)
+    config, of_rows = given.config, given.config.exchange is Exchange.INFORMATION
+    likeness = Likeness(config) if of_rows else ProbeLikeness(config, given.base.theta)
     copied = dict(find_copies(before, now, likeness.alike_data, lambda index: _claim(given, index)))
     left = [shown for shown in now if shown.index not in copied]
     copied |= find_rings(left, likeness.alike_coefficients, lambda index: _claim(given, index))

@@ -14,8 +14,11 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import cache
+from typing import Any
 
+from ledgerfed.aggregation import predictions
 from ledgerfed.aggregation.bounds import Flags, directions
 from ledgerfed.aggregation.information import (
     PRODUCT_SCALE,
@@ -25,13 +28,14 @@ from ledgerfed.aggregation.information import (
     distance,
     least_distances,
 )
+from ledgerfed.aggregation.predictions import ExactPredictions
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.score import ONE
 
 Many = Sequence[ExactInformation]
-Alike = Callable[[Many, Many], Sequence[Sequence[int]]]
+Alike = Callable[[Sequence[Any], Sequence[Any]], Sequence[Sequence[int]]]
 """Returns for each of `ours` the positions in `theirs` of the updates like it, ascending."""
 
 
@@ -110,6 +114,33 @@ class Likeness:
         ):
             reach = turned.reach(limit * item.width << PRODUCT_SCALE - 16, max(1, item.energy))
             yield (chord <= reach) | said
+
+
+class ProbeLikeness:
+    """Compares predictions on a probe as `Likeness` compares information.
+
+    Two show the same data when they differ from the `base` model in the same direction.
+    """
+
+    def __init__(self, config: FederationConfig, base: FixedVector) -> None:
+        self._config, self._base = config, base
+
+    def alike_data(
+        self, ours: Sequence[ExactPredictions], theirs: Sequence[ExactPredictions]
+    ) -> Sequence[Sequence[int]]:
+        """Return for each of `ours` the positions in `theirs` of those whose data it shows, ascending."""
+        seen = self._base, self._config.gates.copy_alignment_bits
+        return [[k for k, other in enumerate(theirs) if predictions.aligned(a, other, *seen)] for a in ours]
+
+    def alike_coefficients(
+        self, ours: Sequence[ExactPredictions], theirs: Sequence[ExactPredictions]
+    ) -> Sequence[Sequence[int]]:
+        """Return for each of `ours` the positions in `theirs` with the same predictions, ascending."""
+        limit, models = self._config.gates.ring_distance, {}
+        for place, other in enumerate(theirs):
+            with suppress(InvalidValueError):  # it has no model on the grid
+                models[place] = predictions.alone(other, ONE, 0, self._config.theta_scale)
+        return [[k for k, theta in models.items() if predictions.distance(a, theta) < limit] for a in ours]
 
 
 def is_stretched(left: Sequence[int], right: Sequence[int], limit: int) -> bool:

@@ -7,7 +7,7 @@ Each node has one pair (a, b) as trainer and one as validator. Rules, one step p
 - absence adds nothing, so R moves towards the newcomer's value. A validator that scores only some of the
   updates gains only that share of evidence;
 - influence of a trainer: from 0 at R <= 0.25 to 1 at R >= 0.40, times a / GROWTH up to 1, so a newcomer whose
-  updates are all good has full influence after five rounds, not after two.
+  updates are all good has full influence after five rounds, not after two as under rules 1.
 
 The fixpoints bound a below 2^21 and b below 2^26 (`protocol.reputation`).
 """
@@ -19,6 +19,7 @@ from collections.abc import Mapping, Sequence
 from ledgerfed.protocol.manifest import Conduct, Reason
 from ledgerfed.protocol.reputation import Evidence, Reputation
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.versions import RULES_2, Rules
 
 QUARANTINE_ROUNDS = 20
 GROWTH = 4
@@ -80,10 +81,10 @@ def misconduct_step(reputation: Reputation, conduct: Conduct) -> Reputation:
     return _with_validator(reputation, 0, MISCONDUCT.get(conduct, 0))
 
 
-def influence(reputation: Reputation) -> int:
+def influence(reputation: Reputation, rules: Rules = RULES_2) -> int:
     """Return the Q16 factor that a trainer's reputation puts on its weight and on its vote in medians."""
     good = max(0, min(ONE, (20 * reputation.trainer.value - 5 * ONE) // 3))
-    return good * min(ONE, reputation.trainer.a // GROWTH) >> 16
+    return good * min(ONE, reputation.trainer.a // GROWTH) >> 16 if rules.influence_grows else good
 
 
 def deviation(scores: Sequence[int], medians: Sequence[int], allowed: Sequence[int]) -> int | None:

@@ -60,9 +60,10 @@ def scorer_weight(reputation: Reputation) -> int:
 def weigh_scorers(given: RoundInput) -> ScorerWeights:
     """Return the weights of the round's scorers."""
     found = suspects(given)
+    silenced = given.faulted | found.keys()
     return ScorerWeights(
         {
-            reveal.index: 0 if reveal.index in found else scorer_weight(given.reputations[reveal.index])
+            reveal.index: 0 if reveal.index in silenced else scorer_weight(given.reputations[reveal.index])
             for reveal in given.evidence.reveals
         },
         found,

@@ -2,14 +2,14 @@
 
 `decide.py` multiplies them with the share that `regret.py` leaves. Rules:
 - each update votes on the centre and on the medians with its author's influence: newcomers have none, and
-  gain it over several rounds (threats N13, N14; docs/adr/0030);
+  gain it over several rounds (threats N13, N14; docs/adr/0030). Under rules 1 all who have any vote alike;
 - if fewer than `min_updates` updates have influence, all get at least LEAST: an aborted round changes no
   reputation, so a federation whose members all lost their influence could not recover;
 - V7 an update is an outlier when its whitened distance from the centre exceeds `outlier_factor` times the
   weighted median distance (a median below 1.0 counts as 1.0);
 - claimed information and claimed samples count only up to a multiple of their weighted median (threat N16);
 - the weight of an admitted update is cap * influence * discount for an outdated base model * damping with its
-  distance from the centre.
+  distance from the centre; another aggregation rule puts its own weights in the place of the damping.
 """
 
 from __future__ import annotations
@@ -17,7 +17,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from ledgerfed.aggregation.information import distance, ratio_cap
+from ledgerfed.aggregation.information import ratio_cap
+from ledgerfed.aggregation.rules.weighing import weigh
 from ledgerfed.aggregation.whitened import damping, robust_centre
 from ledgerfed.consensus import reputation
 from ledgerfed.consensus.gates import Candidate, RoundInput, information_of, order_key
@@ -31,8 +32,9 @@ LEAST = ONE // 4
 class Standing:
     """What an update's weight follows from, all Q16.
 
-    `influence` is its author's, `earned` is cap * influence * discount, `weight` that after damping with the
-    distance from the centre; `distance` is that whitened distance, `limit` the largest that is no outlier.
+    `influence` is its vote in medians, `earned` is cap * influence * discount, `weight` that after damping
+    with the distance from the centre; `distance` is that whitened distance, `limit` the largest that is no
+    outlier, `cap` the factor on what it claims.
     """
 
     influence: int
@@ -40,6 +42,7 @@ class Standing:
     weight: int
     distance: int
     limit: int
+    cap: int = ONE
 
     @property
     def votes(self) -> bool:
@@ -57,25 +60,48 @@ def standings(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int,
         return {}
     ordered = sorted(survivors, key=lambda c: order_key(given.evidence.opened_at, c.index))
     influence = _influences(given, ordered)
-    voters = [c for c in ordered if influence[c.index]]
-    heard = [influence[c.index] for c in voters]
-    caps = _caps(given, ordered, influence)
+    votes = _votes(given, influence)
+    voters = [c for c in ordered if votes[c.index]]
+    heard = [votes[c.index] for c in voters]
+    caps = _caps(given, ordered, votes)
     centre = robust_centre(
         [information_of(c) for c in voters],
         [caps[c.index] for c in voters],
         heard,
         given.prior,
         given.config.theta_scale,
+        given.space,
     )
-    distances = {c.index: distance(information_of(c), centre) for c in ordered}
+    distances = {c.index: given.space.distance(information_of(c), centre) for c in ordered}
     median = max(ONE, weighted_median([distances[c.index] for c in voters], heard))
     limit = median * given.config.gates.outlier_factor >> 16
     found = {}
     for c in ordered:
         earned = _discounted(given, caps[c.index] * influence[c.index] >> 16, c.staleness)
         weight = earned * damping(distances[c.index], median) >> 16
-        found[c.index] = Standing(influence[c.index], earned, weight, distances[c.index], limit)
+        vote = votes[c.index] if earned or given.rules.influence_grows else 0
+        found[c.index] = Standing(vote, earned, weight, distances[c.index], limit, caps[c.index])
     return found
+
+
+def weights(
+    given: RoundInput, admitted: Sequence[Candidate], found: Mapping[int, Standing]
+) -> Mapping[int, int]:
+    """Return the Q16 weight of each admitted update under the federation's aggregation rule, by index.
+
+    Raises:
+        InvalidValueError: the rule is unknown, or not defined for so few updates.
+    """
+    by = given.config.aggregation
+    if by.is_default:
+        return {c.index: found[c.index].weight for c in admitted}
+    voters = [c for c in admitted if found[c.index].votes]
+    rule, caps = by.require(len(voters)), [found[c.index].cap for c in voters]
+    gram = given.space.gram_about([information_of(c) for c in voters], caps, given.prior, given.base.theta)
+    order = sorted((c.index for c in voters), key=lambda index: order_key(given.evidence.opened_at, index))
+    parts = weigh(rule, gram, by.hostile, [order.index(c.index) for c in voters], mixing=by.mixing)
+    shares = {c.index: (part << 16) // max(parts) for c, part in zip(voters, parts, strict=True)}
+    return {c.index: found[c.index].earned * shares.get(c.index, 0) >> 16 for c in admitted}
 
 
 def information_caps(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, int]:
@@ -83,7 +109,7 @@ def information_caps(given: RoundInput, survivors: Sequence[Candidate]) -> Mappi
     if not survivors:
         return {}
     traces = {c.index: information_of(c).trace for c in survivors}
-    return _ratio_caps(traces, given.config.gates.trace_cap, _influences(given, survivors))
+    return _ratio_caps(traces, given.config.gates.trace_cap, _votes(given, _influences(given, survivors)))
 
 
 def _caps(given: RoundInput, ordered: Sequence[Candidate], influence: Mapping[int, int]) -> Mapping[int, int]:
@@ -101,10 +127,16 @@ def _ratio_caps(claimed: Mapping[int, int], cap: int, influence: Mapping[int, in
 
 
 def _influences(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, int]:
-    earned = {c.index: reputation.influence(given.reputations[c.index]) for c in survivors}
+    earned = {c.index: reputation.influence(given.reputations[c.index], given.rules) for c in survivors}
     if sum(value > 0 for value in earned.values()) >= given.config.min_updates:
         return earned
     return {index: max(value, LEAST) for index, value in earned.items()}
+
+
+def _votes(given: RoundInput, influence: Mapping[int, int]) -> Mapping[int, int]:
+    if given.rules.influence_grows:
+        return influence
+    return {index: ONE if value else 0 for index, value in influence.items()}
 
 
 def _discounted(given: RoundInput, weight: int, staleness: int) -> int:

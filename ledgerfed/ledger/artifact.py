@@ -13,6 +13,7 @@ from functools import cache
 from importlib import resources
 from typing import Any
 
+from ledgerfed.protocol.versions import CONTRACTS, NEWEST_CONTRACT, Contract
 from ledgerfed.replay.logs import LogLayout, log_layouts
 
 ARTIFACT_NAME = "RoundLedger.json"
@@ -36,9 +37,10 @@ class Artifact:
 
 
 @cache
-def round_ledger() -> Artifact:
-    """Return the artifact of contracts/RoundLedger.vy that this package was built with."""
-    text = resources.files("ledgerfed.ledger").joinpath("artifacts", ARTIFACT_NAME).read_text("utf-8")
+def round_ledger(contract: Contract = NEWEST_CONTRACT) -> Artifact:
+    """Return the artifact of contracts/RoundLedger.vy that this package was built with, or a released one."""
+    name = ARTIFACT_NAME if contract == NEWEST_CONTRACT else f"RoundLedger-{contract.version}.json"
+    text = resources.files("ledgerfed.ledger").joinpath("artifacts", name).read_text("utf-8")
     document = json.loads(text)
     return Artifact(
         abi=tuple(document["abi"]),
@@ -50,7 +52,12 @@ def round_ledger() -> Artifact:
     )
 
 
+def contract_with(code: bytes) -> Contract | None:
+    """Return the released contract whose code this is on a chain; None if it is another program."""
+    return next((found for found in reversed(CONTRACTS.values()) if round_ledger(found).matches(code)), None)
+
+
 @cache
 def event_layouts() -> Mapping[bytes, LogLayout]:
-    """Return the layouts of the contract's events, by the first topic of their logs."""
+    """Return the layouts of the events, the same in every release, by the first topic of their logs."""
     return log_layouts(round_ledger().abi)

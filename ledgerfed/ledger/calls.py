@@ -11,6 +11,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.protocol.abi import decode, encode
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.versions import CONTRACTS, NEWEST_CONTRACT, Contract
 from ledgerfed.replay.logs import abi_type
 
 
@@ -56,10 +57,20 @@ class Function:
 
 
 @cache
-def functions() -> dict[str, Function]:
+def functions(contract: Contract = NEWEST_CONTRACT) -> dict[str, Function]:
     """Return the contract's functions by name."""
-    entries = (entry for entry in round_ledger().abi if entry["type"] == "function")
+    entries = (entry for entry in round_ledger(contract).abi if entry["type"] == "function")
     return {entry["name"]: _function(entry) for entry in entries}
+
+
+def kind_of(calldata: bytes) -> TransactionKind | None:
+    """Return the function of any released contract that a transaction calls; None if it is none of them."""
+    for contract in reversed(CONTRACTS.values()):
+        known = functions(contract)
+        for kind in TransactionKind:
+            if kind in known and known[kind].selector == calldata[:4]:
+                return kind
+    return None
 
 
 @cache

@@ -20,6 +20,7 @@ from ledgerfed.outbox import OutboxEntry, OutboxStore
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY
+from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 
 
 class LedgerGateway(LedgerReader):
@@ -31,6 +32,7 @@ class LedgerGateway(LedgerReader):
         federation: Federation,
         store: OutboxStore | None = None,
         *,
+        contract_version: Contract = NEWEST_CONTRACT,
         mine_on_demand: bool = False,
         receipt_timeout: float = RECEIPT_TIMEOUT,
         poll_interval: float = POLL_INTERVAL,
@@ -49,7 +51,7 @@ class LedgerGateway(LedgerReader):
                 f"chain {federation.chain_id} mines by itself; leave mine_on_demand to the chain ids "
                 f"{' and '.join(map(str, DEMO_CHAIN_IDS))}"
             )
-        super().__init__(rpc, federation)
+        super().__init__(rpc, federation, contract_version)
         self._mine_on_demand = mine_on_demand
         self._poll_interval = poll_interval
         self._sleep = sleep
@@ -77,8 +79,7 @@ class LedgerGateway(LedgerReader):
         """
         rpc = JsonRpc(url)
         federation = Federation(connected_chain_id(rpc, chain_id), contract)
-        require_round_ledger(rpc, federation)
-        return cls(rpc, federation, store, **options)
+        return cls(rpc, federation, store, contract_version=require_round_ledger(rpc, federation), **options)
 
     # ---- transactions ----
 
@@ -88,22 +89,22 @@ class LedgerGateway(LedgerReader):
         self, signer: Signer, round_number: int, transcript: bytes, root: bytes, n: int
     ) -> MinedTransaction:
         """Write the Merkle root of the members' n signed leaves to the chain."""
-        return self._send(signer, TransactionKind.SEAL, round_number, transcript, root, n)
+        return self._send_under(signer, TransactionKind.SEAL, round_number, transcript, root, n)
 
     def seal_leaves(
         self, signer: Signer, round_number: int, transcript: bytes, leaves: Mapping[int, bytes]
     ) -> MinedTransaction:
         """Seal with all leaves, by registry index, in the calldata; for `leaves_on_chain`."""
         listed = [leaves.get(index, EMPTY) for index in range(max(leaves, default=-1) + 1)]
-        return self._send(signer, TransactionKind.SEAL_LEAVES, round_number, transcript, listed)
+        return self._send_under(signer, TransactionKind.SEAL_LEAVES, round_number, transcript, listed)
 
     def force(self, signer: Signer, round_number: int, sealed_in: bytes, leaf: bytes) -> MinedTransaction:
         """Add the signer's own leaf after the seal in the block with the hash `sealed_in`."""
-        return self._send(signer, TransactionKind.FORCE, round_number, sealed_in, leaf)
+        return self._send_under(signer, TransactionKind.FORCE, round_number, sealed_in, leaf)
 
     def scores(self, signer: Signer, round_number: int, transcript: bytes, root: bytes) -> MinedTransaction:
         """Write the root of the score commitments to the chain; `transcript` is the present one."""
-        return self._send(signer, TransactionKind.SCORES, round_number, transcript, root)
+        return self._send_under(signer, TransactionKind.SCORES, round_number, transcript, root)
 
     def certify(
         self,
@@ -197,6 +198,13 @@ class LedgerGateway(LedgerReader):
 
     # ---- the wire ----
 
+    def _send_under(
+        self, signer: Signer, kind: TransactionKind, round_number: int, history: bytes, *arguments: object
+    ) -> MinedTransaction:
+        """Send a call that was decided under `history`; the first contract takes the round in its place."""
+        named = history if self.contract.calls_name_history else round_number
+        return self._send(signer, kind, round_number, named, *arguments)
+
     def _send(
         self,
         signer: Signer,
@@ -205,7 +213,7 @@ class LedgerGateway(LedgerReader):
         *arguments: object,
         stands: Callable[[], bool] | None = None,
     ) -> MinedTransaction:
-        calldata = functions()[kind].encode(*arguments)
+        calldata = functions(self.contract)[kind].encode(*arguments)
         return self._sending().send(signer, kind, round_number, calldata, stands=stands)
 
     def _sending(self) -> Outbox:

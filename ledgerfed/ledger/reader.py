@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import replace
 from typing import Any
 
 from ledgerfed.errors import NotFoundError, TransactionRevertedError
@@ -15,24 +14,25 @@ from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity
 from ledgerfed.ledger.transactions import certificate_of
 from ledgerfed.ledger.views import (
     LedgerState,
-    Notice,
     RegisteredNode,
     read_code,
     read_views,
+    state_of,
 )
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY, to_hex
-from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 from ledgerfed.replay.events import BlockHeader, LedgerEvent
 
 LOG_RANGE = 2_000
 
 
 class LedgerReader:
-    """Reads one federation from a chain; it sends nothing."""
+    """Reads one federation from a chain; it sends nothing. `contract` is the version that stands there."""
 
-    def __init__(self, rpc: JsonRpc, federation: Federation) -> None:
+    def __init__(self, rpc: JsonRpc, federation: Federation, contract: Contract = NEWEST_CONTRACT) -> None:
         self.federation = federation
+        self.contract = contract
         self._rpc = rpc
 
     @property
@@ -44,8 +44,7 @@ class LedgerReader:
 
     def state(self, at: int | None = None) -> LedgerState:
         """Return round, phase and counts, now or after block `at`."""
-        state = LedgerState(*self._view("state", at=at))
-        return replace(state, phase=Phase(state.phase), notice=Notice(state.notice))
+        return state_of(self._view("state", at=at), self.contract)
 
     def transcript(self, at: int | None = None) -> bytes:
         """Return the 32-byte transcript, now or after block `at`."""
@@ -157,7 +156,7 @@ class LedgerReader:
         return proofs
 
     def _view(self, name: str, *arguments: object, at: int | None = None) -> Any:
-        (value,) = read_views(self._rpc, self.federation, (name, *arguments), at=at)
+        (value,) = read_views(self._rpc, self.federation, (name, *arguments), at=at, contract=self.contract)
         return value
 
     def _logs(self, block_filter: dict[str, str]) -> list[dict[str, Any]]:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ledgerfed.errors import ConfigurationError, ConflictError, LedgerFedError, NotFoundError
-from ledgerfed.ledger.calls import TransactionKind, functions
+from ledgerfed.ledger.calls import TransactionKind, kind_of
 from ledgerfed.ledger.fees import Fees
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity, reverted
@@ -163,8 +163,7 @@ def certificate_of(transaction: Mapping[str, Any]) -> tuple[bytes, ...]:
 def _kind(to: str | None, calldata: bytes) -> TransactionKind | None:
     if to is None:
         return TransactionKind.DEPLOY
-    calls = (kind for kind in TransactionKind if kind in functions())
-    return next((kind for kind in calls if functions()[kind].selector == calldata[:4]), None)
+    return kind_of(calldata)
 
 
 def _refusal(error: RpcError, what: str, sender: bytes) -> LedgerFedError:

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import IntEnum
 from typing import Any
 
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError
-from ledgerfed.ledger.artifact import round_ledger
+from ledgerfed.ledger.artifact import contract_with
 from ledgerfed.ledger.calls import functions
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, reverted
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 
 NOBODY = bytes(20)
 """The zero address: the owner of a federation that never changes, and the member at a vacant index."""
@@ -70,14 +71,18 @@ class RegisteredNode:
 
 
 def read_views(
-    rpc: JsonRpc, federation: Federation, *views: tuple[Any, ...], at: int | None = None
+    rpc: JsonRpc,
+    federation: Federation,
+    *views: tuple[Any, ...],
+    at: int | None = None,
+    contract: Contract = NEWEST_CONTRACT,
 ) -> list[Any]:
     """Return the values of views, each given by its name and arguments, now or after block `at`.
 
     Raises:
         TransactionRevertedError: the contract refuses to answer, with its reason.
     """
-    called = [functions()[name] for name, *_ in views]
+    called = [functions(contract)[name] for name, *_ in views]
     block = "latest" if at is None else hex(at)
     data_of = (to_hex(view.encode(*given)) for view, (_, *given) in zip(called, views, strict=True))
     asked = [("eth_call", ({"to": to_hex(federation.contract), "data": call}, block)) for call in data_of]
@@ -88,13 +93,21 @@ def read_views(
     return [view.decode(data(answer)) for view, answer in zip(called, answers, strict=True)]
 
 
+def state_of(values: tuple[Any, ...], contract: Contract) -> LedgerState:
+    """Return what the view `state` answered."""
+    if not contract.fair_turns:  # it counts the leaves of the seal, and suspends nobody
+        values = (*values[:3], *values[5:-1], 0, values[-1])
+    state = LedgerState(*values)
+    return replace(state, phase=Phase(state.phase), notice=Notice(state.notice))
+
+
 def read_code(rpc: JsonRpc, federation: Federation) -> bytes:
     """Return the contract's code on the chain, immutables included."""
     return data(rpc.call("eth_getCode", to_hex(federation.contract), "latest"))
 
 
-def require_round_ledger(rpc: JsonRpc, federation: Federation) -> None:
-    """Check that the federation's address holds this version's contract.
+def require_round_ledger(rpc: JsonRpc, federation: Federation) -> Contract:
+    """Return the released contract that stands at the federation's address.
 
     Raises:
         ChainUnreachableError: nothing is deployed there.
@@ -105,8 +118,11 @@ def require_round_ledger(rpc: JsonRpc, federation: Federation) -> None:
         raise ChainUnreachableError(
             f"nothing is deployed at {address} on chain {federation.chain_id} at {rpc.url}; check both"
         )
-    if not round_ledger().matches(code):
+    contract = contract_with(code)
+    if contract is None:
         raise ConfigurationError(
-            f"the contract at {address} on chain {federation.chain_id} is not this version's RoundLedger; "
-            "check the address, or install the version of ledgerfed that deployed it"
+            f"the contract at {address} on chain {federation.chain_id} is no RoundLedger of version "
+            f"{NEWEST_CONTRACT.version} or earlier; check the address, or upgrade ledgerfed if a later "
+            "release deployed it"
         )
+    return contract

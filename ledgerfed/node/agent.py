@@ -25,6 +25,7 @@ from ledgerfed.node.statements import Statements
 from ledgerfed.node.trainer import Trainer, UpdateMaker, honest_update
 from ledgerfed.node.validator import Validator
 from ledgerfed.node.walk import personalise
+from ledgerfed.node.walk import LocalModel
 from ledgerfed.node.witnesses import Witnesses, settled_transcript
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
@@ -129,6 +130,10 @@ class NodeAgent:
     def base_model(self) -> GlobalModel:
         """Return the global model in force."""
         return self.node.archive.base_model(self.view)
+
+    def local_model(self) -> LocalModel:
+        """Return the model that the node has fitted to its first series; FitError: there is none."""
+        return self._rows.fits()[0][1]
 
     def reputations(self) -> tuple[Reputation, ...]:
         """Return the reputations in force, in registry order."""

@@ -59,7 +59,7 @@ class Archive:
         if view.certified:
             rows = self.manifest(view.certified[-1].manifest).reputations
         else:
-            rows = (config.genesis_reputation,) * view.founders
+            rows = config.genesis_reputations(view.founders)
         return (*rows, *(NEWCOMER,) * (len(view.members) - len(rows)))
 
     def drift_declared(self, view: FederationState) -> bool:

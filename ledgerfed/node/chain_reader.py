@@ -72,7 +72,7 @@ def followed(before: FederationConfig, after: FederationConfig, view: Federation
     ConfigurationError: it changes what is fixed since `before`, or contradicts what the contract enforces.
     """
     try:
-        before.require_successor(after)
+        before.require_successor(after, view.contract)
     except InvalidValueError as error:
         raise ConfigurationError(
             f"the configuration {to_hex(after.hash())} of epoch {view.epoch.number} cannot be followed: "

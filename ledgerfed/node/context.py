@@ -47,6 +47,7 @@ from ledgerfed.protocol.hashing import keccak, to_hex, word
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Certify
+from ledgerfed.protocol.update import Exchange
 from ledgerfed.replay import FederationState
 
 if TYPE_CHECKING:
@@ -105,6 +106,11 @@ class NodeContext:
         deployed_in: int,
         on_progress: Callable[[Progress], None],
     ) -> None:
+        if config.exchange is not Exchange.INFORMATION:
+            raise ConfigurationError(
+                f"the members of {config.name!r} exchange {config.exchange}, which today's nodes do not "
+                "send; its history still verifies. Found one that exchanges information: it takes any family"
+            )
         self.config = self._founding_config = config
         self.index = index
         self.ports = ports
@@ -115,7 +121,9 @@ class NodeContext:
         self.reading = threading.Lock()
         self._receives: tuple[tuple[bytes, Phase], int] | None = None
         self._ruled = b""
-        self.view = self._unread = FederationState(ports.ledger.federation, block=deployed_in - 1)
+        self.view = self._unread = FederationState(
+            ports.ledger.federation, block=deployed_in - 1, contract=ports.ledger.contract
+        )
         self.notebook = Notebook(config, self.view)
         self.last_notebook: Notebook | None = None
         self.archive = Archive(self.fetch)
@@ -457,6 +465,7 @@ class NodeContext:
             self.archive.history(self.config, self.view),
             self.view.faulted,
             self.archive.earlier_models(self.config, self.view),
+            self.view.contract,
         )
 
     def _recall_fallen(self) -> None:

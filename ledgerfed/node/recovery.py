@@ -97,7 +97,8 @@ class Recovery:
         """Return whether the journal lacks, or may lack, this node's update in the last certified round."""
         node = self._node
         for done in node.view.certified[-1:]:
-            if node.recalled(SEEN, done.opened_at, done.round) is not None:
+            steps = (SEEN, COMMIT)  # a journal of the first release has only the second
+            if any(node.recalled(step, done.opened_at, done.round) is not None for step in steps):
                 return False
             try:
                 verdicts = node.archive.manifest(done.manifest).verdicts

@@ -210,7 +210,7 @@ def observe(
 ) -> Observer:
     """Return the observer of a federation whose contract was deployed in block `first_block`."""
     with store.database.write() as connection:
-        record = chain_log.register_federation(connection, federation, first_block)
+        record = chain_log.register_federation(connection, federation, first_block, source.contract)
     return Observer(store, source, record, finality)
 
 

@@ -83,7 +83,7 @@ def rebuild(connection: Connection, record: FederationRecord, blobs: BlobStore) 
     """Compute all projections again from the canonical events and the documents that are here."""
     projections.clear_projections(connection, record.id)
     events = canonical_events(connection, record.id)
-    state, changed = follow_events(FederationState(record.federation), events)
+    state, changed = follow_events(FederationState(record.federation, contract=record.contract), events)
     write_rounds(connection, record, state, changed)
     after: int | None = 0
     while after is not None:

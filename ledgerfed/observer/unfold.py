@@ -24,7 +24,7 @@ from ledgerfed.store.records import ReputationRecord, RoundRecord
 
 def unfold_genesis(start: Genesis, founders: int, blobs: BlobStore) -> list[ReputationRecord]:
     """Return the reputations of the founding members; NotFoundError: the configuration is missing."""
-    values = (FederationConfig.from_bytes(blobs.get(start.config_hash)).genesis_reputation,) * founders
+    values = FederationConfig.from_bytes(blobs.get(start.config_hash)).genesis_reputations(founders)
     _require_root(0, start.reputations, reputation_tree(values, start.depth).root)
     return _records(0, values, {})
 

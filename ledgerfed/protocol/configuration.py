@@ -15,14 +15,27 @@ from typing import Annotated, Any, ClassVar
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
-from ledgerfed.protocol.document import Document, Record
+from ledgerfed.protocol.document import Document, Record, read_value
 from ledgerfed.protocol.hashing import keccak, require_range
 from ledgerfed.protocol.merkle import MAX_DEPTH
-from ledgerfed.protocol.model import GlobalModel, genesis_model
-from ledgerfed.protocol.payload import MAX_WIDTH
+from ledgerfed.protocol.model import GlobalModel, decode_model, genesis_model
+from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH
+from ledgerfed.protocol.predecessor import Predecessor
+from ledgerfed.protocol.predictions import PREDICTIONS
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.update import Exchange
+from ledgerfed.protocol.versions import (
+    NEWEST_CONTRACT,
+    RULES,
+    RULES_1,
+    RULES_2,
+    RULES_3,
+    Contract,
+    Format,
+    rules_of,
+)
 
 PROTOCOL = "LFR-2"
 MAX_COMMITTEE = 31
@@ -30,8 +43,10 @@ MAX_STALE_ROUNDS = 64
 MAX_SERIES = 1000
 SAMPLES_PER_COLUMN = 3
 """The least samples per column (gate V5): fewer reveal too much of a panel, and give a poor fit."""
-EXCHANGE = "information"
-"""What members exchange, as every configuration document says; there is no other kind (ADR 54)."""
+EXCHANGE = Exchange.INFORMATION
+"""What members exchange, unless a configuration of the first release says otherwise."""
+MAX_FORCE_WINDOW = 256
+"""When a leaf is forced, today's contract looks up the hash of the seal's block; the EVM keeps so many."""
 
 _Window = Annotated[int, 2, 1_000_000]
 _Factor = Annotated[int, ONE, 1 << 40]
@@ -44,12 +59,11 @@ _Scale = Annotated[int, 0, 62]
 class Windows(Record):
     """Lengths of the windows of a round, in blocks (docs/protocol.md, "State machine on chain").
 
-    They are limited because, when a leaf is forced, the contract looks up the hash of the seal's block, and
-    the EVM keeps the last 256.
+    Only the first contract takes a `force` window beyond MAX_FORCE_WINDOW.
     """
 
     commit: _Window
-    force: Annotated[int, 0, 256]
+    force: Annotated[int, 0, 1_000_000]
     score: _Window
     certify: _Window
     challenge: Annotated[int, 0, 1_000_000]
@@ -125,10 +139,12 @@ class FederationConfig(Document):
     is a position in it. `leaves_on_chain` says how a round is sealed.
     `aggregation` says how updates are weighed; `min_updates` must be enough for it. `min_series` is the least
     number of series that a member's updates are summed over (ADR 29). `anchors` is the second chain to which
-    certificates are written, None without one (ADR 46).
+    certificates are written, None without one (ADR 46). With an `exchange` of predictions, `basis` is the
+    document of the probe and `width` the number of predictions; such rounds are replayed, but today's nodes
+    send none. `predecessor` is the federation whose model and reputations this one begins with.
     """
 
-    CONSTANTS: ClassVar = {"protocol": PROTOCOL, "exchange": EXCHANGE}
+    CONSTANTS: ClassVar = {"protocol": PROTOCOL}
     name: str
     basis: bytes
     width: Annotated[int, 2, MAX_WIDTH]
@@ -145,12 +161,16 @@ class FederationConfig(Document):
     aggregation: Aggregation = Aggregation()
     min_series: Annotated[int, 1, MAX_SERIES] = 1
     anchors: AnchorPlace | None = None
+    exchange: Exchange = EXCHANGE
+    predecessor: Predecessor | None = None
 
     def __post_init__(self) -> None:
+        if type(self.exchange) is str:
+            object.__setattr__(self, "exchange", read_value("exchange", Exchange, self.exchange))
         Document.__post_init__(self)
         if not 0 < len(self.name) <= 64:
             raise InvalidValueError(f"the name of a federation has 1 to 64 characters, got {self.name!r}")
-        _lags_of(self.basis, self.width)
+        _shape_of(self.basis, self.width, self.exchange)
         require_range("the committee size", len(self.committee), 1, MAX_COMMITTEE)
         for index in self.committee:
             require_range("an index of the committee", index, 0, self.capacity - 1)
@@ -167,6 +187,17 @@ class FederationConfig(Document):
                 f"members that start with a reputation of {self.genesis_reputation.trainer.value}/{ONE} have "
                 "no influence; let the founding members start above a quarter"
             )
+        if self.predecessor is not None:
+            model = self.genesis_model()
+            found = model.schema, model.width, model.kind, model.theta.scale, model.precision.scale
+            if found != (self.schema, self.width, self.model_kind, self.theta_scale, self.precision_scale):
+                raise InvalidValueError("the predecessor's model has another basis than the configuration")
+
+    @property
+    def least_rules(self) -> int:
+        """The first version of the rules, after the first release's, that allows this configuration."""
+        usual = self.aggregation.is_default and self.exchange is EXCHANGE and self.predecessor is None
+        return (RULES_2 if usual else RULES_3).version
 
     @property
     def schema(self) -> bytes:
@@ -176,12 +207,22 @@ class FederationConfig(Document):
     @property
     def lags(self) -> tuple[int, ...]:
         """The lags of the target, ascending; they are the first columns of the basis."""
-        return _lags_of(self.basis, self.width)
+        return _shape_of(self.basis, self.width, self.exchange)[0]
+
+    @property
+    def columns(self) -> int:
+        """The number of columns of the basis, whatever is exchanged."""
+        return _shape_of(self.basis, self.width, self.exchange)[1]
+
+    @property
+    def model_kind(self) -> int:
+        """The kind of the federation's models."""
+        return INFORMATION if self.exchange is Exchange.INFORMATION else PREDICTIONS
 
     @property
     def min_samples(self) -> int:
         """The least number of samples of an update: enough for every column, from each of `min_series`."""
-        return SAMPLES_PER_COLUMN * self.width * self.min_series
+        return SAMPLES_PER_COLUMN * self.columns * self.min_series
 
     @property
     def capacity(self) -> int:
@@ -198,32 +239,62 @@ class FederationConfig(Document):
         """q: the number of validators that must sign, floor(2C / 3) + 1."""
         return 2 * len(self.committee) // 3 + 1
 
-    def require_successor(self, after: FederationConfig) -> None:
+    def require_successor(self, after: FederationConfig, contract: Contract = NEWEST_CONTRACT) -> None:
         """Check that an epoch may replace this configuration by `after`.
 
         Raises:
-            InvalidValueError: `after` changes a value that the contract or the present model fixes, or weighs
-                updates in a way that nodes do not know.
+            InvalidValueError: `after` changes a value that the contract or the present model fixes, or
+                introduces another way to weigh updates, which only the first contract's rules allow.
         """
         for name in _FIXED:
             old, new = getattr(self, name), getattr(after, name)
             if old != new:
                 raise InvalidValueError(f"an epoch cannot change {name}; it is {old!r}, proposed is {new!r}")
-        after.aggregation.require_known()
+        before, now = self.aggregation, after.aggregation
+        if rules_of(after, contract) != RULES_1 and (before.rule, before.mixing) != (now.rule, now.mixing):
+            now.require_known()
 
     def genesis_model(self) -> GlobalModel:
-        """Return the model that the first round starts from: all coefficients are zero."""
-        return genesis_model(self.schema, self.width, self.prior, self.theta_scale, self.precision_scale)
+        """Return the model that the first round starts from: the predecessor's, or all zeros."""
+        if self.predecessor is not None:
+            return decode_model(self.predecessor.model)
+        scales = self.theta_scale, self.precision_scale
+        return genesis_model(self.schema, self.width, self.prior, *scales, self.model_kind)
+
+    def genesis_reputations(self, founders: int) -> tuple[Reputation, ...]:
+        """Return the first reputations of so many founding members, in registry order.
+
+        Raises:
+            InvalidValueError: the predecessor hands over another number of reputations.
+        """
+        if self.predecessor is None:
+            return (self.genesis_reputation,) * founders
+        carried = self.predecessor.reputations
+        if len(carried) != founders:
+            raise InvalidValueError(f"{founders} members, but the predecessor has {len(carried)} reputations")
+        return carried
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object; fields with the values of `_USUAL` are left out."""
         found = Document.document(self) | {"basis": parse_canonical(self.basis), "prior": str(self.prior)}
+        if self.predecessor is not None:
+            found["rules"] = self.least_rules
         return {name: value for name, value in found.items() if name not in _USUAL or value != _USUAL[name]}
 
     @classmethod
     def from_document(cls, document: object) -> FederationConfig:
-        """Read the JSON object; InvalidValueError: it is malformed, or for another protocol."""
+        """Read the JSON object.
+
+        Raises:
+            NewerVersionError: it names the rules or the protocol of a later release.
+            InvalidValueError: it is malformed.
+        """
         named = document if isinstance(document, dict) else {}
+        require_known_protocol(named, "the configuration")
+        if named.get("predecessor") is not None:
+            if named.get("rules") != RULES_3.version:
+                raise InvalidValueError(f"a configuration with a predecessor names rules {RULES_3.version}")
+            document = {name: value for name, value in named.items() if name != "rules"}
         for name, usual in _USUAL.items():
             if name in named and named[name] == usual:
                 raise InvalidValueError(
@@ -233,6 +304,16 @@ class FederationConfig(Document):
         return cls.completed(document, {"basis": canonical_json, "prior": _read_prior}, **left_out)
 
 
+def require_known_protocol(document: Mapping[str, Any], source: object) -> None:
+    """Raise NewerVersionError if a document names the `protocol` or the `rules` of a later release."""
+    rules, protocol = document.get("rules"), document.get("protocol")
+    if type(rules) is int:
+        RULES.require(rules, source)
+    later = re.fullmatch("LFR-([1-9][0-9]{0,8})", protocol) if isinstance(protocol, str) else None
+    if later:
+        Format("protocol", int(PROTOCOL.removeprefix("LFR-"))).require(int(later[1]), source)
+
+
 def _read_prior(text: object) -> int:
     if not isinstance(text, str) or not re.fullmatch("[1-9][0-9]{0,18}", text):
         raise InvalidValueError(f"prior must be a decimal string of a positive int64, got {text!r}")
@@ -240,6 +321,28 @@ def _read_prior(text: object) -> int:
 
 
 @lru_cache(maxsize=64)
+def _shape_of(basis: bytes, width: int, exchange: Exchange) -> tuple[tuple[int, ...], int]:
+    """Return the lags and the number of columns; predictions are no autoregression, and have no lags."""
+    if exchange is Exchange.INFORMATION:
+        return _lags_of(basis, width), width
+    return (), _probe_columns(basis, width)
+
+
+def _probe_columns(probe: bytes, width: int) -> int:
+    document = parse_canonical(probe)
+    rows, burn = document.get("rows"), document.get("burn")
+    if not isinstance(rows, list) or not all(isinstance(row, list) for row in rows):
+        raise InvalidValueError("the probe document needs a list of rows")
+    if not isinstance(burn, int) or len(rows) - burn != width or burn < 0:
+        raise InvalidValueError(
+            f"the probe has {len(rows)} rows with a burn-in of {burn}, the width says {width} predictions"
+        )
+    columns = {len(row) for row in rows}
+    if len(columns) != 1 or not 0 < min(columns) <= MAX_WIDTH:
+        raise InvalidValueError(f"the rows of the probe must have one width, got {sorted(columns)}")
+    return columns.pop()
+
+
 def _lags_of(basis: bytes, width: int) -> tuple[int, ...]:
     target = parse_canonical(basis).get("target")
     lags = target.get("lags") if isinstance(target, dict) else None
@@ -251,7 +354,7 @@ def _lags_of(basis: bytes, width: int) -> tuple[int, ...]:
     return tuple(lags)
 
 
-_USUAL: Mapping[str, Any] = {"min_series": 1, "anchors": None}
+_USUAL: Mapping[str, Any] = {"min_series": 1, "anchors": None, "predecessor": None}
 """Fields that a document has only if their value is another one."""
 _FIXED = (
     "name",
@@ -263,4 +366,6 @@ _FIXED = (
     "theta_scale",
     "precision_scale",
     "leaves_on_chain",
+    "exchange",
+    "predecessor",
 )

@@ -9,6 +9,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.hashing import keccak, require_hash, require_range
 from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH, row_start
+from ledgerfed.protocol.predictions import PREDICTIONS
 
 _HEADER = struct.Struct("<4sBBH32sIBBH")
 _MAGIC = b"LFM1"
@@ -20,18 +21,21 @@ class GlobalModel:
 
     `theta` has d components, `precision` the d(d+1)/2 of the upper triangle of Λ by rows; both are int64 on
     their own binary grid. `contributors` is the number of updates with weight (0 for the genesis model).
+    A model of `kind` PREDICTIONS has d predictions on a probe instead, with one precision for all of them.
     """
 
     schema: bytes
     contributors: int
     theta: FixedVector
     precision: FixedVector
+    kind: int = INFORMATION
 
     def __post_init__(self) -> None:
         require_hash("the schema of a model", self.schema)
         d = require_range("the width of a model", len(self.theta.values), 1, MAX_WIDTH)
         require_range("the contributors of a model", self.contributors, 0, (1 << 32) - 1)
-        needed = d * (d + 1) // 2
+        require_range("the kind of a model", self.kind, INFORMATION, PREDICTIONS)
+        needed = _precision_values(self.kind, d)
         if len(self.precision.values) != needed:
             raise InvalidValueError(
                 f"a model of width {d} needs {needed} values of precision, got {len(self.precision.values)}"
@@ -48,21 +52,25 @@ class GlobalModel:
 
 
 def genesis_model(
-    schema: bytes, width: int, prior: int, theta_scale: int, precision_scale: int
+    schema: bytes, width: int, prior: int, theta_scale: int, precision_scale: int, kind: int = INFORMATION
 ) -> GlobalModel:
     """Return the first model: θ = 0 with precision prior * I (prior at the precision scale)."""
-    values = [0] * (width * (width + 1) // 2)
-    for i in range(width):
+    values = [0] * _precision_values(kind, width)
+    for i in range(width if kind == INFORMATION else 1):
         values[row_start(i, width)] = prior
     zero = FixedVector((0,) * width, theta_scale)
-    return GlobalModel(schema, 0, zero, FixedVector(tuple(values), precision_scale))
+    return GlobalModel(schema, 0, zero, FixedVector(tuple(values), precision_scale), kind)
+
+
+def _precision_values(kind: int, d: int) -> int:
+    return d * (d + 1) // 2 if kind == INFORMATION else 1
 
 
 def encode_model(model: GlobalModel) -> bytes:
     """Return the canonical bytes of a model."""
     header = _HEADER.pack(
         _MAGIC,
-        INFORMATION,
+        model.kind,
         0,
         model.width,
         model.schema,
@@ -79,15 +87,16 @@ def decode_model(data: bytes) -> GlobalModel:
     if len(data) < _HEADER.size:
         raise InvalidValueError(f"a model has at least {_HEADER.size} bytes, got {len(data)}")
     magic, kind, zero, d, schema, contributors, t_scale, p_scale, zeros = _HEADER.unpack_from(data)
-    if (magic, kind) != (_MAGIC, INFORMATION):
+    if magic != _MAGIC or kind not in (INFORMATION, PREDICTIONS):
         raise InvalidValueError(
-            f"a model begins with {_MAGIC!r} and kind {INFORMATION}, got {magic!r} and kind {kind}"
+            f"a model begins with {_MAGIC!r} and kind {INFORMATION} or {PREDICTIONS}, "
+            f"got {magic!r} and kind {kind}"
         )
     if zero or zeros:
         raise InvalidValueError(f"the reserved bytes of a model are zero, got {zero} and {zeros}")
     split = _HEADER.size + 8 * d
-    size = split + 8 * d * (d + 1) // 2
+    size = split + 8 * _precision_values(kind, d)
     if len(data) != size:
         raise InvalidValueError(f"a model of width {d} has {size} bytes, got {len(data)}")
     theta = FixedVector.from_bytes(data[_HEADER.size : split], t_scale)
-    return GlobalModel(schema, contributors, theta, FixedVector.from_bytes(data[split:], p_scale))
+    return GlobalModel(schema, contributors, theta, FixedVector.from_bytes(data[split:], p_scale), kind)

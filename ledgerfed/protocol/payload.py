@@ -25,7 +25,7 @@ from ledgerfed.protocol.hashing import keccak, require_hash, require_range, requ
 from ledgerfed.protocol.leaf import MAX_SAMPLES, Opening
 
 INFORMATION = 1
-"""The kind of every update and model. A payload or model of another kind is refused (ADR 54)."""
+"""The kind of these updates, and of the models that are made of them."""
 MAX_WIDTH = 1024
 EXPONENT_MIN, EXPONENT_MAX = -24, 40
 BITS_MIN, BITS_MAX = 12, 16
@@ -34,8 +34,8 @@ S2_SCALE = 32
 RESIDUAL_SCALE = 16
 FAMILY_BYTES = 4
 _HEADER = struct.Struct("<4sBBBH4sII")
-_MAGIC = b"LFU2"
-_DRIFT_FLAG = 1
+MAGIC = b"LFU2"
+DRIFT_FLAG = 1
 _EXPONENT_BITS = 7
 
 
@@ -63,19 +63,10 @@ class Update:
     drift: bool = False
 
     def __post_init__(self) -> None:
-        self._check_labels()
+        require_labels(self.schema, self.base_model, self.family, self.n_samples, self.drift)
         require_small_float("s2 of an update", self.s2, 1)
         require_small_float("the residual of an update", self.residual, 0)
         self._check_matrix()
-
-    def _check_labels(self) -> None:
-        require_hash("schema of an update", self.schema)
-        require_hash("base_model of an update", self.base_model)
-        if not isinstance(self.family, bytes) or len(self.family) != FAMILY_BYTES:
-            raise InvalidValueError(f"the family tag has {FAMILY_BYTES} bytes, got {self.family!r}")
-        if not isinstance(self.drift, bool):
-            raise InvalidValueError(f"drift must be true or false, got {self.drift!r}")
-        require_range("the sample count of an update", self.n_samples, 0, MAX_SAMPLES)
 
     def _check_matrix(self) -> None:
         d = require_range("the width of an update", len(self.exponents), 1, MAX_WIDTH)
@@ -102,6 +93,17 @@ class Update:
         return self.upper[start : start + self.width - i]
 
 
+def require_labels(schema: bytes, base_model: bytes, family: bytes, n_samples: int, drift: bool) -> None:
+    """Check the values that updates of every kind have; InvalidValueError: one is malformed."""
+    require_hash("schema of an update", schema)
+    require_hash("base_model of an update", base_model)
+    if not isinstance(family, bytes) or len(family) != FAMILY_BYTES:
+        raise InvalidValueError(f"the family tag has {FAMILY_BYTES} bytes, got {family!r}")
+    if not isinstance(drift, bool):
+        raise InvalidValueError(f"drift must be true or false, got {drift!r}")
+    require_range("the sample count of an update", n_samples, 0, MAX_SAMPLES)
+
+
 def row_start(i: int, d: int) -> int:
     """Return where row i starts in the upper triangle of a d by d matrix stored by rows."""
     return i * d - i * (i - 1) // 2
@@ -120,9 +122,9 @@ def payload_size(d: int, bits: int) -> int:
 def encode_update(update: Update) -> bytes:
     """Return the payload: the canonical bytes of an update, without the values in its opening."""
     header = _HEADER.pack(
-        _MAGIC,
+        MAGIC,
         INFORMATION,
-        _DRIFT_FLAG * update.drift,
+        DRIFT_FLAG * update.drift,
         update.bits,
         update.width,
         update.family,
@@ -144,11 +146,11 @@ def decode_update(payload: bytes, opening: Opening) -> Update:
     if len(payload) < _HEADER.size:
         raise InvalidValueError(f"a payload has at least {_HEADER.size} bytes, got {len(payload)}")
     magic, kind, flags, bits, d, family, s2, residual = _HEADER.unpack_from(payload)
-    if (magic, kind) != (_MAGIC, INFORMATION):
+    if (magic, kind) != (MAGIC, INFORMATION):
         raise InvalidValueError(
-            f"a payload begins with {_MAGIC!r} and kind {INFORMATION}, got {magic!r} and kind {kind}"
+            f"a payload begins with {MAGIC!r} and kind {INFORMATION}, got {magic!r} and kind {kind}"
         )
-    require_range("the flags of an update", flags, 0, _DRIFT_FLAG)
+    require_range("the flags of an update", flags, 0, DRIFT_FLAG)
     require_range("the width of an update", d, 1, MAX_WIDTH)
     require_range("the bits of a mantissa", bits, BITS_MIN, BITS_MAX)
     if len(payload) != payload_size(d, bits):
@@ -171,7 +173,7 @@ def decode_update(payload: bytes, opening: Opening) -> Update:
         upper,
         z,
         bits,
-        flags == _DRIFT_FLAG,
+        flags == DRIFT_FLAG,
     )
 
 

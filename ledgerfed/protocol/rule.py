@@ -1,11 +1,14 @@
 """How a federation weighs the updates of a round, as its configuration and every manifest name it.
 
-Nodes weigh by `redescending` (docs/adr/0060). A document may name another rule, or mixing; nodes refuse it.
+`ledgerfed init` founds with `redescending`; a configuration of the first release may name another rule that
+weighs whole updates. A rule needs enough updates for its number f of Byzantine ones. With f too small these
+can do any harm; with f too large, accuracy falls by about f / (n - f) (arXiv 2510.04432).
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from enum import StrEnum
 from typing import Final
 
 from ledgerfed.errors import InvalidValueError
@@ -14,6 +17,25 @@ from ledgerfed.protocol.hashing import require_range
 
 REDESCENDING: Final = "redescending"
 """The farther an update is from the others, the less it counts, down to nothing (`aggregation.whitened`)."""
+
+
+class Rule(StrEnum):
+    """A robust rule. The last two work on each coordinate separately, the others weigh whole updates."""
+
+    MEAN = "mean"
+    REDESCENDING = "redescending"
+    GEOMETRIC_MEDIAN = "geometric-median"
+    KRUM = "krum"
+    MULTI_KRUM = "multi-krum"
+    MINIMUM_DIAMETER = "minimum-diameter"
+    CENTERED_CLIPPING = "centered-clipping"
+    COVARIANCE_FILTER = "covariance-filter"
+    MEDIAN = "median"
+    TRIMMED_MEAN = "trimmed-mean"
+
+
+BY_COORDINATE: Final = frozenset((Rule.MEDIAN, Rule.TRIMMED_MEAN))
+"""These rules give no update a weight."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,13 +56,57 @@ class Aggregation(Record):
 
     @property
     def least_updates(self) -> int:
-        """The smallest number of updates with so many hostile ones of which more than half are honest."""
-        return 2 * self.hostile + 1
+        """The smallest number of updates with which the rule tolerates so many hostile ones."""
+        return least_updates(self.rule, self.hostile)
+
+    @property
+    def is_default(self) -> bool:
+        """Whether it is `redescending` without mixing."""
+        return self.rule == REDESCENDING and not self.mixing
 
     def require_known(self) -> None:
-        """Check that nodes weigh by this rule; InvalidValueError: they do not."""
-        if self.rule != REDESCENDING or self.mixing:
+        """Check that an epoch may introduce this rule; InvalidValueError: it may not."""
+        if not self.is_default:
             raise InvalidValueError(
-                f"updates are weighed by {REDESCENDING!r} without mixing, not by {self.rule!r} "
+                f"updates are weighed by {REDESCENDING!r} without mixing, not by {str(self.rule)!r} "
                 f"{'with' if self.mixing else 'without'} it"
             )
+
+    def require(self, n: int) -> Rule:
+        """Return the rule if it can weigh n updates.
+
+        Raises:
+            InvalidValueError: there is no such rule, it gives no weights, or n is too small.
+        """
+        known = [str(rule) for rule in Rule if rule not in BY_COORDINATE]
+        if self.rule not in known:
+            raise InvalidValueError(f"updates are weighed by one of {known}, not by {str(self.rule)!r}")
+        if self.mixing and self.rule == REDESCENDING:
+            raise InvalidValueError(f"{REDESCENDING!r} weighs single updates; name another rule to mix them")
+        require_bound(Rule(self.rule), n, self.hostile)
+        return Rule(self.rule)
+
+
+def least_updates(rule: str, hostile: int) -> int:
+    """Return the smallest number of updates with which a rule tolerates so many hostile ones."""
+    return 2 * hostile + (3 if rule in (Rule.KRUM, Rule.MULTI_KRUM) else 1)
+
+
+def require_bound(rule: Rule, n: int, hostile: int) -> None:
+    """Check that `rule` works with n updates of which `hostile` may be arbitrary.
+
+    Raises:
+        InvalidValueError: hostile is negative, n is too small, or the plain mean is to tolerate hostile
+            updates.
+    """
+    if hostile < 0:
+        raise InvalidValueError(f"the number of hostile updates must not be negative, got {hostile}")
+    if rule is Rule.MEAN and hostile:
+        raise InvalidValueError(
+            f"the mean tolerates no hostile update, {hostile} were asked for; name another rule"
+        )
+    least = least_updates(rule, hostile)
+    if n < least:
+        raise InvalidValueError(
+            f"{rule} with {hostile} hostile updates needs at least {least} in all, got {n}"
+        )

@@ -4,7 +4,8 @@ Rules:
 - turns follow from the round's number and the phase, never from a hash, which a relayer could influence;
 - the members that relayed a round that was sealed and not certified have no more turns in the epoch;
 - once as many members as the quorum have lost their turns, all get them back, so that every quorum has a
-  member that may relay.
+  member that may relay;
+- on the first contract the turn follows the transcript instead, and nobody loses it.
 """
 
 from __future__ import annotations
@@ -22,6 +23,11 @@ def turns(
     Members in `passed_over`, which were removed or have lost their turns, come last.
     """
     return begun_with(committee, (round_number + phase) % len(committee), passed_over)
+
+
+def turns_by_transcript(committee: Sequence[int], transcript: bytes) -> tuple[int, ...]:
+    """Return the order of `turns` on the first contract, where the turn may fall on a removed member."""
+    return begun_with(committee, int.from_bytes(transcript, "big") % len(committee), ())
 
 
 def begun_with(committee: Sequence[int], seat: int, passed_over: Collection[int]) -> tuple[int, ...]:

@@ -3,8 +3,8 @@
 Rules:
 - a version is a whole number that goes up whenever its subject changes; a later program reads every earlier
   one, and answers a later one with `NewerVersionError`;
-- a round is decided, and replayed, under the rules that `rules_of` chooses: those that its configuration
-  names, or else those that came with its contract. Nothing else compares versions of rules;
+- a round is decided, and replayed, under the rules that `rules_of` chooses: those that came with its
+  contract, or later ones if its configuration needs them. Nothing else compares versions of rules;
 - a released `Rules` value never changes. A new way to decide is a new field and a new value.
 """
 
@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, Protocol
 
 from ledgerfed.errors import InvalidValueError, NewerVersionError
 
@@ -66,3 +66,68 @@ BUNDLE: Final = Format("audit bundle", 2)
 DIRECTORY: Final = Format("directory", 3)
 BACKUP: Final = Format("backup", 2)
 FEDERATION_FILE: Final = Format("federation", 1)
+FORMATS: Final = {
+    "rules": RULES,
+    "contract": CONTRACT,
+    "bundle": BUNDLE,
+    "node_directory": DIRECTORY,
+    "backup": BACKUP,
+    "federation_file": FEDERATION_FILE,
+}
+"""As `ledgerfed version` calls them."""
+
+
+@dataclass(frozen=True, slots=True)
+class Rules:
+    """How the outcome of a round follows from its evidence, as far as releases differ.
+
+    `influence_grows`: a newcomer gains influence over several good rounds, and medians are weighted by
+    influence; otherwise all who have any count alike in them. `voids_scores`: evidence must not hold scores
+    of a validator whose proven fault no outcome has charged yet; otherwise they count for nothing.
+    """
+
+    version: int
+    influence_grows: bool
+    voids_scores: bool
+
+
+RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
+RULES_2: Final = Rules(2, influence_grows=True, voids_scores=True)
+RULES_3: Final = Rules(3, influence_grows=True, voids_scores=True)
+"""Rules 2 for configurations that these do not allow (`FederationConfig.least_rules`)."""
+
+
+@dataclass(frozen=True, slots=True)
+class Contract:
+    """A released RoundLedger, as far as releases differ; `rules` came with it.
+
+    `fair_turns`: turns to relay follow the round's number, and who spoils a round loses them; otherwise they
+    follow the transcript, which a relayer can influence. `calls_name_history`: a seal, scores and a forced
+    leaf name the history that they were decided under; otherwise the round, on any branch of the chain.
+    """
+
+    version: int
+    rules: Rules
+    fair_turns: bool
+    calls_name_history: bool
+
+
+CONTRACT_1: Final = Contract(1, RULES_1, fair_turns=False, calls_name_history=False)
+CONTRACT_2: Final = Contract(2, RULES_2, fair_turns=True, calls_name_history=True)
+CONTRACTS: Final = {contract.version: contract for contract in (CONTRACT_1, CONTRACT_2)}
+NEWEST_CONTRACT: Final = CONTRACTS[CONTRACT.version]
+
+
+class Configured(Protocol):
+    """A configuration, as far as the choice of rules looks at it."""
+
+    @property
+    def least_rules(self) -> int:
+        """The first version of the rules, after the first release's, that allows it."""
+
+
+def rules_of(config: Configured, contract: Contract = NEWEST_CONTRACT) -> Rules:
+    """Return the rules that decide a round under this configuration on this contract."""
+    if contract.rules == RULES_1:  # they allow every aggregation rule and both kinds of update
+        return RULES_1
+    return {RULES_2.version: RULES_2, RULES_3.version: RULES_3}[config.least_rules]

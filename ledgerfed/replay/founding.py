@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from ledgerfed.protocol import transcript
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.protocol.configuration import Windows
+from ledgerfed.protocol.configuration import MAX_FORCE_WINDOW, Windows
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.replay.epochs import MAX_MEMBERS, Epoch
 from ledgerfed.replay.events import Genesis, LedgerEvent, MemberRegistered, OwnershipTransferred
@@ -55,6 +55,11 @@ def _begin(state: FederationState, event: Genesis) -> FederationState:
     )
     seats = bool(committee) and list(committee) == sorted(set(committee))
     require(event, seats, f"the committee {list(committee)} is empty or not in ascending order")
+    windows = Windows(*event.windows)
+    fits = windows.force <= MAX_FORCE_WINDOW or not state.contract.calls_name_history
+    require(
+        event, fits, f"the force window has {windows.force} blocks, at most {MAX_FORCE_WINDOW} are possible"
+    )
     registry = transcript.registry_hash(members)
     told = f"the registry hash is {to_hex(registry)}, the event names {to_hex(event.registry_hash)}"
     require(event, registry == event.registry_hash, told)
@@ -66,7 +71,7 @@ def _begin(state: FederationState, event: Genesis) -> FederationState:
     return replace(
         state,
         genesis=event,
-        windows=Windows(*event.windows),
+        windows=windows,
         epochs=(epoch,),
         current=RoundTrace(1, epoch, t, block),
         transcript=t,

@@ -22,7 +22,7 @@ from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import EMPTY, to_hex
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.protocol.turns import turns, without_turns
+from ledgerfed.protocol.turns import without_turns
 from ledgerfed.replay.certificates import signers_of
 from ledgerfed.replay.disputes import dispute, require_abort
 from ledgerfed.replay.events import (
@@ -159,7 +159,8 @@ def _abort(state: FederationState, event: Aborted) -> FederationState:
     if state.doomed is None:
         require(event, event.phase == phase, f"it says phase {event.phase}, the round is {phase.name}")
         require(event, block > state.deadline, f"the deadline is block {state.deadline}")
-        suspended = without_turns(suspended, state.current.relayers, state.committee)
+        if state.contract.fair_turns:
+            suspended = without_turns(suspended, state.current.relayers, state.committee)
     trace = replace(state.current, ended=event, faulted=state.faulted)
     aborted = replace(state, transcript=event.transcript, suspended=suspended, doomed=None)
     return aborted.with_round_ended(trace, block, block)
@@ -180,7 +181,7 @@ def _require_turn(state: FederationState, event: Sealed | Scored) -> None:
     require(event, index is not None, f"the relayer {relayer} is not on the committee")
     passed_over = state.removed | state.suspended
     require(event, index not in passed_over, f"the relayer {relayer} has lost its turns")
-    first, *_ = turns(epoch.committee, state.round, state.phase, passed_over)
+    first, *_ = state.turns
     late = block > end + window // 2
     turn = to_hex(epoch.members[first])
     require(event, late or index == first, f"sent by {relayer} in the turn of {turn}")

@@ -12,7 +12,8 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Transition
-from ledgerfed.protocol.turns import begun_with, turns
+from ledgerfed.protocol.turns import begun_with, turns, turns_by_transcript
+from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 from ledgerfed.replay.epochs import Epoch
 from ledgerfed.replay.events import (
     Certified,
@@ -47,6 +48,7 @@ class FederationState:
 
     Within a transaction, `enrolled` holds registrations whose epoch has not opened yet, `doomed` a dispute
     after which the round must abort; `owned`: the deployment is complete, since the owner comes last.
+    `contract` is the version of RoundLedger whose rules the events follow.
     """
 
     federation: Federation
@@ -74,6 +76,7 @@ class FederationState:
     end: int = 0
     block: int = -1
     block_hash: bytes = EMPTY
+    contract: Contract = NEWEST_CONTRACT
 
     # ---- the federation ----
 
@@ -219,6 +222,8 @@ class FederationState:
         passed_over, relayers = self.removed | self.suspended, self.current.relayers
         if self.phase is Phase.SCORED and relayers:
             return begun_with(self.committee, self.committee.index(relayers[-1]), passed_over)
+        if not self.contract.fair_turns:
+            return turns_by_transcript(self.committee, self.transcript)
         return turns(self.committee, self.round, self.phase, passed_over)
 
     def contestable(self, block: int) -> RoundTrace | None:

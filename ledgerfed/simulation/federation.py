@@ -94,7 +94,8 @@ def simulated_nodes(
 ) -> Iterator[SimulatedFederation]:
     """Yield the federation of a workspace; it is deployed on the development chain at `url` the first time.
 
-    The first node's store is at the top of the directory, as in a member's, the others' are under `nodes`.
+    The first node's store is at the top of the directory, as in a member's, the others' are under `nodes`,
+    where the first release put all.
     `windows` returns those of a member's panel, `on_progress` is called with everything the nodes do, and
     `transport` carries the messages, by default without faults.
     Raises:
@@ -111,8 +112,8 @@ def simulated_nodes(
     remember_chain(directory, url)
 
     def agent(index: int, member: Member) -> NodeAgent:
-        home, place = directory / "nodes" / str(index) if index else directory, file.federation
-        store = stack.enter_context(open_store(home))
+        apart, place = directory / "nodes" / str(index), file.federation
+        store = stack.enter_context(open_store(apart if index or apart.exists() else directory))
         ledger = LedgerGateway.connect(
             url, place.contract, store.outbox, chain_id=place.chain_id, mine_on_demand=True
         )

@@ -9,27 +9,34 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import Any
 
 from sqlalchemy import Connection, Row, insert, select, update
 
 from ledgerfed.errors import ConflictError
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.versions import CONTRACT, CONTRACTS, NEWEST_CONTRACT, Contract
 from ledgerfed.replay.events import BlockHeader, LedgerEvent, Place, arguments_of, make_event
 from ledgerfed.store.database import insert_new
 from ledgerfed.store.records import Checkpoint, FederationRecord
 from ledgerfed.store.tables import audit_trail, blocks, chain_events, checkpoints, federations
 
 
-def register_federation(connection: Connection, federation: Federation, first_block: int) -> FederationRecord:
+def register_federation(
+    connection: Connection, federation: Federation, first_block: int, contract: Contract = NEWEST_CONTRACT
+) -> FederationRecord:
     """Insert a federation and return its record; return the existing one if there is one.
+
+    `contract` is what the chain has; it replaces what a migration has assumed.
 
     Raises:
         ConflictError: the federation is indexed from another first block.
     """
     key = {"chain_id": federation.chain_id, "contract": federation.contract}
-    insert_new(connection, federations, key | {"first_block": first_block})
+    insert_new(
+        connection, federations, key | {"first_block": first_block, "contract_version": contract.version}
+    )
     held = find_federation(connection, federation)
     assert held is not None
     if held.first_block != first_block:
@@ -37,7 +44,11 @@ def register_federation(connection: Connection, federation: Federation, first_bl
             f"federation 0x{federation.contract.hex()} is indexed from block {held.first_block}, "
             f"not {first_block}; use another database to index it anew"
         )
-    return held
+    if held.contract != contract:
+        connection.execute(
+            update(federations).where(federations.c.id == held.id).values(contract_version=contract.version)
+        )
+    return replace(held, contract=contract)
 
 
 def find_federation(connection: Connection, federation: Federation) -> FederationRecord | None:
@@ -143,4 +154,5 @@ def _event_values(federation: int, block: BlockHeader, event: LedgerEvent) -> di
 
 
 def _federation(row: Row[Any]) -> FederationRecord:
-    return FederationRecord(row.id, Federation(row.chain_id, row.contract), row.first_block)
+    contract = CONTRACTS[CONTRACT.require(row.contract_version, "a federation in the index")]
+    return FederationRecord(row.id, Federation(row.chain_id, row.contract), row.first_block, contract)

@@ -11,6 +11,7 @@ from typing import Any
 
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash
+from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,6 +21,7 @@ class FederationRecord:
     id: int
     federation: Federation
     first_block: int
+    contract: Contract = NEWEST_CONTRACT
 
 
 @dataclass(frozen=True, slots=True)

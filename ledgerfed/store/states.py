@@ -32,7 +32,7 @@ class States:
         Raises:
             VerificationError: a stored event was removed or changed.
         """
-        state = FederationState(record.federation)
+        state = FederationState(record.federation, contract=record.contract)
         if reached is None:
             return state
         with self._lock:

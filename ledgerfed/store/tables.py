@@ -113,6 +113,7 @@ federations = Table(
     _column("chain_id", int),
     _column("contract", Address),
     _column("first_block", int),
+    Column("contract_version", BigInteger, nullable=False, server_default="2"),
     UniqueConstraint("chain_id", "contract"),
 )
 

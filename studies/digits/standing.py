@@ -24,8 +24,8 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.aggregation.integers import Integers
+from ledgerfed.aggregation.rules.distances import round_shift
 from ledgerfed.protocol.score import ONE, lower_median
-from studies.vectors.distances import round_shift
 from studies.vectors.grid import Stack
 from studies.vectors.products import combine, gram
 

@@ -1,5 +1,5 @@
 """The robust rules on vectors, such as changes to the weights of one network, in exact integers.
 
-A file has one rule. Federations weigh updates in one way (docs/adr/0060), so that only studies and benchmarks
-use this.
+The rules that weigh whole updates are in `ledgerfed.aggregation.rules`. Here are those that work on each
+coordinate, and the Gram matrix of long vectors; only studies and benchmarks use them.
 """

@@ -14,9 +14,9 @@ import numpy as np
 
 from ledgerfed.aggregation.integers import Integers
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.rule import Rule, require_bound
 from studies.vectors.grid import Values
 from studies.vectors.products import divide_rounded
-from studies.vectors.rule import Rule, require_bound
 
 BLOCK = 512
 """Columns that are sorted at a time: with hundreds of updates they fit the second-level cache."""

@@ -18,11 +18,11 @@ import numpy as np
 import numpy.typing as npt
 
 from ledgerfed.aggregation.integers import Integers
+from ledgerfed.aggregation.rules.distances import round_shift
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.fixedpoint import shift_half_even
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.protocol.score import lower_median
-from studies.vectors.distances import round_shift
 
 GRID_BITS = 17
 HEADROOM_BITS = 3

@@ -14,8 +14,8 @@ import numpy as np
 import numpy.typing as npt
 
 from ledgerfed.aggregation.integers import Integers
+from ledgerfed.aggregation.rules.distances import GRAM_BITS, round_shift
 from ledgerfed.errors import InvalidValueError
-from studies.vectors.distances import GRAM_BITS, round_shift
 from studies.vectors.grid import GRID_BITS, Values, require_values
 
 EXACT_BITS = 53

@@ -7,12 +7,12 @@ from collections.abc import Sequence
 import numpy as np
 
 from ledgerfed.aggregation.integers import Integers
+from ledgerfed.aggregation.rules.mixing import nearest_neighbour_mixing
+from ledgerfed.aggregation.rules.weighing import WEIGHING, weigh
+from ledgerfed.protocol.rule import Rule, require_bound
 from studies.vectors import coordinate
 from studies.vectors.grid import Stack
-from studies.vectors.mixing import nearest_neighbour_mixing
 from studies.vectors.products import coarsened, combine, divide_rounded, gram, mixed_rows
-from studies.vectors.rule import Rule, require_bound
-from studies.vectors.weighing import WEIGHING, weigh
 
 
 def aggregate(

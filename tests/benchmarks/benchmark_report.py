@@ -10,7 +10,7 @@ from byzfl_process import INFEASIBLE
 from rich.console import Console
 from rich.table import Table
 
-from studies.vectors.rule import Rule
+from ledgerfed.protocol.rule import Rule
 
 EXACT_COST = 1.6
 FASTER_AT = (200, 100_000)

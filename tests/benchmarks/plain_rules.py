@@ -12,9 +12,9 @@ from collections.abc import Callable, Mapping
 import numpy as np
 import numpy.typing as npt
 
-from studies.vectors import clipping, covariance_filter, geometric_median, redescending
-from studies.vectors.diameter import minimum_diameter_subset
-from studies.vectors.rule import Rule
+from ledgerfed.aggregation.rules import clipping, covariance_filter, geometric_median, redescending
+from ledgerfed.aggregation.rules.diameter import minimum_diameter_subset
+from ledgerfed.protocol.rule import Rule
 
 Floats = npt.NDArray[np.float64]
 BLOCK = 512

@@ -39,12 +39,12 @@ import plain_rules
 from benchmark_report import CONVERGED, Case, Line, Search, Seconds, middle, print_tables, ratio, targets
 from byzfl_process import FAILS, INFEASIBLE, Byzfl
 
-from studies.vectors import geometric_median
-from studies.vectors.diameter import minimum_diameter_subset
-from studies.vectors.distances import squared_distances
+from ledgerfed.aggregation.rules import geometric_median
+from ledgerfed.aggregation.rules.diameter import minimum_diameter_subset
+from ledgerfed.aggregation.rules.distances import squared_distances
+from ledgerfed.protocol.rule import Rule
 from studies.vectors.grid import Stack
 from studies.vectors.products import gram
-from studies.vectors.rule import Rule
 from studies.vectors.rules import aggregate
 
 THREADS = int(os.environ["OPENBLAS_NUM_THREADS"])

@@ -14,7 +14,7 @@ import plain_rules
 import pytest
 from benchmark_report import Line, Search, middle, ratio, targets
 
-from studies.vectors.rule import Rule
+from ledgerfed.protocol.rule import Rule
 from studies.vectors.rules import aggregate
 
 HERE = Path(__file__).parent

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.rule import Rule
 from ledgerfed.protocol.score import ONE
 from studies.attacks.vectors import InnerProduct, LabelFlip, Mimic, Scaling
 from studies.digits.catalogue import TRIES, tries
@@ -32,7 +33,6 @@ from studies.digits.training import NODES, Setting, train
 from studies.digits.workers import Workers
 from studies.vectors.grid import Stack
 from studies.vectors.products import gram
-from studies.vectors.rule import Rule
 from studies.vectors.rules import aggregate
 
 CALM = Setting(hostile=0, bound=4, concentration=1.0, seed=3, rounds=40)

@@ -15,11 +15,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from ledgerfed.aggregation.rules.weighing import weigh
+from ledgerfed.protocol.rule import BY_COORDINATE, Rule
 from studies.vectors.grid import Stack
 from studies.vectors.products import gram
-from studies.vectors.rule import BY_COORDINATE, Rule
 from studies.vectors.rules import aggregate
-from studies.vectors.weighing import weigh
 
 DOCUMENT = json.loads((Path(__file__).with_name("byzfl.json")).read_text(encoding="utf-8"))
 CASES = DOCUMENT["cases"]

@@ -10,11 +10,11 @@ import pytest
 from hypothesis import given
 from robust_rows import Case, cases, centre, radii, rows_of, squared
 
+from ledgerfed.aggregation.rules import clipping, redescending
+from ledgerfed.aggregation.rules.clipping import centered_clipping
+from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
 from ledgerfed.protocol.score import lower_median
-from studies.vectors import clipping, redescending
-from studies.vectors.clipping import centered_clipping
 from studies.vectors.products import gram
-from studies.vectors.weights import WEIGHT_ONE
 
 
 def clipped_plainly(case: Case) -> list[int]:

@@ -9,10 +9,10 @@ import pytest
 from hypothesis import given
 from robust_rows import KINDS, Case, cases, centre, rows_of, squared
 
-from studies.vectors import covariance_filter as rule
-from studies.vectors.covariance_filter import covariance_filter
+from ledgerfed.aggregation.rules import covariance_filter as rule
+from ledgerfed.aggregation.rules.covariance_filter import covariance_filter
+from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
 from studies.vectors.products import gram
-from studies.vectors.weights import WEIGHT_ONE
 
 BITS = 17
 """Of a limb of a vector, for at most 1024 updates."""

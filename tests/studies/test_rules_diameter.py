@@ -10,10 +10,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 from robust_rows import KINDS, Case, cases, rows_of, squared
 
-from studies.vectors.diameter import minimum_diameter, minimum_diameter_subset
-from studies.vectors.distances import squared_distances
+from ledgerfed.aggregation.rules.diameter import minimum_diameter, minimum_diameter_subset
+from ledgerfed.aggregation.rules.distances import squared_distances
+from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
 from studies.vectors.products import gram
-from studies.vectors.weights import WEIGHT_ONE
 
 
 def widest(distances: list[list[int]], kept: tuple[int, ...]) -> int:

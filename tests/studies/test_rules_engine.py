@@ -13,16 +13,16 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from robust_rows import KINDS, TOP, Case, cases, centre, rows_of
 
+from ledgerfed.aggregation.rules.mixing import nearest_neighbour_mixing
+from ledgerfed.aggregation.rules.weighing import WEIGHING, weigh
+from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.fixedpoint import divide_half_even
+from ledgerfed.protocol.rule import BY_COORDINATE, Rule, least_updates
 from studies.vectors.coordinate import median, trimmed_mean
 from studies.vectors.grid import Stack
-from studies.vectors.mixing import nearest_neighbour_mixing
 from studies.vectors.products import combine, gram
-from studies.vectors.rule import BY_COORDINATE, Rule, least_updates
 from studies.vectors.rules import aggregate
-from studies.vectors.weighing import WEIGHING, weigh
-from studies.vectors.weights import WEIGHT_ONE
 
 for_each_rule = settings(max_examples=settings.default.max_examples // 3)
 ROBUST = [rule for rule in Rule if rule is not Rule.MEAN]
@@ -93,7 +93,7 @@ import hashlib, numpy as np
 from studies.vectors.rules import aggregate
 from studies.vectors.products import gram
 from studies.vectors.grid import Stack
-from studies.vectors.rule import Rule
+from ledgerfed.protocol.rule import Rule
 generator = np.random.default_rng(7)
 values = generator.integers(-(1 << 17) + 1, 1 << 17, (40, 4000)).astype(np.int32)
 values[5:20] = values[4] + generator.integers(-300, 300, (15, 4000))

@@ -10,10 +10,10 @@ import pytest
 from hypothesis import given
 from robust_rows import KINDS, TOP, Case, cases, centre, radii, rows_of, squared
 
-from studies.vectors import geometric_median as rule
-from studies.vectors.geometric_median import geometric_median
+from ledgerfed.aggregation.rules import geometric_median as rule
+from ledgerfed.aggregation.rules.geometric_median import geometric_median
+from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
 from studies.vectors.products import gram
-from studies.vectors.weights import WEIGHT_ONE
 
 
 def start(distances: list[list[int]], case: Case) -> list[int]:

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from robust_rows import Case, cases, squared
 
-from studies.vectors.krum import krum, multi_krum, scores
-from studies.vectors.weights import WEIGHT_ONE
+from ledgerfed.aggregation.rules.krum import krum, multi_krum, scores
+from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
 
 
 def plain_scores(case: Case) -> list[int]:

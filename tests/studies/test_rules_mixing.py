@@ -6,7 +6,7 @@ import numpy as np
 from hypothesis import given
 from robust_rows import cases, squared
 
-from studies.vectors.mixing import nearest_neighbour_mixing
+from ledgerfed.aggregation.rules.mixing import nearest_neighbour_mixing
 
 
 @given(cases())

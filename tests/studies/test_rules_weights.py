@@ -5,8 +5,8 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
+from ledgerfed.aggregation.rules.weights import TOTAL_BITS, WEIGHT_ONE, bounded, even
 from ledgerfed.protocol.fixedpoint import shift_half_even
-from studies.vectors.weights import TOTAL_BITS, WEIGHT_ONE, bounded, even
 
 
 @given(st.lists(st.integers(0, 1 << 52), min_size=1, max_size=50))

@@ -8,10 +8,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 from robust_rows import TOP, Case, cases
 
+from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.fixedpoint import divide_half_even, shift_half_even
 from studies.vectors.products import SPAN, coarsened, combine, gram, mixed_rows
-from studies.vectors.weights import WEIGHT_ONE
 
 
 @given(cases(), st.integers(1, 5))

@@ -12,8 +12,8 @@ from collections.abc import Sequence
 import numpy as np
 
 from ledgerfed.aggregation.integers import Integers
-from studies.vectors.distances import LIMB_BITS, LIMB_MASK, squared_distances
-from studies.vectors.weights import Weights, even, smallest
+from ledgerfed.aggregation.rules.distances import LIMB_BITS, LIMB_MASK, squared_distances
+from ledgerfed.aggregation.rules.weights import Weights, even, smallest
 
 
 def krum(gram: Integers, hostile: int, ranks: Sequence[int]) -> Weights:

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ledgerfed.aggregation.integers import Integers
+from ledgerfed.aggregation.rules.distances import squared_distances
+from ledgerfed.aggregation.rules.weights import WEIGHT_ONE, Weights, even, medoid, squared_radii
 from ledgerfed.aggregation.wide import Wide
 from ledgerfed.protocol.score import lower_median
-from studies.vectors.distances import squared_distances
-from studies.vectors.weights import WEIGHT_ONE, Weights, even, medoid, squared_radii
 
 STEPS = 8
 KNEE = 4

@@ -16,11 +16,11 @@ from collections.abc import Sequence
 import numpy as np
 
 from ledgerfed.aggregation.integers import Integers
+from ledgerfed.aggregation.rules.distances import squared_distances
+from ledgerfed.aggregation.rules.weights import WEIGHT_ONE, Weights, root_ratio, squared_radii
 from ledgerfed.aggregation.wide import Wide
 from ledgerfed.protocol.fixedpoint import divide_half_even
 from ledgerfed.protocol.score import lower_median
-from studies.vectors.distances import squared_distances
-from studies.vectors.weights import WEIGHT_ONE, Weights, root_ratio, squared_radii
 
 STEPS = 32
 

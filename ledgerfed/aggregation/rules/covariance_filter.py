@@ -20,9 +20,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from ledgerfed.aggregation.integers import Integers
+from ledgerfed.aggregation.rules.distances import WeightedProduct, squared_distances
+from ledgerfed.aggregation.rules.weights import WEIGHT_BITS, WEIGHT_ONE, Weights, even, medoid
 from ledgerfed.protocol.fixedpoint import divide_half_even
-from studies.vectors.distances import WeightedProduct, squared_distances
-from studies.vectors.weights import WEIGHT_BITS, WEIGHT_ONE, Weights, even, medoid
 
 STEPS = 16
 DEVIATION_BITS = 30

@@ -15,9 +15,9 @@ from collections.abc import Sequence
 from math import isqrt
 
 from ledgerfed.aggregation.integers import Integers
+from ledgerfed.aggregation.rules.distances import squared_distances
+from ledgerfed.aggregation.rules.weights import WEIGHT_BITS, WEIGHT_ONE, Weights, ball, even, squared_radii
 from ledgerfed.aggregation.wide import Wide
-from studies.vectors.distances import squared_distances
-from studies.vectors.weights import WEIGHT_BITS, WEIGHT_ONE, Weights, ball, even, squared_radii
 
 STEPS = 128
 

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from ledgerfed.aggregation.integers import Integers
-from studies.vectors.distances import squared_distances
+from ledgerfed.aggregation.rules.distances import squared_distances
 
 
 def nearest_neighbour_mixing(gram: Integers, hostile: int, ranks: Sequence[int]) -> Integers:

@@ -19,8 +19,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from ledgerfed.aggregation.integers import Integers
-from studies.vectors.distances import squared_distances
-from studies.vectors.weights import Weights, ball, even
+from ledgerfed.aggregation.rules.distances import squared_distances
+from ledgerfed.aggregation.rules.weights import Weights, ball, even
 
 BUDGET = 20_000
 """Search steps, of about 10 microseconds each."""

@@ -7,16 +7,16 @@ from collections.abc import Callable, Mapping, Sequence
 import numpy as np
 
 from ledgerfed.aggregation.integers import Integers
-from studies.vectors.clipping import centered_clipping
-from studies.vectors.covariance_filter import covariance_filter
-from studies.vectors.diameter import minimum_diameter
-from studies.vectors.distances import mixed_gram
-from studies.vectors.geometric_median import geometric_median
-from studies.vectors.krum import krum, multi_krum
-from studies.vectors.mixing import nearest_neighbour_mixing
-from studies.vectors.redescending import redescending
-from studies.vectors.rule import Rule
-from studies.vectors.weights import Weights, bounded, even
+from ledgerfed.aggregation.rules.clipping import centered_clipping
+from ledgerfed.aggregation.rules.covariance_filter import covariance_filter
+from ledgerfed.aggregation.rules.diameter import minimum_diameter
+from ledgerfed.aggregation.rules.distances import mixed_gram
+from ledgerfed.aggregation.rules.geometric_median import geometric_median
+from ledgerfed.aggregation.rules.krum import krum, multi_krum
+from ledgerfed.aggregation.rules.mixing import nearest_neighbour_mixing
+from ledgerfed.aggregation.rules.redescending import redescending
+from ledgerfed.aggregation.rules.weights import Weights, bounded, even
+from ledgerfed.protocol.rule import Rule
 
 WEIGHING: Mapping[Rule, Callable[[Integers, int, Sequence[int]], Weights]] = {
     Rule.MEAN: lambda gram, _hostile, _ranks: even(len(gram), range(len(gram))),

@@ -1,0 +1,1 @@
+"""Byzantine-robust rules that weigh whole updates from their Gram matrix, in exact integers; one a file."""

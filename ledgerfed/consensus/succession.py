@@ -1,0 +1,119 @@
+"""What a federation takes along to a new contract: a pure function of its ledger, which anybody can check.
+
+Rules:
+- the members are those of the present epoch, in their order; places of members that have left are closed up;
+- the model is the one in force, and the reputations are those of the last certificate. A proven fault that no
+  outcome has charged yet is charged now, and a quarantine lasts as many more rounds as it would have;
+- a validator that a dispute has removed gets no seat;
+- the owner stays, and so does the configuration, but for a force window that today's contract cannot take;
+- the link is the transcript. After it, and until the new contract stands, no outcome, dispute or epoch may
+  follow on the old one, so that nobody can go back to a state that suits them better.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+
+from ledgerfed.consensus import reputation as rule
+from ledgerfed.errors import VerificationError
+from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.configuration import MAX_FORCE_WINDOW, FederationConfig
+from ledgerfed.protocol.hashing import keccak, to_hex
+from ledgerfed.protocol.manifest import Conduct, Manifest, Reason
+from ledgerfed.protocol.predecessor import Predecessor
+from ledgerfed.protocol.reputation import NEWCOMER, Reputation
+from ledgerfed.replay import FederationState, apply
+from ledgerfed.replay.events import Certified, Disputed, EpochOpened, LedgerEvent
+
+Fetch = Callable[[bytes], bytes]
+"""Returns bytes by their keccak-256."""
+
+
+@dataclass(frozen=True, slots=True)
+class Succession:
+    """What the new contract is deployed with; `owner` is VACANT where there is none."""
+
+    config: FederationConfig
+    members: tuple[bytes, ...]
+    owner: bytes
+
+
+def succession(state: FederationState, fetch: Fetch) -> Succession:
+    """Return the successor of a federation in this state.
+
+    Raises:
+        VerificationError: disputes have removed the whole committee, or a document has another hash.
+    """
+
+    def document(digest: bytes) -> bytes:
+        if keccak(data := fetch(digest)) != digest:
+            raise VerificationError(f"the document {to_hex(digest)} has another hash")
+        return data
+
+    config = FederationConfig.from_bytes(document(state.epoch.config_hash))
+    present = [index for index, member in enumerate(state.members) if member != VACANT]
+    if not state.active_validators:
+        raise VerificationError("disputes have removed the whole committee; open an epoch with another one")
+    if state.certified:
+        earned = Manifest.from_bytes(document(state.certified[-1].manifest)).reputations
+    else:
+        earned = FederationConfig.from_bytes(document(state.configs[0])).genesis_reputations(state.founders)
+    rows = (*earned, *(NEWCOMER,) * (len(state.members) - len(earned)))
+    carried = tuple(_carried(state, index, rows[index]) for index in present)
+    link = Predecessor(state.federation, state.transcript, state.round - 1, document(state.model), carried)
+    after = replace(
+        config,
+        committee=tuple(present.index(index) for index in state.active_validators),
+        windows=replace(config.windows, force=min(config.windows.force, MAX_FORCE_WINDOW)),
+        predecessor=link,
+    )
+    return Succession(after, tuple(state.members[index] for index in present), state.owner)
+
+
+def require_succession(
+    told: Succession, deployed_in: int, unread: FederationState, events: Sequence[LedgerEvent], fetch: Fetch
+) -> None:
+    """Check that `told`, deployed in that block, is the successor of the federation with these events.
+
+    `unread` is the state before the first event.
+    Raises:
+        VerificationError: it is not; the message says what differs.
+    """
+    link, state, linked = told.config.predecessor, unread, None
+    if link is None or link.federation != unread.federation:
+        raise VerificationError(f"it does not continue the federation {to_hex(unread.federation.contract)}")
+    for event in events:
+        if event.at.block_number > deployed_in:
+            break
+        state = apply(state, event)
+        if state.transcript == link.transcript and state.complete:
+            linked = state
+        elif linked is not None and isinstance(event, Certified | Disputed | EpochOpened):
+            raise VerificationError(
+                f"its predecessor went on after the link, with {type(event).__name__} in block "
+                f"{event.at.block_number}"
+            )
+    if linked is None:
+        raise VerificationError(f"its predecessor never had the transcript {to_hex(link.transcript)}")
+    due = succession(linked, fetch)
+    assert due.config.predecessor is not None
+    compared = {
+        "members": (told.members, due.members),
+        "owner": (told.owner, state.owner),
+        "model": (link.model, due.config.predecessor.model),
+        "reputations": (link.reputations, due.config.predecessor.reputations),
+        "configuration": (told.config.hash(), due.config.hash()),
+    }
+    if differs := next((what for what, (found, wanted) in compared.items() if found != wanted), None):
+        raise VerificationError(f"it did not take over the {differs} of its predecessor")
+
+
+def _carried(state: FederationState, index: int, reputation: Reputation) -> Reputation:
+    """Return a member's reputation on the new contract, whose rounds count from 1 again."""
+    ended = state.round - 1
+    if index in state.faulted:
+        reputation = rule.train_step(reputation, Reason.FAULT, 0, ended)
+        if index in state.committee:
+            reputation = rule.misconduct_step(reputation, Conduct.FAULT)
+    return replace(reputation, quarantined_until=max(0, reputation.quarantined_until - ended))
