@@ -24,8 +24,7 @@ from ledgerfed.node.series_behind import SeriesBehind
 from ledgerfed.node.statements import Statements
 from ledgerfed.node.trainer import Trainer, UpdateMaker, honest_update
 from ledgerfed.node.validator import Validator
-from ledgerfed.node.walk import personalise
-from ledgerfed.node.walk import LocalModel
+from ledgerfed.node.walk import LocalModel, personalise
 from ledgerfed.node.witnesses import Witnesses, settled_transcript
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
