@@ -1,0 +1,32 @@
+"""The facts that can be had without running a command."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from ledgerfed_api.application import bare_app
+from released.lister.commands import command_facts
+from released.lister.facts import Facts, subjects
+from released.lister.names import error_facts, error_names, exported, family_facts, python_facts
+from released.lister.routes import route_facts, server_variables
+from released.lister.settings import SAMPLE, keys_of, setting_facts
+
+PLAYED = ("json", "answer", "reads")
+"""The other kinds of facts, which come from scenarios."""
+
+
+def declared_facts(scratch: Path, released: Facts | None = None) -> Facts:
+    """Return this program's facts; where it has to be asked by name, about its own names or a release's."""
+    if released is None:
+        names, errors, keys = exported(), error_names(), list(keys_of(SAMPLE))
+    else:
+        names, errors, keys = (subjects(released, kind) for kind in ("python", "exit", "setting"))
+    return {
+        **command_facts(),
+        **route_facts(bare_app()),
+        **server_variables(),
+        **python_facts(names),
+        **family_facts(),
+        **error_facts(errors),
+        **setting_facts(scratch, keys),
+    }

@@ -1,0 +1,59 @@
+"""Facts about import paths: public modules, and the public names at the top of each."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable, Iterator
+from importlib import import_module
+from pathlib import Path
+
+from released.lister.facts import Facts
+from released.lister.names import MISSING, exported, find
+
+PACKAGES = ("ledgerfed", "ledgerfed_api", "chain_devnet")
+
+
+def import_facts(paths: Iterable[str]) -> Facts:
+    """Return those of the paths, MODULE or MODULE:NAME, that can be imported."""
+    return {f"import {path}": "" for path in paths if find(path) is not MISSING}
+
+
+def all_paths() -> Iterator[str]:
+    """Yield every public module, and each public name that it defines or lists in `__all__`."""
+    for package in PACKAGES:
+        root = Path(import_module(package).__path__[0])
+        for file in root.rglob("*.py"):
+            parts = [part for part in file.relative_to(root).with_suffix("").parts if part != "__init__"]
+            if not any(part.startswith("_") for part in parts):
+                module = ".".join([package, *parts])
+                names = {*_defined(ast.parse(file.read_bytes())), *getattr(find(module), "__all__", ())}
+                yield module
+                yield from (f"{module}:{name}" for name in names if name[0] != "_")
+
+
+def home_paths() -> Iterator[str]:
+    """Yield each exported name in the first package below `ledgerfed` that has it."""
+    for path in exported():
+        module, _, name = path.partition(":")
+        if module == "ledgerfed":
+            found = find(path)
+            parts = found.__module__.split(".")
+            homes = (f"{'.'.join(parts[:depth])}:{name}" for depth in range(2, len(parts) + 1))
+            yield next(home for home in homes if find(home) is found)
+
+
+def _defined(node: ast.AST) -> Iterator[str]:
+    for inner in ast.iter_child_nodes(node):
+        if isinstance(inner, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+            yield inner.name
+        elif isinstance(inner, ast.Assign | ast.AnnAssign):
+            stored = (
+                part
+                for target in getattr(inner, "targets", None) or [inner.target]
+                for part in ast.walk(target)
+            )
+            yield from (
+                part.id for part in stored if isinstance(part, ast.Name) and isinstance(part.ctx, ast.Store)
+            )
+        elif isinstance(inner, ast.If | ast.Try | ast.With):
+            yield from _defined(inner)
