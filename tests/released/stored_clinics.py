@@ -11,6 +11,7 @@ from contextlib import closing
 from pathlib import Path
 
 import httpx
+from patience import until
 from released.clinics import NAMES, founder_port
 
 STORED = Path(__file__).parent / "stored" / "f92c6ee"
@@ -69,7 +70,10 @@ def served(program, home, reader_key):
     try:
         url = server.expect(lambda line: "url" in line, 120)["url"]
         with httpx.Client(base_url=url, timeout=60, trust_env=False) as client:
-            (federation,) = _got(client, "/v1/federations")["items"]
+            (federation,) = until(lambda: _got(client, "/v1/federations")["items"])
+            rounds = f"/v1/federations/{federation['id']}/rounds"
+            until(lambda: client.get(f"{rounds}/2/updates").is_success)  # it answers while it still indexes
+            until(lambda: not _got(client, rounds)["meta"]["syncing"])
             found = {path: _got(client, f"/v1/federations/{federation['id']}{path}") for path in RESOURCES}
             elsewhere = {"X-Forwarded-For": "127.0.0.1"}
             assert client.get("/v1/forecasts", headers=elsewhere).status_code == 404
