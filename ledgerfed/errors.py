@@ -24,7 +24,7 @@ _KEY_IN_HOST: Final = re.compile(r"(?<![\w-])(?=[\w-]*\d)[\w-]*[^\W_]{20}[\w-]*"
 """A label of a host name that is taken for a key: it has a digit, and 20 letters or digits in a row."""
 _DATABASE: Final = re.compile(r"sql|postgres|oracle|db|\+", re.IGNORECASE)
 """In a scheme; any other may be a mistyped `https`, whose path is secret."""
-_NAME_IN_PATH: Final = re.compile(r"[^?#;&]*")
+_OPTIONS: Final = re.compile(r"[?#;&].*", re.DOTALL)
 _KEY_CHARACTERS: Final = 8
 """Shorter parts of a path or a query are words such as `v2` and `eth`, which messages have anyway."""
 
@@ -43,7 +43,7 @@ def shown_url(url: str) -> str:
     if not is_database:
         return scheme + _KEY_IN_HOST.sub(HIDDEN, host)
     name, has_password, _ = user.partition(":")
-    return scheme + (f"{name}:{HIDDEN}@" if has_password else "") + host + _NAME_IN_PATH.findall(rest)[0]
+    return scheme + (f"{name}:{HIDDEN}@" if has_password else "") + host + _OPTIONS.sub("", rest)
 
 
 def without_secrets(text: str, url: str = "") -> str:
