@@ -20,8 +20,10 @@ from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.evaluation.demo import demo_config
 from ledgerfed.ledger.keys import demo_key, write_keystore
+from ledgerfed.models import load_family
 from ledgerfed.network import Peer
 from ledgerfed.node.federation_file import read_federation_file, write_federation_file
+from ledgerfed.node.own_rows import Reading
 from ledgerfed.store.lock import locked
 
 pytestmark = pytest.mark.integration
@@ -166,6 +168,11 @@ def test_a_node_writes_over_none_of_its_inputs(founded: Members) -> None:
 def test_a_directory_of_the_first_release_is_taken_by_its_own_federation_only(founded: Members) -> None:
     file, home = read_federation_file(founded.file), Path("ledgerfed-node")
     home.mkdir()
+
+    def claimed(given):
+        rest = demo_key(5, 0), lambda: Reading(()), load_family("ar"), founded.url, None, None, 0
+        return claimed_directory(home, todays_node.Equipment(founded.file, given, *rest))
+
     record = file.federation.document() | {"config_hash": "0x" + file.config.hash().hex(), "deployed_in": 3}
     (home / "federation.json").write_text(json.dumps(record | {"contract": "0x" + "56" * 20}))
     says(node(founded), 2, "belongs to another federation", "--dir")
@@ -173,15 +180,15 @@ def test_a_directory_of_the_first_release_is_taken_by_its_own_federation_only(fo
     (home / "federation.json").write_text(json.dumps(record))
     with locked(home / "node.lock"):
         says(node(founded), 2, "another process runs the node")
-    with claimed_directory(home, file):
+    with claimed(file):
         assert read_federation_file(home / "founded.json") == file
     bare = replace(file, members=tuple(Peer(peer.address) for peer in file.members))
     write_federation_file(home / "founded.json", bare)
     for given in (file, bare):
-        with claimed_directory(home, given):
+        with claimed(given):
             assert read_federation_file(home / "founded.json") == file
     other = replace(file, federation=replace(file.federation, chain_id=5))
-    with pytest.raises(ConfigurationError, match="another federation"), claimed_directory(home, other):
+    with pytest.raises(ConfigurationError, match="another federation"), claimed(other):
         pass
 
 
