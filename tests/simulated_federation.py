@@ -41,6 +41,7 @@ from ledgerfed.protocol.typed_data import (
     leaf_digest,
     score_commitment_digest,
 )
+from ledgerfed.protocol.versions import NEWEST_CONTRACT
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.replay.epochs import enrolments
 from ledgerfed.replay.events import (
@@ -102,6 +103,7 @@ class Standing:
 class SimulatedFederation:
     """What the observer reads from a ledger, and the steps of a round. Documents go to `blobs`."""
 
+    contract = NEWEST_CONTRACT
     late = False
     """Whether scores come late, from another committee member than the one whose turn it is."""
     silent: Collection[int] = frozenset({3})

@@ -132,7 +132,8 @@ def check_signatures(
     """Check every signature of leaves and score commitments; return how many there are."""
     evidence, (sealed, _) = documents.evidence, _anchors(trace)
     members, block = trace.epoch.members, sealed.at.block_number
-    unheard = trace.removed | trace.faulted if rules_of(config, contract).voids_scores else trace.removed
+    uncharged = trace.faulted if rules_of(config, contract).voids_scores else frozenset()
+    unheard = trace.removed | uncharged
     found = authenticate(config, members, evidence, block, unheard)
     same("the transcript that the evidence leads to", found, trace.scored_at)
     return len(evidence.leaves) + len(evidence.commitments)

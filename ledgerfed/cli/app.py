@@ -34,7 +34,7 @@ from ledgerfed.cli.statement import statement_app
 from ledgerfed.cli.up import up
 from ledgerfed.cli.upgrade import upgrade
 from ledgerfed.compat.commands import add_released_spellings
-from ledgerfed.errors import ConfigurationError, LedgerFedError
+from ledgerfed.errors import ConfigurationError, LedgerFedError, without_secrets
 
 EPILOG = (
     "Exit codes: 0 ok, 1 unexpected, 2 usage or configuration, 3 verification failed, 4 not found, "
@@ -146,5 +146,5 @@ def _write_anywhere() -> None:
 
 
 def _fail(message: str, code: int) -> int:
-    sys.stderr.write(f"ledgerfed: {' '.join(message.split())}\n")
+    sys.stderr.write(f"ledgerfed: {' '.join(without_secrets(message).split())}\n")
     return code

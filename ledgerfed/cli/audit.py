@@ -77,7 +77,8 @@ def audit_verify(
     ] = None,
     as_json: options.AsJson = False,
     predecessor: Annotated[
-        Path | None, typer.Option(help="The bundle of the federation that this one continues, if it has moved.")
+        Path | None,
+        typer.Option(help="The bundle of the federation that this one continues, if it has moved."),
     ] = None,
 ) -> None:
     """Verify a bundle offline, step by step. Exit 0 only if every step holds, 3 if one fails.

@@ -15,6 +15,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.files import require_spared
 from ledgerfed.simulation.progress import progress_bar
 
 if TYPE_CHECKING:
@@ -63,7 +64,9 @@ def run_cases(
     from ledgerfed.evaluation.evaluate import beside_all, draw, trials
     from ledgerfed.evaluation.pieces import compute, forget
     from ledgerfed.evaluation.rows import as_csv, methods, rows
+    from ledgerfed.node.added_models import model_files
 
+    require_spared(model_files(), [directory / name for name in FILES])
     wanted = trials(cases, quick=quick, baselines=_has_baselines())
     kept = directory / "parts"
     if fresh:

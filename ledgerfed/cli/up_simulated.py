@@ -34,6 +34,7 @@ from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.files import require_spared, write_whole
 from ledgerfed.node.founding.file import Founder, read_founder, write_founder
 from ledgerfed.node.founding.guests import GuestBook
+from ledgerfed.store.directory_version import require_known
 
 MOST_PROCESSES: Final = 16
 """Each takes about 150 MB; `ledgerfed simulate` tries as many members as you like within one process."""
@@ -84,6 +85,7 @@ def run_simulated(source: Source, home: Path, rounds: int | None, poll: float, *
     own_tables = [home / _own_table(name) for name in names]
     require_spared(files_of(source.place), own_tables, "move the table, or choose another --dir")
     for name in names:
+        require_known(home / name)
         require_table_spared(home / name, source.place)
     tables = Tables(source, home, names, found.known)
     tables.write()

@@ -14,7 +14,6 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
 from functools import cache
 from typing import Any
 
@@ -136,11 +135,15 @@ class ProbeLikeness:
         self, ours: Sequence[ExactPredictions], theirs: Sequence[ExactPredictions]
     ) -> Sequence[Sequence[int]]:
         """Return for each of `ours` the positions in `theirs` with the same predictions, ascending."""
-        limit, models = self._config.gates.ring_distance, {}
-        for place, other in enumerate(theirs):
-            with suppress(InvalidValueError):  # it has no model on the grid
-                models[place] = predictions.alone(other, ONE, 0, self._config.theta_scale)
-        return [[k for k, theta in models.items() if predictions.distance(a, theta) < limit] for a in ours]
+        limit = self._config.gates.ring_distance
+        models = [(place, theta) for place, other in enumerate(theirs) if (theta := self._own(other))]
+        return [[k for k, theta in models if predictions.distance(a, theta) < limit] for a in ours]
+
+    def _own(self, update: ExactPredictions) -> FixedVector | None:
+        try:
+            return predictions.alone(update, ONE, 0, self._config.theta_scale)
+        except InvalidValueError:  # it has no values on the grid of the model
+            return None
 
 
 def is_stretched(left: Sequence[int], right: Sequence[int], limit: int) -> bool:

@@ -84,7 +84,9 @@ def misconduct_step(reputation: Reputation, conduct: Conduct) -> Reputation:
 def influence(reputation: Reputation, rules: Rules = RULES_2) -> int:
     """Return the Q16 factor that a trainer's reputation puts on its weight and on its vote in medians."""
     good = max(0, min(ONE, (20 * reputation.trainer.value - 5 * ONE) // 3))
-    return good * min(ONE, reputation.trainer.a // GROWTH) >> 16 if rules.influence_grows else good
+    if not rules.influence_grows:
+        return good
+    return good * min(ONE, reputation.trainer.a // GROWTH) >> 16
 
 
 def deviation(scores: Sequence[int], medians: Sequence[int], allowed: Sequence[int]) -> int | None:

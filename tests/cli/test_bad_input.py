@@ -82,12 +82,11 @@ def test_a_directory_that_holds_no_federation(tmp_path: Path) -> None:
     refused(called("serve", "--dir", str(tmp_path)), 4, "holds no federation", "--dir")
 
 
-def test_a_demonstration_of_an_earlier_version_is_named_and_can_be_started_over(workspace: Path) -> None:
+def test_a_demonstration_with_a_damaged_record_is_named_and_can_be_started_over(workspace: Path) -> None:
     (workspace / FOUNDED).rename(workspace / EARLIER)
     (workspace / "names.json").write_text("[]")
     seed = ("--seed", "3", "--dir", str(workspace))
-    for command in (("serve", *seed[2:]), ("demo", *seed)):
-        refused(called(*command), 2, "an earlier version made", "ledgerfed demo --fresh")
+    refused(called("serve", *seed[2:]), 2, EARLIER, "is not a node's record")
     refused(called("demo", *seed, "--fresh", "--rpc", "http://127.0.0.1:1"), 6, "http://127.0.0.1:1")
     assert not (workspace / EARLIER).exists()
 
