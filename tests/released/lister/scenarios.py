@@ -9,8 +9,10 @@ from __future__ import annotations
 import json
 import re
 import shutil
-from collections.abc import Callable
-from contextlib import ExitStack
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -19,7 +21,7 @@ from unittest.mock import patch
 import httpx
 from eth_utils import keccak
 from ports import reserved_port
-from released.lister.session import SILENT_SECONDS, CommandFailedError, Session
+from released.lister.session import WAIT_SECONDS, CommandFailedError, Session
 from released.lister.settings import SAMPLE, keys_of
 
 import ledgerfed
@@ -56,14 +58,15 @@ def keystores(session: Session) -> None:
         founding = ("--owner", addresses[0], "--windows", "12,3,12,12,3", "--fund")
         contract = session.run("deploy", *rpc, *members, *founding, **owner)["contract"]
         with session.start("node", *rpc, "--demo-station", "Addison", "--poll", 0.1, **owner) as node:
-            node.hear("started", "commit")
+            node.hear("started")
+            with _mining(url):
+                node.hear("abort")  # the one step that a node takes without other validators
         following = json.loads((session.folder / "federation.json").read_text())
         following["members"][2]["address"] = "0x" + "22" * 20
         (session.folder / "next.json").write_text(json.dumps(following))
         session.run("epoch propose", "next.json", *rpc, **owner)
         session.run("owner propose", addresses[1], *rpc, **owner)
-        session.run("epoch show", *rpc)
-        _give_up_round_1(url, contract)
+        _give_up(url, contract, session.run("epoch show", *rpc)["round"])
         session.run("epoch open", "next.json", *rpc, **owner)
         session.run("owner accept", *rpc, **keys[1])
         with session.start("serve", "--dir", "ledgerfed-node", *rpc, "--port", 0) as server:
@@ -221,7 +224,7 @@ def _note_table(session: Session, source: str, table: Any) -> None:
 
 def _ask(session: Session, url: str) -> None:
     """Keep what OpenAPI does not describe: forecasts, the names and labels of metrics, that pages answer."""
-    with httpx.Client(base_url=url, timeout=SILENT_SECONDS, trust_env=False) as client:
+    with httpx.Client(base_url=url, timeout=WAIT_SECONDS, trust_env=False) as client:
         session.note("answer", "GET /v1/forecasts", client.get("/v1/forecasts").json())
         for name, labels in re.findall(r"(?m)^(\w+)(\{.*\})? ", client.get("/metrics").text):
             session.note("answer", f"GET /metrics {name}", dict.fromkeys(re.findall(r'(\w+)="', labels)))
@@ -230,14 +233,32 @@ def _ask(session: Session, url: str) -> None:
                 session.note("answer", f"GET {page}", None)
 
 
-def _give_up_round_1(url: str, contract: str) -> None:
+@contextmanager
+def _mining(url: str) -> Iterator[None]:
+    """Add a block ten times a second: a node waits for some blocks before it aborts a round."""
+    stop = threading.Event()
+
+    def mine() -> None:
+        while not stop.wait(0.1):
+            _call(url, "anvil_mine", hex(1))
+
+    with ThreadPoolExecutor(1) as pool:
+        mined = pool.submit(mine)
+        try:
+            yield
+        finally:
+            stop.set()
+        mined.result()
+
+
+def _give_up(url: str, contract: str, number: int) -> None:
     """Let the round's windows pass and abort it, as anybody may: then an announced epoch is due."""
+    _call(url, "anvil_mine", hex(30))
+    data = f"0x{keccak(text='abort(uint256)')[:4].hex()}{number:064x}"
+    _call(url, "eth_sendTransaction", {"from": _call(url, "eth_accounts")[0], "to": contract, "data": data})
+    _call(url, "anvil_mine", hex(10))
 
-    def call(method: str, *params: object) -> Any:
-        asked = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
-        return httpx.post(url, json=asked, timeout=SILENT_SECONDS, trust_env=False).json()["result"]
 
-    call("anvil_mine", hex(30))
-    data = f"0x{keccak(text='abort(uint256)')[:4].hex()}{1:064x}"
-    call("eth_sendTransaction", {"from": call("eth_accounts")[0], "to": contract, "data": data})
-    call("anvil_mine", hex(10))
+def _call(url: str, method: str, *params: object) -> Any:
+    asked = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
+    return httpx.post(url, json=asked, timeout=WAIT_SECONDS, trust_env=False).json()["result"]

@@ -11,8 +11,9 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Iterator
-from contextlib import chdir, contextmanager, redirect_stderr, redirect_stdout
+from contextlib import chdir, contextmanager, redirect_stderr, redirect_stdout, suppress
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -22,11 +23,13 @@ from released.lister.facts import Facts, add
 from ledgerfed.cli.app import run
 
 PROGRAM = (sys.executable, "-P", "-c", "from ledgerfed.cli import main; main()")
-SILENT_SECONDS = 200
-"""A process that is waited for may say nothing for so long."""
+WAIT_SECONDS = 200
+"""So long a process may take to say what is awaited."""
 _TYPES = {bool: "boolean", int: "number", float: "number", str: "string", list: "array", dict: "object"}
 _DATA = re.compile(r"[\d.]+|0x[0-9a-fA-F]+")
 """Keys that are data and no names: numbers, addresses and hashes."""
+_TALLY = "_reasons"
+"""An object whose name ends so counts what happened in one run: its keys are data, too."""
 
 
 class CommandFailedError(AssertionError):
@@ -70,7 +73,7 @@ class Session:
         """Keep each key of a JSON value, with the type of what it holds."""
         types = [] if value is None else [_TYPES[type(value)]]
         add(self.facts, f"{kind} {self.scenario}: {source} {place}", *types)
-        if isinstance(value, dict):
+        if isinstance(value, dict) and not place.endswith(_TALLY):
             for key, inner in value.items():
                 self.note(kind, source, inner, f"{place}.{'N' if _DATA.fullmatch(key) else key}")
         elif isinstance(value, list):
@@ -115,22 +118,24 @@ class Process:
         Other lines give no facts, since they depend on timing.
         """
         for event in events:
+            deadline = time.monotonic() + WAIT_SECONDS
             while event not in self._first:
-                self._next(event)
+                self._next(event, deadline)
             source = self._command if event is None else f"{self._command} ({event})"
             self._session.note("json", source, self._first[event])
         return self._first[events[-1]]
 
     def end(self) -> None:
-        self._process.send_signal(signal.SIGINT)
-        try:
-            self._process.wait(60)
-        finally:
-            self._process.kill()
+        """Press Ctrl-C until it ends: a server that is just starting may miss the first one."""
+        for how in (signal.SIGINT, signal.SIGINT, signal.SIGINT, signal.SIGKILL):
+            self._process.send_signal(how)
+            with suppress(subprocess.TimeoutExpired):
+                self._process.wait(10)
+                return
 
-    def _next(self, awaited: str | None) -> None:
+    def _next(self, awaited: str | None, deadline: float) -> None:
         try:
-            line = self._lines.get(timeout=SILENT_SECONDS)
+            line = self._lines.get(timeout=max(0.0, deadline - time.monotonic()))
         except queue.Empty:
             line = None
         if line is None:
