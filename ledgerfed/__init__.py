@@ -67,8 +67,3 @@ def __getattr__(name: str) -> Any:
 
 def __dir__() -> list[str]:
     return sorted(_HOME)
-
-
-def _keep_released(package: str) -> None:
-    """Give a package the names and calls that it had in a release; the last line of its `__init__`."""
-    import_module("ledgerfed.compat.python").keep(package)

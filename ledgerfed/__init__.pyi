@@ -59,5 +59,3 @@ __all__ = [
 ]
 
 open = open_node  # noqa: A001
-
-def _keep_released(package: str) -> None: ...

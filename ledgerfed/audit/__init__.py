@@ -1,5 +1,5 @@
 """Exports a federation's history as one archive, and verifies it offline."""
 
-from ledgerfed import _keep_released
+from ledgerfed.released import keep_released
 
-_keep_released(__name__)
+keep_released(__name__)

@@ -1,10 +1,10 @@
 """Decides a round: which updates enter the aggregation, with which weights, all in integers."""
 
-from ledgerfed import _keep_released
 from ledgerfed.consensus.authenticate import authenticate
 from ledgerfed.consensus.decide import decide
 from ledgerfed.consensus.gates import PastUpdate, RoundInput, pass_gates
+from ledgerfed.released import keep_released
 
 __all__ = ["PastUpdate", "RoundInput", "authenticate", "decide", "pass_gates"]
 
-_keep_released(__name__)
+keep_released(__name__)

@@ -1,5 +1,5 @@
 """Reads the datasets that ship with the package, and users' own tables."""
 
-from ledgerfed import _keep_released
+from ledgerfed.released import keep_released
 
-_keep_released(__name__)
+keep_released(__name__)

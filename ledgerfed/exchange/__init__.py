@@ -1,11 +1,11 @@
 """Converts between fitted models (floats) and the integers that members exchange and hash."""
 
-from ledgerfed import _keep_released
 from ledgerfed.exchange.basis import Basis
 from ledgerfed.exchange.design import Design, design
 from ledgerfed.exchange.information import Information, information, noise_about
 from ledgerfed.exchange.quantise import dequantise, model_to_precision, model_to_theta, quantise
 from ledgerfed.protocol.payload import family_tag
+from ledgerfed.released import keep_released
 
 __all__ = [
     "Basis",
@@ -21,4 +21,4 @@ __all__ = [
     "quantise",
 ]
 
-_keep_released(__name__)
+keep_released(__name__)

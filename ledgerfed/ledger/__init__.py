@@ -1,5 +1,5 @@
 """Adapter to the chain: the contract, keys, transactions that are sent exactly once, and events."""
 
-from ledgerfed import _keep_released
+from ledgerfed.released import keep_released
 
-_keep_released(__name__)
+keep_released(__name__)

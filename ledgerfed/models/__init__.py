@@ -1,8 +1,8 @@
 """The families of local models, one file each, behind one small protocol, `family.Family`."""
 
-from ledgerfed import _keep_released
 from ledgerfed.models.family import Family, Fitted, load_family
+from ledgerfed.released import keep_released
 
 __all__ = ["Family", "Fitted", "load_family"]
 
-_keep_released(__name__)
+keep_released(__name__)

@@ -251,9 +251,9 @@ def personalise(prepared: PreparedSeries, local: LocalModel, model: GlobalModel)
     return view.personal(view.predictive(*prepared.holdout.sample()))
 
 
-def _improvement(rows: tuple[Floats, Floats], base: GlobalModel, update: Update | None, cap: int) -> int:
-    if update is None:
-        raise InvalidValueError("a candidate that passed the gates has no update")
+def _improvement(rows: tuple[Floats, Floats], base: GlobalModel, update: object, cap: int) -> int:
+    if not isinstance(update, Update):
+        raise InvalidValueError("a candidate that passed the gates has no information")
     X, y = rows
     theta, precision = model_to_theta(base), model_to_precision(base) / max(1, base.contributors)
     before = mean_square(y - X @ theta)

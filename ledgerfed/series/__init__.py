@@ -1,10 +1,10 @@
 """A member's private data: panels with modalities on their own clocks, aligned to one grid."""
 
-from ledgerfed import _keep_released
+from ledgerfed.released import keep_released
 from ledgerfed.series.panel import Panel, align
 from ledgerfed.series.split import Split, Window, split
 from ledgerfed.series.standardise import Standardisation, standardisation
 
 __all__ = ["Panel", "Split", "Standardisation", "Window", "align", "split", "standardisation"]
 
-_keep_released(__name__)
+keep_released(__name__)

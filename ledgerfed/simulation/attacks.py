@@ -40,7 +40,9 @@ class FreeRider:
         last = [
             past.update
             for past in context.history
-            if past.round == context.round - 1 and past.index != context.index
+            if past.round == context.round - 1
+            and past.index != context.index
+            and isinstance(past.update, Update)
         ]
         if not last:
             return self._disguised_base(context, rng)

@@ -35,7 +35,9 @@ class Copy:
         shown = [
             past.update
             for past in context.history
-            if past.round == context.round - 1 and past.index not in context.ring
+            if past.round == context.round - 1
+            and past.index not in context.ring
+            and isinstance(past.update, Update)
         ]
         copied = shown[int(rng.integers(len(shown)))] if shown else honest_update(context)
         copied = replace(copied, base_model=context.base.hash())
@@ -71,7 +73,9 @@ class Replay:
     def __call__(self, context: AttackContext) -> Update:
         """Return the old update relative to this round's base model."""
         for past in context.history:
-            if (past.round, past.index) == (context.round - self.age, context.index):
+            if (past.round, past.index) == (context.round - self.age, context.index) and isinstance(
+                past.update, Update
+            ):
                 return replace(past.update, base_model=context.base.hash())
         return honest_update(context)
 

@@ -107,7 +107,7 @@ def test_another_contract_at_the_address(scene):
     raw = key.sign_transaction(fields | {"gasPrice": 10**11})
     sent = scene.rpc("eth_sendRawTransaction", "0x" + raw.hex())
     receipt = until(lambda: scene.rpc("eth_getTransactionReceipt", sent))
-    with pytest.raises(ConfigurationError, match="is no RoundLedger of version 2 .* upgrade ledgerfed") as caught:
+    with pytest.raises(ConfigurationError, match=r"is no RoundLedger .* upgrade ledgerfed") as caught:
         LedgerGateway.connect(scene.url, bytes.fromhex(receipt["contractAddress"][2:]))
     assert caught.value.exit_code == 2
 

@@ -1,7 +1,7 @@
 """Keeps released Python names at the paths where programs import them, and their calls working.
 
 Rules:
-- a package's `__init__` ends with `_keep_released(__name__)`, which calls `keep`;
+- a package's `__init__` ends with `keep_released(__name__)`, which calls `keep`;
 - a name in `NAMES` is loaded when it is used, and is today's own object wherever that takes the old calls;
 - a class whose values today's code returns gets its old members in place (`calls.amends`), so that
   `isinstance` and equality hold; only a call in an old spelling warns.
