@@ -76,7 +76,7 @@ def _medoid(
     influences: Sequence[int],
     prior: int,
     theta_scale: int,
-    space: Space,
+    space: Space = COEFFICIENTS,
 ) -> FixedVector:
     candidates = [
         space.alone(update, cap, prior, theta_scale) for update, cap in zip(updates, caps, strict=True)

@@ -213,8 +213,9 @@ def test_entries_out_of_order_are_refused(files, tmp_path):
 @pytest.mark.parametrize(
     ("key", "value", "reason"),
     [
-        ("format", "ledgerfed-audit-bundle-1", "this program only 'ledgerfed-audit-bundle-2'"),
-        ("protocol", "LFR-3", "this program only 'LFR-2'"),
+        ("format", "ledgerfed-audit-bundle-1", "'proofs.rlp', which has no place"),
+        ("format", "ledgerfed-backup-2", "not 'ledgerfed-audit-bundle-2'"),
+        ("protocol", "LFR-1", "this program only 'LFR-2'"),
         ("software", 7, "software"),
         ("chain_id", 1, "is about"),
         ("files", [], "files must be an object"),

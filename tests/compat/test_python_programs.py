@@ -125,5 +125,5 @@ def test_released_names_load_nothing_until_they_are_used():
     )
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
     assert loaded == [
-        f"ledgerfed.{name}" for name in ("audit", "compat", "compat.python", "datasets", "ledger")
+        f"ledgerfed.{name}" for name in ("audit", "compat", "compat.python", "datasets", "ledger", "released")
     ]

@@ -60,9 +60,15 @@ def test_n10_a_plain_sum_follows_them(scene, misled):
 
 
 def test_a_round_by_an_unknown_rule_aborts_and_is_never_decided_by_another(scene):
-    for by in (Aggregation("krum"), Aggregation(mixing=True)):
-        with pytest.raises(RoundAbortedError, match="updates are weighed by 'redescending' without mixing"):
+    unknown = {Aggregation("vote"): "not by 'vote'", Aggregation("median"): "not by 'median'"}
+    for by, said in (unknown | {Aggregation(mixing=True): "name another rule to mix"}).items():
+        with pytest.raises(RoundAbortedError, match=said):
             replace(scene, config=replace(scene.config, aggregation=by)).outcome()
+
+
+def test_a_federation_that_was_founded_with_krum_gives_one_update_all_weight(scene):
+    outcome = replace(scene, config=replace(scene.config, aggregation=Aggregation("krum"))).outcome()
+    assert sum(verdict.weight > 0 for verdict in outcome.verdicts) == 1
 
 
 def test_a_round_that_needs_too_few_for_its_hostile_updates_is_refused_with_the_configuration(scene):

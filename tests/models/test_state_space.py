@@ -242,7 +242,7 @@ def test_families_project_and_stay_on_the_grid(name: str, transit: Design, windo
     assert isinstance(family, Family)
     assert (family.name, family.exchange_weight) == (name, 0.0)
     fitted = family.fit(transit.within(windows.train))
-    numbers = np.concatenate([np.ravel(part) for part in astuple(fitted)])
+    numbers = np.concatenate([np.ravel(part) for part in astuple(fitted) if not isinstance(part, str)])
     assert tuple(numbers) == on_grid(numbers)
     assert family.fit(transit.within(windows.train)) == fitted
 

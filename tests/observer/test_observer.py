@@ -210,6 +210,8 @@ def test_a_chain_that_moves_while_it_is_read_is_not_mixed_up(
     moves = [FIRST_BLOCK + 3]
 
     class Moving:
+        contract = chain.contract
+
         """Takes another way at the moment when a block is asked for."""
 
         head = staticmethod(chain.head)
@@ -406,6 +408,8 @@ def test_following_survives_a_chain_that_is_away_for_a_while_and_says_so_once(
     stop, away = threading.Event(), [True, True, True]
 
     class Shaky:
+        contract = chain.contract
+
         def head(self):
             if away:
                 away.pop()

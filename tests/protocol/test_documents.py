@@ -150,10 +150,10 @@ def test_the_prior_has_one_spelling(golden, prior):
         FederationConfig.from_bytes(canonical_json(document))
 
 
-@pytest.mark.parametrize("exchange", ["predictions", "", None])
-def test_a_federation_that_exchanges_anything_but_information_is_refused(golden, exchange):
+@pytest.mark.parametrize("exchange", ["weights", "", None])
+def test_a_federation_that_exchanges_an_unknown_kind_of_update_is_refused(golden, exchange):
     document = {**golden.configuration().document(), "exchange": exchange}
-    with pytest.raises(InvalidValueError, match=f"exchange {exchange!r}, this program only 'information'"):
+    with pytest.raises(InvalidValueError, match=f"exchange is one of .*, got {exchange!r}"):
         FederationConfig.from_bytes(canonical_json(document))
 
 

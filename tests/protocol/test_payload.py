@@ -189,8 +189,8 @@ def test_a_payload_or_a_model_of_another_kind_is_refused(golden):
     payload, model = encode_update(golden.update()), encode_model(golden.model())
     with pytest.raises(InvalidValueError, match=r"a payload begins with .* kind 1, got .* kind 2"):
         decode_update(payload[:4] + b"\x02" + payload[5:], opening(golden.update()))
-    with pytest.raises(InvalidValueError, match=r"a model begins with .* kind 1, got .* kind 2"):
-        decode_model(model[:4] + b"\x02" + model[5:])
+    with pytest.raises(InvalidValueError, match=r"a model begins with .* kind 1 or 2, got .* kind 3"):
+        decode_model(model[:4] + b"\x03" + model[5:])
 
 
 @pytest.mark.threat("N7")

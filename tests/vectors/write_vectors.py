@@ -30,6 +30,7 @@ from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Conduct, Drift, Manifest, Outcome, Reason, Scorer, Verdict
 from ledgerfed.protocol.model import GlobalModel, encode_model, genesis_model
 from ledgerfed.protocol.payload import INFORMATION, Update, encode_update, family_tag
+from ledgerfed.protocol.predictions import PredictionsUpdate, encode_predictions
 from ledgerfed.protocol.reputation import NEWCOMER, Evidence, Reputation, reputation_tree, result_hash
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector, lower_median
@@ -437,6 +438,37 @@ def payload_vectors() -> dict[str, Any]:
     }
 
 
+def predictions() -> PredictionsUpdate:
+    return PredictionsUpdate(
+        schema=keccak(b"probe"),
+        base_model=keccak(b"base"),
+        family=family_tag("family"),
+        n_samples=60,
+        precision=((1 << 24) - 1) << 7,
+        exponent=-3,
+        values=(4095, -4096, 0, 1, -1),
+        bits=13,
+    )
+
+
+def predictions_vectors() -> dict[str, Any]:
+    sent = predictions()
+    payload = encode_predictions(sent)
+    return {
+        "schema": to_hex(sent.schema),
+        "base_model": to_hex(sent.base_model),
+        "family": to_hex(sent.family),
+        "n_samples": sent.n_samples,
+        "precision": sent.precision,
+        "exponent": sent.exponent,
+        "values": list(sent.values),
+        "bits": sent.bits,
+        "drift": sent.drift,
+        "payload": to_hex(payload),
+        "update_hash": to_hex(keccak(payload)),
+    }
+
+
 def model_vectors() -> dict[str, Any]:
     models = (model(), genesis_model(keccak(BASIS), 3, 1 << 30, 40, 30))
     return {
@@ -483,6 +515,7 @@ VECTORS: dict[str, Callable[[], dict[str, Any]]] = {
     "tail": tail_vectors,
     "typed_data": typed_data_vectors,
     "payload": payload_vectors,
+    "predictions": predictions_vectors,
     "model": model_vectors,
     "documents": document_vectors,
 }
