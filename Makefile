@@ -63,25 +63,25 @@ dist: $(VENV)/installed-test
 	@ls -l dist
 
 bench: $(VENV)/$(BYZFL)/installed
-	@$(BIN)/python tests/benchmarks/rules.py $(ARGS)
+	@$(BIN)/python benchmarks/rules.py $(ARGS)
 
 bench-chain: $(VENV)/installed-test $(CLIENTS)
-	$(BIN)/python tests/benchmarks/chain_throughput.py
+	$(BIN)/python benchmarks/chain_throughput.py
 
 bench-api: $(VENV)/installed-test
-	@PYTHONPATH=tests $(BIN)/python tests/benchmarks/api_speed.py
+	@PYTHONPATH=tests $(BIN)/python benchmarks/api_speed.py
 
 bench-fit: $(VENV)/installed-test
-	@$(BIN)/python tests/benchmarks/fit_times.py $(ARGS)
+	@$(BIN)/python benchmarks/fit_times.py $(ARGS)
 
 # How long it takes to decide a round, and to audit a thousand; the thousand take minutes to make.
 bench-decide: $(VENV)/installed-test
-	@$(BIN)/python tests/benchmarks/decide_times.py
-	@PYTHONPATH=tests $(BIN)/python tests/benchmarks/audit_times.py $(ARGS)
+	@$(BIN)/python benchmarks/decide_times.py
+	@PYTHONPATH=tests $(BIN)/python benchmarks/audit_times.py $(ARGS)
 
 # ARGS="ring --members 32" for other cases.
 bench-links: $(VENV)/installed-test
-	@PYTHONPATH=tests $(BIN)/python tests/benchmarks/links.py $(ARGS)
+	@PYTHONPATH=tests $(BIN)/python benchmarks/links.py $(ARGS)
 
 gas: $(VENV)/installed-test
 	@PYTHONPATH=tests $(BIN)/python tests/contracts/gas.py $(ARGS)
@@ -129,7 +129,7 @@ $(VENV)/$(BYZFL)/installed: $(VENV)/installed-test
 # What the tests run, and what looks at the pages: programs from conda-forge.
 $(PROGRAMS) $(BROWSER): $(VENV)/%/installed: requirements/%.txt $(VENV)/installed-test
 	rm -rf $(@D)
-	$(BIN)/python tests/install_programs.py $< $(@D)
+	$(BIN)/python scripts/install_programs.py $< $(@D)
 	@touch $@
 
 # anvil, cast, viem and ethers. No package's own scripts are run.
@@ -155,7 +155,7 @@ $(UV):
 
 # What the README shows of the pages.
 screenshots: $(CLIENTS) $(BROWSER)
-	PYTHONPATH=tests $(BIN)/python tests/screenshots.py docs/page.png
+	PYTHONPATH=tests $(BIN)/python scripts/screenshots.py docs/page.png
 
 clean:
 	rm -rf $(VENV) ledgerfed-demo dist build tests/clients/node_modules

@@ -12,8 +12,13 @@ own. Each name is loaded when it is used; `__init__.pyi` tells type checkers abo
 
 from __future__ import annotations
 
+import sys
 from importlib import import_module
 from typing import Any
+
+from ledgerfed.released import MovedModules
+
+sys.meta_path.append(MovedModules)
 
 _HOME = {
     "AuditReport": "audit.AuditReport",
@@ -31,7 +36,7 @@ _HOME = {
     "LedgerFedError": "errors.LedgerFedError",
     "LedgerGateway": "ledger.LedgerGateway",
     "LocalSigner": "ledger.LocalSigner",
-    "Member": "node.member.Member",
+    "Member": "runtime.member.Member",
     "Modality": "series.Modality",
     "NodeAgent": "node.NodeAgent",
     "NotFoundError": "errors.NotFoundError",
@@ -46,7 +51,7 @@ _HOME = {
     "deploy": "ledger.deploy",
     "load_family": "models.load_family",
     "load_transit": "datasets.load_transit",
-    "open": "node.member.open_node",
+    "open": "runtime.member.open_node",
     "open_store": "store.open_store",
     "run_rounds": "node.run_rounds",
     "simulate": "simulation.simulated.simulate",

@@ -12,8 +12,8 @@ from ledgerfed.exchange.basis import ChannelTerm
 from ledgerfed.ledger.keys import LocalSigner
 from ledgerfed.models import Family, Fitted, load_family
 from ledgerfed.node import NodeAgent, Ports, run_rounds
-from ledgerfed.node.member import Member, open_node
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
+from ledgerfed.runtime.member import Member, open_node
 from ledgerfed.series import Panel, split
 from ledgerfed.series.panel import Modality
 from ledgerfed.simulation.simulated import Simulation, simulate

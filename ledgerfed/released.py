@@ -1,10 +1,23 @@
-"""The one way from a package up to `compat`, which keeps the names that the package had in a release."""
+"""The ways up to `compat`, which keeps the names and modules that releases had."""
 
 from __future__ import annotations
 
 from importlib import import_module
+from importlib.machinery import ModuleSpec
 
 
 def keep_released(package: str) -> None:
     """Give a package the names and calls that it had in a release; the last line of its `__init__`."""
     import_module("ledgerfed.compat.python").keep(package)
+
+
+class MovedModules:
+    """Finds modules of ledgerfed that a release had elsewhere; it is asked after all other finders."""
+
+    @staticmethod
+    def find_spec(name: str, _path: object = None, _target: object = None) -> ModuleSpec | None:
+        """Return how to import a module that has moved, None for any other."""
+        if not name.startswith("ledgerfed."):
+            return None
+        spec: ModuleSpec | None = import_module("ledgerfed.compat.modules").spec_of(name)
+        return spec

@@ -27,11 +27,12 @@ import numpy as np
 
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange import model_to_theta
-from ledgerfed.fusion.paths import paths
-from ledgerfed.node.forecasting import Forecaster
-from ledgerfed.node.terms import DAY, shared_columns
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.forecasting.ensemble import Forecaster
+from ledgerfed.forecasting.multistep import paths
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
+from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.rounds import play
 
 TESTED, STEPS = 28, 7

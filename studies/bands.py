@@ -23,14 +23,14 @@ from ledgerfed.datasets.health import load_health_wards
 from ledgerfed.datasets.industry import load_industry
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange import Basis
-from ledgerfed.node.forecasting import until
-from ledgerfed.node.forecasts import forecast
-from ledgerfed.node.pretrained import installed
-from ledgerfed.node.terms import shared_columns
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.forecasting.predict import forecast
+from ledgerfed.forecasting.zero_shot import installed
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.rounds import play
+from ledgerfed.training.local import until
 
 STEPS: Final = 7
 HORIZONS: Final = (1, STEPS)

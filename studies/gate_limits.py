@@ -36,14 +36,14 @@ from ledgerfed.evaluation.demo import (
 )
 from ledgerfed.exchange import Information, dequantise, model_to_theta
 from ledgerfed.models import load_family
-from ledgerfed.node import UpdateMaker
-from ledgerfed.node.walk import LocalModel, PreparedSeries, fit_local, make_update, prepare
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
+from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
+from ledgerfed.training.update import UpdateMaker, make_update
 from studies.hostile import play_rounds
 
 _PANELS: Final[Mapping[str, Callable[[], Sequence[Panel]]]] = {

@@ -18,11 +18,13 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import RoundAbortedError
-from ledgerfed.node.forecasting import prepare_and_fit
-from ledgerfed.node.terms import DAY, WEEK, configuration, shared_columns
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.membership.defaults import configuration
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
+from ledgerfed.series.frequency import DAY, WEEK
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
+from ledgerfed.training.local import prepare_and_fit
 from studies.hostile import Attack, play_rounds
 
 HOUR: Final = 3600

@@ -15,8 +15,7 @@ from typing import Final
 
 from ledgerfed.consensus import PastUpdate, RoundInput
 from ledgerfed.errors import RoundAbortedError
-from ledgerfed.node import TrainingContext, honest_update
-from ledgerfed.node.walk import Commitment, LocalModel, PreparedSeries
+from ledgerfed.protocol.commitment import Commitment
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak, word
@@ -26,6 +25,8 @@ from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.transition import Force
 from ledgerfed.simulation.dry_run import DryRun
+from ledgerfed.training.local import LocalModel, PreparedSeries
+from ledgerfed.training.update import TrainingContext, honest_update
 
 
 @dataclass(frozen=True, slots=True, eq=False)

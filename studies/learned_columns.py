@@ -4,7 +4,7 @@
     python -m studies.learned_columns train learned.npz     # some ten minutes; the seed fixes the result
     python -m studies.learned_columns learned.npz no2.csv … # hourly tables: times, then a column a series
 
-A small network sees what was known of a series and gives 16 columns more for `exchange.ahead`. It is trained
+A small network sees what was known of a series and gives 16 columns more for `exchange.direct`. It is trained
 on synthetic series only, so that a shared linear model, solved on earlier rows of eight related series,
 forecasts later ones. Every node could compute such columns in numpy, and the exchange would stay as it is.
 
@@ -20,7 +20,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.exchange.ahead import COLUMNS, columns_ahead, leads, weights
+from ledgerfed.exchange.direct import COLUMNS, columns_ahead, leads, weights
 from ledgerfed.series.arrays import Floats, Integers
 from studies.worth_joining import KNOWN, MEMBERS, tables
 

@@ -22,12 +22,12 @@ import numpy as np
 from ledgerfed.datasets.health import load_health_wards
 from ledgerfed.datasets.industry import load_industry
 from ledgerfed.exchange import Basis
-from ledgerfed.node.forecasting import until
-from ledgerfed.node.forecasts import forecast
-from ledgerfed.node.founding.logarithm import suits_logarithm
+from ledgerfed.forecasting.predict import forecast
+from ledgerfed.membership.log_transform import suits_logarithm
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.rounds import play
+from ledgerfed.training.local import until
 from studies.bands import LEVELS, STEPS, Moment, columns, days, moment, stays
 
 DAY: Final = 86_400

@@ -24,18 +24,20 @@ from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.evaluation.demo import HEART_RATE, WARD
 from ledgerfed.exchange import Basis, dequantise
-from ledgerfed.exchange.claiming import add_up
+from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.quantise import model_to_precision, model_to_theta
+from ledgerfed.exchange.random_effects import add_up
+from ledgerfed.membership.defaults import configuration
 from ledgerfed.models import load_family
-from ledgerfed.node.forecasting import until, windows
-from ledgerfed.node.series_behind import BLUR, blurred
-from ledgerfed.node.terms import HOUR, configuration, shared_columns
-from ledgerfed.node.walk import LocalModel, PreparedSeries, fit_local, make_update, prepare
+from ledgerfed.node.min_cohort import BLUR, blurred
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
+from ledgerfed.series.frequency import HOUR
+from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare, until, windows
+from ledgerfed.training.update import make_update
 from studies.cases.bases import ALL_CHANNELS
 from studies.honest_admission import hourly, panels
 from studies.hostile import AttackContext, Hostile, ScoringContext, play_rounds

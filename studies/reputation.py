@@ -20,7 +20,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.consensus import reputation as rule
-from ledgerfed.consensus.conduct import APART, BAND, COMMON
+from ledgerfed.consensus.collusion import APART, BAND, COMMON
 from ledgerfed.consensus.regret import quality
 from ledgerfed.consensus.scores import COUNTS_ONCE, COUNTS_TWICE, SPREADS
 from ledgerfed.datasets.health import load_health_wards
@@ -36,16 +36,16 @@ from ledgerfed.evaluation.demo import (
     demo_config,
     without,
 )
+from ledgerfed.membership.defaults import EARNED, GATES
 from ledgerfed.models import load_family
-from ledgerfed.node import honest_update
-from ledgerfed.node.terms import EARNED, GATES
-from ledgerfed.node.walk import LocalModel, PreparedSeries, fit_local, prepare
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.protocol.reputation import Evidence, Reputation
 from ledgerfed.protocol.score import ONE, lower_median
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.attacks import SignFlip
+from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
+from ledgerfed.training.update import honest_update
 from studies.hostile import Attack, Hostile, ScoringContext, play_rounds
 
 SEED: Final = 11
@@ -140,7 +140,7 @@ def _scored(measured: Mapping[int, tuple[int, ...]], outcome: Outcome) -> Round:
     }
 
 
-# --- how close honest scorers come to the limits of `consensus.conduct` -------------------------------------
+# --- how close honest scorers come to the limits of `consensus.collusion` -----------------------------------
 
 
 @dataclass(frozen=True, slots=True)

@@ -32,17 +32,19 @@ from ledgerfed.datasets.episodes import LONGEST_LAG, episodes
 from ledgerfed.datasets.industry import load_industry
 from ledgerfed.evaluation.evaluate import beside
 from ledgerfed.evaluation.tables import find_cases
-from ledgerfed.models.pretrained import MEDIAN, QUANTILES, Chronos, Singles
-from ledgerfed.node.forecasting import until
-from ledgerfed.node.forecasts import forecast_all, newest
-from ledgerfed.node.pretrained import place
-from ledgerfed.node.terms import DAY, hostile_bound, shared_columns
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.forecasting.predict import forecast_all, newest
+from ledgerfed.forecasting.zero_shot import place
+from ledgerfed.membership.defaults import hostile_bound
+from ledgerfed.models.chronos import MEDIAN, QUANTILES, Chronos, Singles
 from ledgerfed.protocol.rule import Rule
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
+from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.backtest import most_tested
+from ledgerfed.simulation.comparison import TOGETHER, places
 from ledgerfed.simulation.rounds import play
-from ledgerfed.simulation.worth import TOGETHER, places
+from ledgerfed.training.local import until
 from studies.vectors.grid import GRID_BITS, Stack
 from studies.vectors.rules import aggregate
 from studies.worth_joining import KNOWN, MEMBERS, tables

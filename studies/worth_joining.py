@@ -22,11 +22,10 @@ import numpy as np
 import pandas as pd
 
 from ledgerfed.datasets.transit import load_transit
-from ledgerfed.node.forecasting import until
-from ledgerfed.node.terms import DAY, shared_columns
+from ledgerfed.exchange.features import shared_columns
 from ledgerfed.series import Panel
-from ledgerfed.simulation.rounds import play
-from ledgerfed.simulation.worth import (
+from ledgerfed.series.frequency import DAY
+from ledgerfed.simulation.comparison import (
     ALONE,
     NAIVE,
     OWN,
@@ -37,6 +36,8 @@ from ledgerfed.simulation.worth import (
     against_rivals,
     average,
 )
+from ledgerfed.simulation.rounds import play
+from ledgerfed.training.local import until
 
 MEMBERS: Final = 6
 WINDOWS: Final = 4

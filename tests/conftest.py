@@ -22,15 +22,15 @@ os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
 # Forecasts are the same whether this machine has the pretrained model or not.
 os.environ["LEDGERFED_PRETRAINED"] = ""
 
-import chains
 import psycopg
 import pytest
 from hypothesis import HealthCheck, settings
 from install_programs import install_again
-from installed_programs import INSTALLED, program
-from made_once import made_once
-from node_processes import called
 from sqlalchemy import make_url
+from support import chains
+from support.installed_programs import INSTALLED, program
+from support.node_processes import called
+from support.shared_fixtures import made_once
 
 from ledgerfed.store import Store, open_store
 

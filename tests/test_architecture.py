@@ -1,4 +1,4 @@
-"""The floor plan of DESIGN.md: imports point down, and the exact wing is pure integers.
+"""The layers of docs/architecture.md: imports point down, and the exact wing is pure integers.
 
 `lint-imports` checks the layers; the AST tests check what an import contract cannot see: no true division, no
 float, no file, clock, environment or randomness in what every machine must agree on bit for bit.
@@ -7,14 +7,12 @@ float, no file, clock, environment or randomness in what every machine must agre
 from __future__ import annotations
 
 import ast
-import re
 import subprocess
 import sys
 import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 
-import file_map
 import pytest
 
 ROOT = Path(__file__).parents[1]
@@ -231,8 +229,3 @@ def test_every_package_has_its_layer():
     present = {path.parent.name for path in (ROOT / "ledgerfed").glob("*/__init__.py")}
     present |= {path.stem for path in (ROOT / "ledgerfed").glob("*.py")} - {"__init__", "__main__"}
     assert present <= listed
-
-
-def test_the_page_of_files_has_every_file_with_its_first_sentence() -> None:
-    assert file_map.PAGE.read_text("utf-8") == file_map.page(), "run: python tests/file_map.py"
-    assert not re.search(r"^- .*\): *$", file_map.page(), re.MULTILINE), "a file says nothing of itself"

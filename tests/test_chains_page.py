@@ -8,9 +8,9 @@ import shutil
 from pathlib import Path
 
 import pytest
-from client_programs import foundry_program
-from command_line import commands_of, run_in_shell
-from ports import reserved_port
+from support.client_programs import foundry_program
+from support.command_line import commands_of, run_in_shell
+from support.ports import reserved_port
 
 PAGE = Path(__file__).parents[1] / "docs" / "chains.md"
 BLOCK_TIME = "0.3"

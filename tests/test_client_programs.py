@@ -1,5 +1,5 @@
-import client_programs
 import pytest
+from support import client_programs
 
 
 @pytest.fixture

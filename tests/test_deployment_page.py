@@ -14,8 +14,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from command_line import MAIN
-from patience import until
+from support.command_line import MAIN
+from support.waiting import until
 
 PAGE = Path(__file__).parents[1] / "docs" / "deployment.md"
 UNIT = PAGE.parent / "deployment" / "ledgerfed.service"

@@ -7,5 +7,5 @@ import reference_page
 
 def test_the_reference_has_every_command_setting_and_resource():
     assert reference_page.PAGE.read_text("utf-8") == reference_page.page(), (
-        "run: python tests/reference_page.py"
+        "run: python scripts/reference_page.py"
     )

@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
-from command_line import commands_of, ledgerfed, run_in_shell
 from ledgerfed_api.pages.forecasts import newest, newest_rows
+from support.command_line import commands_of, ledgerfed, run_in_shell
 
 import ledgerfed as lf
 

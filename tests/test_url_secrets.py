@@ -9,20 +9,20 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from founding_decisions import DECISIONS
-from keyed_endpoint import answering
-from node_processes import called
-from ports import reserved_port
+from support.founding_settings import DECISIONS
+from support.keyed_endpoint import answering
+from support.node_processes import called
+from support.ports import reserved_port
 
 from ledgerfed.cli.audit import _stamped
-from ledgerfed.datasets.places import read_table
 from ledgerfed.errors import LedgerFedError, StoreError, shown_url, without_secrets
 from ledgerfed.files import write_whole
+from ledgerfed.forecasting import zero_shot as pretrained
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.node import pretrained
 from ledgerfed.store.chain_place import FILE, remember_chain
 from ledgerfed.store.database import Database
+from ledgerfed.tables.read import read_table
 
 KEY = "s3cretK3y"
 SHOWN = {

@@ -16,7 +16,7 @@ from ledgerfed.audit import decisions as replayed
 from ledgerfed.audit.bundle import Archive, open_archive
 from ledgerfed.audit.contract import contract_code_hash, contract_of, contract_source, unread_state
 from ledgerfed.audit.history import FederationHistory
-from ledgerfed.audit.places import check_places
+from ledgerfed.audit.inclusion_proofs import check_places
 from ledgerfed.audit.replay import Replay, replay_events
 from ledgerfed.audit.round_checks import (
     RoundDocuments,

@@ -20,10 +20,10 @@ from ledgerfed.cli.config import config_app, owner_app
 from ledgerfed.cli.demo import demo
 from ledgerfed.cli.evaluate import evaluate
 from ledgerfed.cli.forecast import accuracy, forecast
-from ledgerfed.cli.guests import approve, invite, remove
 from ledgerfed.cli.init import init
 from ledgerfed.cli.join import join
 from ledgerfed.cli.key import key_app
+from ledgerfed.cli.members import approve, invite, remove
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.peers import peers
 from ledgerfed.cli.pretrained import pretrained

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.home import own_signer, require_founded, require_home
-from ledgerfed.cli.inputs import node_inputs
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.files import require_spared
 from ledgerfed.protocol.hashing import EMPTY, from_hex, to_hex
+from ledgerfed.runtime.directory import own_signer, require_founded, require_home
+from ledgerfed.runtime.inputs import node_inputs
 
 _PAGES: Final = (".html", ".htm", ".pdf")
 _PROVENANCE: Final = ".intoto.json"
@@ -33,7 +33,7 @@ Authority = Annotated[
 if TYPE_CHECKING:
     from ledgerfed.audit.history import FederationHistory
     from ledgerfed.audit.report import AuditReport
-    from ledgerfed.node import FederationFile
+    from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.protocol.anchor import Anchor
     from ledgerfed.store import Store
 
@@ -149,7 +149,7 @@ def _anchors_of(history: FederationHistory, url: str) -> tuple[Anchor, ...]:
 
 def _require_ending(output: Path | None) -> None:
     """Raise InvalidValueError before any work for a report that is neither for people nor a table."""
-    from ledgerfed.datasets.table_file import ENDINGS
+    from ledgerfed.tables.write import ENDINGS
 
     if output is not None and not output.name.lower().endswith((*_PAGES, *ENDINGS, _SIGNED)):
         raise InvalidValueError(
@@ -162,8 +162,8 @@ def _write_report(
 ) -> None:
     """Write what was found for people; or, if the archive holds, its events, or where the model is from."""
     from ledgerfed.audit.provenance import lineage, model_provenance
-    from ledgerfed.datasets.table_file import write_table
     from ledgerfed.replay.words import event_columns, namer
+    from ledgerfed.tables.write import write_table
 
     if output.name.endswith(_LINEAGE):
         output.write_bytes(lineage(report, names))
@@ -278,8 +278,8 @@ def audit_report(
 
 def report_for_page(url: str, store: Store, file: FederationFile, ending: str) -> bytes:
     """Return the same report, as `pdf` or `html`; its archive goes where `audit export` puts them."""
-    from ledgerfed.cli.history import read_history
-    from ledgerfed.cli.workspace import connect
+    from ledgerfed.runtime.audit_export import read_history
+    from ledgerfed.runtime.workspace import connect
     from ledgerfed.store.names import read_names
 
     history = read_history(connect(url, file), file.deployed_in, store.blobs.get)
@@ -330,8 +330,8 @@ def _stamp_of(bundle: Path, authority: str | Path | None) -> Path | None:
 
 def read_directory(directory: Path, rpc: str | None) -> FederationHistory:
     """Read the history of a workspace's federation afresh from its chain."""
-    from ledgerfed.cli.history import read_history
-    from ledgerfed.cli.workspace import chain_of, connect
+    from ledgerfed.runtime.audit_export import read_history
+    from ledgerfed.runtime.workspace import chain_of, connect
     from ledgerfed.store import open_store
 
     file = require_founded(directory, rpc)

@@ -9,10 +9,10 @@ from typing import Annotated
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.home import JOINED, founded, own_signer, require_home
-from ledgerfed.cli.inputs import node_inputs
 from ledgerfed.cli.output import emit
 from ledgerfed.files import require_spared, write_whole
+from ledgerfed.runtime.directory import JOINED, founded, own_signer, require_home
+from ledgerfed.runtime.inputs import node_inputs
 
 
 def backup(
@@ -27,7 +27,7 @@ def backup(
 
     Example: ledgerfed backup north.backup
     """
-    from ledgerfed.cli.backup_file import kinds, write_backup
+    from ledgerfed.runtime.backup import kinds, write_backup
 
     require_spared(node_inputs(directory, file), [output])
     require_home(directory)
@@ -59,7 +59,7 @@ def restore(
 
     Example: ledgerfed restore north.backup --dir ledgerfed-node
     """
-    from ledgerfed.cli.backup_file import DECISIONS, unpack_backup
+    from ledgerfed.runtime.backup import DECISIONS, unpack_backup
 
     address, names = unpack_backup(backup, directory, data, listen)
     decisions = _decisions_beside(directory, DECISIONS) if DECISIONS in names else None
@@ -74,7 +74,7 @@ def restore(
 
 
 def _restored(home: Path, address: str, names: list[str], decisions: Path | None) -> Iterator[str]:
-    from ledgerfed.cli.backup_file import CHAIN, kinds
+    from ledgerfed.runtime.backup import CHAIN, kinds
 
     yield f"brought back to {home}: {', '.join(kinds(names))}"
     yield f"the key is that of {address}; stop the old node first if it still runs"

@@ -10,17 +10,17 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.home import BLOCK_SECONDS, founded, own_signer, require_founded, require_home
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.hashing import from_hex
+from ledgerfed.runtime.directory import BLOCK_SECONDS, founded, own_signer, require_founded, require_home
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
     from ledgerfed.ledger.keys import Signer
     from ledgerfed.ledger.transactions import MinedTransaction
-    from ledgerfed.node.federation_file import FederationFile
+    from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.protocol.configuration import FederationConfig
 
 config_app = typer.Typer(no_args_is_help=True, help="Show the rules, or change them between rounds.")
@@ -39,7 +39,7 @@ def config_show(
 
     Example: ledgerfed config show
     """
-    from ledgerfed.node.founding.file import read_founder
+    from ledgerfed.membership.settings_file import read_founder
 
     stands = founded(directory)
     if stands is not None:
@@ -67,7 +67,7 @@ def config_propose(
 
     Example: ledgerfed config propose next.json
     """
-    from ledgerfed.node.federation_file import read_federation_file
+    from ledgerfed.membership.federation_file import read_federation_file
 
     after = read_federation_file(following)
     with owned(directory, rpc) as (file, ledger, signer):
@@ -172,7 +172,7 @@ def change_to(members: tuple[bytes, ...], after: FederationFile) -> Change:
 @contextmanager
 def owned(directory: Path, rpc: str | None) -> Iterator[tuple[FederationFile, LedgerGateway, Signer]]:
     """Yield a member's federation, its contract with an outbox on disk, and who signs."""
-    from ledgerfed.cli.workspace import chain_of
+    from ledgerfed.runtime.workspace import chain_of
 
     require_home(directory)
     file, signer = require_founded(directory), own_signer(directory)

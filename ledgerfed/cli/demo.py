@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.home import EARLIER, founded
 from ledgerfed.cli.output import aligned, emit
-from ledgerfed.cli.telling import round_in_words
+from ledgerfed.cli.progress import round_in_words
 from ledgerfed.errors import ConfigurationError, VerificationError
+from ledgerfed.runtime.directory import EARLIER, founded
 from ledgerfed.simulation.progress import progress_bar
 
 if TYPE_CHECKING:
     from ledgerfed.audit.report import AuditReport
     from ledgerfed.evaluation.demo import DemoScenario, Errors
+    from ledgerfed.forecasting.result import Forecast
     from ledgerfed.node import Progress
-    from ledgerfed.node.forecasts import Forecast
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.simulation.federation import Member, SimulatedFederation
 
@@ -71,12 +71,12 @@ def demo(
     from ledgerfed.audit.bundle import write_bundle
     from ledgerfed.audit.trust import TrustInputs
     from ledgerfed.audit.verify import verify_bundle
-    from ledgerfed.cli.history import gas_by_round, read_history
     from ledgerfed.evaluation.demo import demo_members, errors_of_nodes, mean_errors, next_rows
     from ledgerfed.ledger.rpc import JsonRpc
     from ledgerfed.observer import Finality, observe
-    from ledgerfed.simulation.own_chain import own_chain
-    from ledgerfed.simulation.picture import draw
+    from ledgerfed.runtime.audit_export import gas_by_round, read_history
+    from ledgerfed.runtime.devnet import own_chain
+    from ledgerfed.simulation.plots import draw
     from ledgerfed.store import open_store
 
     members = demo_members(seed, chosen)
@@ -185,7 +185,7 @@ def _configuration(directory: Path, url: str, names: Sequence[str]) -> Federatio
 
     The members of one that the first release made get their names.
     """
-    from ledgerfed.node.federation_file import FOUNDED, write_federation_file
+    from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
 
     file = founded(directory, url)
     if file is None:

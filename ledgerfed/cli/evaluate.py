@@ -64,7 +64,7 @@ def run_cases(
     from ledgerfed.evaluation.evaluate import beside_all, draw, trials
     from ledgerfed.evaluation.pieces import compute, forget
     from ledgerfed.evaluation.rows import as_csv, methods, rows
-    from ledgerfed.node.added_models import model_files
+    from ledgerfed.forecasting.plugins import model_files
 
     require_spared(model_files(), [directory / name for name in FILES])
     wanted = trials(cases, quick=quick, baselines=_has_baselines())
@@ -97,7 +97,7 @@ def show(document: Mapping[str, Any], *, as_json: bool) -> None:
 
 def _has_baselines() -> bool:
     """Return whether the extra `compare` is installed; if not, say so before minutes of work."""
-    from ledgerfed.simulation.rivals import own_models
+    from ledgerfed.simulation.baselines import own_models
 
     try:
         own_models()

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.inputs import node_inputs
 from ledgerfed.cli.output import aligned, emit
 from ledgerfed.files import require_spared
+from ledgerfed.runtime.inputs import node_inputs
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -40,11 +40,11 @@ def forecast(
 
     Example: ledgerfed forecast --dir ledgerfed-node --horizon 7 --level 80
     """
-    from ledgerfed.datasets.places import written_like
-    from ledgerfed.datasets.table_file import FOR_PEOPLE, checked_ending, plain, write_table
-    from ledgerfed.node.added_models import added_models
-    from ledgerfed.node.forecast_table import TIME, for_people, forecast_columns
-    from ledgerfed.node.member import open_node
+    from ledgerfed.forecasting.frame import TIME, for_people, forecast_columns
+    from ledgerfed.forecasting.plugins import added_models
+    from ledgerfed.runtime.member import open_node
+    from ledgerfed.tables.read import written_like
+    from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
 
     if output is not None:
         require_spared(node_inputs(directory), [output])
@@ -90,15 +90,14 @@ def accuracy(
 
     Example: ledgerfed accuracy --dir ledgerfed-node
     """
-    from ledgerfed.node.member import open_node
+    from ledgerfed.runtime.member import open_node
 
     found = open_node(directory).accuracy(series)
     emit({"accuracy": found.to_dict("list")}, as_json=as_json, lines=_in_words(found))
 
 
 def _in_words(found: pd.DataFrame) -> Iterator[str]:
-    from ledgerfed.node.forecast_table import MODEL, SERIES
-    from ledgerfed.node.kept_forecasts import (
+    from ledgerfed.forecasting.accuracy import (
         ALONE,
         ENOUGH,
         LEVELS,
@@ -107,6 +106,7 @@ def _in_words(found: pd.DataFrame) -> Iterator[str]:
         errors_together,
         over_all_series,
     )
+    from ledgerfed.forecasting.frame import MODEL, SERIES
 
     if found.empty:
         yield "no forecast has met its truth yet: the table has no rows after those that were forecast from"

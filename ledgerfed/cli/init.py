@@ -9,14 +9,15 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.home import FOUNDER_PORTS, free_ports
 from ledgerfed.cli.output import emit
 from ledgerfed.files import require_spared
+from ledgerfed.runtime.directory import FOUNDER_PORTS, free_ports
+from ledgerfed.series.frequency import DAY, WEEK
 
 if TYPE_CHECKING:
-    from ledgerfed.datasets.member import Source
-    from ledgerfed.datasets.survey import Survey
-    from ledgerfed.node.founding.decisions import Decisions
+    from ledgerfed.membership.settings import Decisions
+    from ledgerfed.tables.member import Source
+    from ledgerfed.tables.profile import Survey
 
 PEOPLE: Final = ("patient", "person", "people", "subject", "participant", "resident")
 """A column that names the series holds people if its name has one of these words."""
@@ -29,8 +30,6 @@ COMMON: Final = frozenset(
     )
 )
 """Words in the names of files and folders that say nothing about whose they are."""
-WEEK: Final = 604_800
-DAY: Final = 86_400
 
 
 def init(
@@ -51,11 +50,11 @@ def init(
 
     Example: ledgerfed init north.csv --target riders
     """
-    from ledgerfed.datasets.member import Source
-    from ledgerfed.datasets.places import files_of
-    from ledgerfed.datasets.survey import survey
-    from ledgerfed.node.founding.file import Founder, write_founder
-    from ledgerfed.node.founding.logarithm import in_logarithms
+    from ledgerfed.membership.log_transform import in_logarithms
+    from ledgerfed.membership.settings_file import Founder, write_founder
+    from ledgerfed.tables.member import Source
+    from ledgerfed.tables.profile import survey
+    from ledgerfed.tables.read import files_of
 
     require_spared(files_of(table), [file], "choose another --file")
     source = Source(table, target, time, series, query, keep_unusual)
@@ -77,8 +76,8 @@ def init(
 
 def decide(found: Survey, name: str | None, members: int) -> Decisions:
     """Return what founders with such a table would decide first."""
-    from ledgerfed.node.founding.decisions import Decisions
-    from ledgerfed.node.founding.logarithm import suits_logarithm
+    from ledgerfed.membership.log_transform import suits_logarithm
+    from ledgerfed.membership.settings import Decisions
 
     return Decisions(
         name=name or found.target,

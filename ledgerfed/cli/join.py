@@ -12,19 +12,19 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.home import KEY, Startup, founded, held, own_signer, remember, remembered
-from ledgerfed.cli.inputs import require_table_spared
-from ledgerfed.cli.telling import Teller, tell_table
+from ledgerfed.cli.progress import Teller, tell_table
 from ledgerfed.errors import ConfigurationError, InvalidValueError, WaitTimeoutError
 from ledgerfed.network import Links, Peer
 from ledgerfed.network.links import contact
 from ledgerfed.network.peer import peer_url
+from ledgerfed.runtime.directory import KEY, Startup, founded, held, own_signer, remember, remembered
+from ledgerfed.runtime.inputs import require_table_spared
 
 if TYPE_CHECKING:
-    from ledgerfed.datasets.member import Source
-    from ledgerfed.node.founding.decisions import Decisions
-    from ledgerfed.node.founding.guest import Welcome
-    from ledgerfed.node.founding.invitation import Invitation
+    from ledgerfed.membership.invitation import Invitation
+    from ledgerfed.membership.join_client import Welcome
+    from ledgerfed.membership.settings import Decisions
+    from ledgerfed.tables.member import Source
 
 ASK_SECONDS: Final = 1.0
 
@@ -69,11 +69,11 @@ def join(
 
     Example: ledgerfed join lf1.… --data south.csv
     """
-    from ledgerfed.cli.node import Run, run_node
-    from ledgerfed.datasets.member import Source
     from ledgerfed.ledger.endpoint import require_endpoint
+    from ledgerfed.membership.invitation import Invitation
     from ledgerfed.models import load_family
-    from ledgerfed.node.founding.invitation import Invitation
+    from ledgerfed.runtime.node import Run, run_node
+    from ledgerfed.tables.member import Source
 
     asked, source = Invitation.from_text(invitation), Source(data, target, time, series, query, keep_unusual)
     if family is not None:
@@ -133,9 +133,9 @@ def _admitted(
 
     `own` are the partner's URLs of the chain and of the anchors' chain, None where it has none.
     """
+    from ledgerfed.membership.invitation import fingerprint, node_document
+    from ledgerfed.membership.join_client import ask
     from ledgerfed.network.tls import TlsKey
-    from ledgerfed.node.founding.guest import ask
-    from ledgerfed.node.founding.invitation import fingerprint, node_document
 
     welcome = _patiently(partial(ask, invitation), tell)
     rpc, anchor_chain = _endpoints(welcome, *own)
@@ -179,9 +179,9 @@ def _patiently(ask: Callable[[], Welcome], tell: Teller) -> Welcome:
 
 def _check_table(source: Source, decisions: Decisions, tell: Teller, *, other_size: bool) -> None:
     """Hold the partner's table against what was decided, before anybody is asked for anything."""
-    from ledgerfed.datasets.member import read_member
-    from ledgerfed.datasets.survey import require_magnitude
-    from ledgerfed.node.own_rows import usable
+    from ledgerfed.tables.member import read_member
+    from ledgerfed.tables.profile import require_magnitude
+    from ledgerfed.training.reading import usable
 
     rows = read_member(source, decisions.basis())
     tell_table(tell, rows, decisions.min_series)
@@ -195,8 +195,8 @@ def _check_table(source: Source, decisions: Decisions, tell: Teller, *, other_si
 
 def _await_seat(ask: Callable[[], Welcome], home: Path, tell: Teller) -> None:
     """Wait until the founder has approved the key and the chain lists it; keep the federation file."""
-    from ledgerfed.node.federation_file import FOUNDED, write_federation_file
-    from ledgerfed.node.founding.host import APPROVED
+    from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
+    from ledgerfed.membership.join_server import APPROVED
 
     while (welcome := _patiently(ask, tell)).federation is None:
         waits = "others to join" if welcome.state == APPROVED else "the founder's approval"

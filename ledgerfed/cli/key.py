@@ -7,8 +7,8 @@ from typing import Annotated
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.home import own_signer
 from ledgerfed.cli.output import emit
+from ledgerfed.runtime.directory import own_signer
 
 key_app = typer.Typer(no_args_is_help=True, help="Say whose your key is, and who may read your forecasts.")
 
@@ -43,7 +43,7 @@ def reader(
     """
     from ledgerfed_api.readers import admit, dismiss
 
-    from ledgerfed.node.member import remembered
+    from ledgerfed.runtime.member import remembered
 
     remembered(directory)  # it is a node's directory
     if revoke:

@@ -27,7 +27,7 @@ def pretrained(
 
     Example: ledgerfed pretrained
     """
-    from ledgerfed.node import pretrained as model
+    from ledgerfed.forecasting import zero_shot as model
 
     place = model.place()
     if place is None:

@@ -14,11 +14,11 @@ from urllib.parse import urlsplit
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.home import listening, own_signer
 from ledgerfed.cli.output import emit
-from ledgerfed.cli.telling import Teller
+from ledgerfed.cli.progress import Teller
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.network.peer import peer_url
+from ledgerfed.runtime.directory import listening, own_signer
 
 LOOK_SECONDS: Final = 2.0
 DEFAULT_RELAY: Final = Path("ledgerfed-relay")
@@ -40,9 +40,9 @@ def relay(
 
     Example: ledgerfed relay --listen relay.example:9100
     """
+    from ledgerfed.membership.federation_file import read_federation_file
     from ledgerfed.network.tls import TlsKey
     from ledgerfed.network.wire import Plan, Wire
-    from ledgerfed.node import read_federation_file
 
     key, parts, relay = TlsKey(own_signer(directory)), urlsplit(peer_url(listen)), Wire()
     place, known = f"{parts.scheme}://{listening(parts.netloc)}", f"{parts.netloc}#0x{key.public.hex()}"

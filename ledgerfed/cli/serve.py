@@ -19,17 +19,17 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.audit import report_for_page
-from ledgerfed.cli.home import require_founded
 from ledgerfed.cli.output import emit
-from ledgerfed.cli.telling import Teller, log_as_json
+from ledgerfed.cli.progress import Teller, log_as_json
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
 from ledgerfed.files import write_whole
+from ledgerfed.runtime.directory import require_founded
 
 if TYPE_CHECKING:
     from ledgerfed_api import Settings
     from uvicorn import Server
 
-    from ledgerfed.node import FederationFile
+    from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.observer import Finality
     from ledgerfed.store import Store
 
@@ -150,12 +150,12 @@ def _server(settings: Settings, rpc: str | None, finality: str) -> Iterator[Serv
     """Yield a web server of a workspace's page, whose index follows the chain meanwhile if there is one."""
     from ledgerfed_api import create_app
 
-    from ledgerfed.cli.workspace import chain_of
     from ledgerfed.ledger.funding import balances
     from ledgerfed.ledger.rpc import JsonRpc
     from ledgerfed.ledger.transactions import observe_transaction
     from ledgerfed.network.web_server import web_server
     from ledgerfed.observer import Finality
+    from ledgerfed.runtime.workspace import chain_of
     from ledgerfed.store.chain_log import find_federation
 
     directory = settings.workspace
@@ -213,8 +213,8 @@ def _keep_in_step(
     `tell` is called after each look at the chain. This returns after the first one, so that the first page
     shows what is there, or after FIRST_SECONDS.
     """
-    from ledgerfed.cli.workspace import connect
     from ledgerfed.observer import follow, observe
+    from ledgerfed.runtime.workspace import connect
 
     ledger = connect(rpc, file)
     finality.newest_final(ledger, ledger.head().number)  # a tag that the chain does not know is said now

@@ -14,9 +14,9 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.files import require_spared
 
 if TYPE_CHECKING:
-    from ledgerfed.datasets.files import Found
-    from ledgerfed.datasets.writing import Writing
     from ledgerfed.simulation.simulated import Simulation
+    from ledgerfed.tables.dialect import Writing
+    from ledgerfed.tables.files import Found
 
 _PRETRAINED = ", and without the pretrained one, which makes half of the forecasts above"
 
@@ -50,8 +50,8 @@ def simulate(
 
     Example: ledgerfed simulate north.csv south.csv east.csv west.csv --horizon 7 --plot forecasts.png
     """
-    from ledgerfed.datasets.table_file import FOR_PEOPLE, checked_ending, plain, write_table
-    from ledgerfed.node.forecast_table import for_people, forecast_columns
+    from ledgerfed.forecasting.frame import for_people, forecast_columns
+    from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
 
     _require_spared(files, output, picture)
     if output is not None:
@@ -102,9 +102,9 @@ def compare(
 
     Example: ledgerfed compare north.csv south.csv east.csv west.csv --horizon 7 --plot worth.png
     """
-    from ledgerfed.simulation.picture import draw_worth
-    from ledgerfed.simulation.rivals import own_models
-    from ledgerfed.simulation.worth import details, verdict, verdict_alone
+    from ledgerfed.simulation.baselines import own_models
+    from ledgerfed.simulation.comparison import details, verdict, verdict_alone
+    from ledgerfed.simulation.plots import draw_worth
 
     _require_spared(files, None, picture)
     own_models()  # before minutes of work, say what is not installed
@@ -137,10 +137,10 @@ def compare(
 
 def _require_spared(files: Sequence[Path] | None, output: Path | None, picture: Path | None) -> None:
     """Raise ConfigurationError if an output is one of the tables, a model's file, or the other output."""
-    from ledgerfed.node.added_models import model_files
+    from ledgerfed.forecasting.plugins import model_files
 
     if picture is not None:
-        from ledgerfed.simulation.picture import saved_as
+        from ledgerfed.simulation.plots import saved_as
 
         picture = saved_as(picture)
     require_spared([*(files or ()), *model_files()], [output, picture])
@@ -153,10 +153,10 @@ def _trained(
 
     `columns` are the names of the target, the times and the series; `options` go to `lf.simulate`.
     """
-    from ledgerfed.datasets.files import example, read_files
-    from ledgerfed.datasets.places import written_like
-    from ledgerfed.datasets.writing import PLAIN
     from ledgerfed.simulation import simulated
+    from ledgerfed.tables.dialect import PLAIN
+    from ledgerfed.tables.files import example, read_files
+    from ledgerfed.tables.read import written_like
 
     found = read_files(files, *columns) if files else example()
     names = found.names
@@ -189,7 +189,7 @@ def _attack(text: str) -> tuple[str, str]:
 
 def _comparison(federation: Simulation, decimal: str) -> list[str]:
     """Return each member's errors, what joining is worth on average, and who was refused."""
-    from ledgerfed.node.pretrained import installed
+    from ledgerfed.forecasting.zero_shot import installed
 
     rows = federation.compare_rows()
     if not rows:

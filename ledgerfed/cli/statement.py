@@ -13,13 +13,13 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.audit import read_directory
-from ledgerfed.cli.home import own_signer, require_founded, require_home
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, VerificationError
 from ledgerfed.files import read_toml, require_spared, write_whole
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.statement import ANSWERS, OPTIONAL, MemberStatement, digest_of, require_answers
+from ledgerfed.runtime.directory import own_signer, require_founded, require_home
 
 if TYPE_CHECKING:
     from ledgerfed.audit.statements import StatementSummary
@@ -52,7 +52,7 @@ def sign(
 
     Example: ledgerfed statement sign statement.toml --dir ledgerfed-node
     """
-    from ledgerfed.node.member import STATEMENT
+    from ledgerfed.runtime.member import STATEMENT
 
     path = directory / STATEMENT
     require_spared([file], [path], "keep your answers under another name")
@@ -160,7 +160,7 @@ def show(
     Example: ledgerfed statement show --dir ledgerfed-node
     """
     from ledgerfed.audit.statements import statements_in
-    from ledgerfed.node.member import STATEMENT
+    from ledgerfed.runtime.member import STATEMENT
     from ledgerfed.store.names import read_names
 
     found, names = statements_in(read_directory(directory, rpc)), read_names(directory)
@@ -184,8 +184,8 @@ def read_answers(file: Path) -> dict[str, str]:
 
 def _measured(directory: Path) -> str:
     """Return how good a node's forecasts were, in a sentence; empty if it has none or too few."""
-    from ledgerfed.node.kept_forecasts import accuracy_in_words
-    from ledgerfed.node.member import open_node
+    from ledgerfed.forecasting.accuracy import accuracy_in_words
+    from ledgerfed.runtime.member import open_node
 
     try:
         return accuracy_in_words(open_node(directory).accuracy())

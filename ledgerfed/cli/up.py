@@ -9,9 +9,9 @@ from typing import Annotated
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.home import held, remember, remembered
-from ledgerfed.cli.inputs import require_table_spared
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.runtime.directory import held, remember, remembered
+from ledgerfed.runtime.inputs import require_table_spared
 
 SIMULATED = Path("ledgerfed-simulated")
 
@@ -57,15 +57,15 @@ def up(
     """
     if simulate is not None:
         from ledgerfed.cli.up_simulated import run_simulated
-        from ledgerfed.datasets.member import Source
+        from ledgerfed.tables.member import Source
 
         home = SIMULATED if directory == options.DEFAULT_NODE else directory
         source = Source(simulate, target, time, series, keep_unusual=keep_unusual)
         raise typer.Exit(run_simulated(source, home, rounds, poll, as_json=as_json))
     if (target, time, series) != (None, None, None):
         raise ConfigurationError(f"--target, --time and --series belong to --simulate; otherwise edit {file}")
-    from ledgerfed.cli.node import Run, run_node
     from ledgerfed.ledger.endpoint import require_endpoint
+    from ledgerfed.runtime.node import Run, run_node
 
     for url in (rpc, anchor_chain):
         if url is not None:
@@ -74,7 +74,7 @@ def up(
     with held(directory):
         startup = remembered(directory)
         if startup is None:
-            from ledgerfed.cli.founding import run_founder
+            from ledgerfed.runtime.founder import run_founder
 
             if anchor_chain is not None:
                 raise ConfigurationError(f"--anchor-chain is for partners; set anchor_chain in {file}")

@@ -20,21 +20,21 @@ from typing import Any, Final
 
 import pandas as pd
 
-from ledgerfed.cli.guests import invited
-from ledgerfed.cli.home import FOUNDER_PORTS, JOINED, free_ports, own_signer
 from ledgerfed.cli.init import decide
-from ledgerfed.cli.inputs import require_table_spared
-from ledgerfed.cli.node import until_told
-from ledgerfed.cli.telling import PLAIN
-from ledgerfed.datasets.layout import lay_out, series_of
-from ledgerfed.datasets.member import Source
-from ledgerfed.datasets.places import files_of, read_table
-from ledgerfed.datasets.survey import Survey, survey
+from ledgerfed.cli.members import invited
+from ledgerfed.cli.progress import PLAIN
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.files import require_spared, write_whole
-from ledgerfed.node.founding.file import Founder, read_founder, write_founder
-from ledgerfed.node.founding.guests import GuestBook
+from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
+from ledgerfed.runtime.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
+from ledgerfed.runtime.inputs import require_table_spared
+from ledgerfed.runtime.node import until_told
 from ledgerfed.store.directory_version import require_known
+from ledgerfed.tables.member import Source
+from ledgerfed.tables.profile import Survey, survey
+from ledgerfed.tables.read import files_of, read_table
+from ledgerfed.tables.schema import lay_out, series_of
 
 MOST_PROCESSES: Final = 16
 """Each takes about 150 MB; `ledgerfed simulate` tries as many members as you like within one process."""

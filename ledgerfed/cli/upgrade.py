@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.home import held, require_founded
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.runtime.directory import held, require_founded
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.keys import Signer
-    from ledgerfed.node import FederationFile
+    from ledgerfed.membership.federation_file import FederationFile
 
 DEFAULT_FEDERATION: Final = Path("federation.json")
 
@@ -50,12 +50,12 @@ def upgrade(
 
     Example: ledgerfed upgrade --rpc http://127.0.0.1:8545 --keystore key.json
     """
-    from ledgerfed.cli import moving
-    from ledgerfed.cli.first_directory import FIRST_LOCK, first_lock
-    from ledgerfed.cli.workspace import chain_of
     from ledgerfed.ledger.gateway import LedgerGateway
-    from ledgerfed.node.federation_file import read_federation_file, write_federation_file
+    from ledgerfed.membership.federation_file import read_federation_file, write_federation_file
     from ledgerfed.protocol.versions import NEWEST_CONTRACT
+    from ledgerfed.runtime import moving
+    from ledgerfed.runtime.first_directory import FIRST_LOCK, first_lock
+    from ledgerfed.runtime.workspace import chain_of
     from ledgerfed.store import open_store
 
     old = require_founded(directory, rpc)
@@ -96,8 +96,8 @@ def _given(path: Path | None, old: FederationFile, directory: Path) -> tuple[Pat
     Raises:
         ConfigurationError: the file that was named is another federation's.
     """
-    from ledgerfed.cli.moving import continues
-    from ledgerfed.node.federation_file import read_federation_file
+    from ledgerfed.membership.federation_file import read_federation_file
+    from ledgerfed.runtime.moving import continues
 
     if path is None and (_demo_seed(directory) is not None or not DEFAULT_FEDERATION.exists()):
         return None, old
@@ -115,8 +115,8 @@ def _given(path: Path | None, old: FederationFile, directory: Path) -> tuple[Pat
 
 def _payer(directory: Path, keystore: Path | None, password_file: Path | None) -> Signer:
     """Return who pays for the new contract; a demonstration has keys of its own."""
-    from ledgerfed.cli.signing import open_signer
     from ledgerfed.ledger.keys import demo_key
+    from ledgerfed.runtime.signing import open_signer
 
     seed = _demo_seed(directory)
     return (

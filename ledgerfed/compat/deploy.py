@@ -13,7 +13,6 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.config import mined_keys
 from ledgerfed.cli.output import emit
-from ledgerfed.cli.signing import open_signer
 from ledgerfed.compat.federation_options import (
     DEFAULT_FEDERATION,
     FederationPath,
@@ -25,11 +24,12 @@ from ledgerfed.compat.notes import note
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.network.peer import Peer, link_url
 from ledgerfed.protocol.hashing import from_hex, to_hex
+from ledgerfed.runtime.signing import open_signer
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.keys import Signer
     from ledgerfed.ledger.transactions import MinedTransaction
-    from ledgerfed.node.federation_file import FederationFile
+    from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.protocol.configuration import FederationConfig, Windows
 
 MAX_MEMBERS_DEPTH: Final = 10
@@ -65,7 +65,7 @@ def deploy(
 
     Example: ledgerfed deploy --rpc http://127.0.0.1:8545 --member 0x…=http://127.0.0.1:9100 … --fund
     """
-    from ledgerfed.node.federation_file import require_members, write_federation_file
+    from ledgerfed.membership.federation_file import require_members, write_federation_file
 
     note("`ledgerfed deploy`", "`ledgerfed init` and `ledgerfed up`")
     if os.path.lexists(federation):  # so no input is written over either
@@ -95,7 +95,7 @@ def _found(
 ) -> tuple[FederationFile, MinedTransaction]:
     from ledgerfed.ledger import deployment
     from ledgerfed.ledger.gateway import LedgerGateway
-    from ledgerfed.node.federation_file import FederationFile
+    from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.protocol.reputation import reputation_tree
 
     addresses, model = tuple(peer.address for peer in peers), config.genesis_model().hash()

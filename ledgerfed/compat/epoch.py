@@ -40,9 +40,9 @@ def epoch_show(
 
     Example: ledgerfed epoch show --rpc http://127.0.0.1:8545
     """
-    from ledgerfed.cli.workspace import connect
     from ledgerfed.ledger.views import Notice
-    from ledgerfed.node.federation_file import read_federation_file
+    from ledgerfed.membership.federation_file import read_federation_file
+    from ledgerfed.runtime.workspace import connect
 
     note("`ledgerfed epoch show`", "/v1/federations/0x…/epochs of `ledgerfed serve`")
     ledger = connect(rpc, read_federation_file(federation))
@@ -88,7 +88,7 @@ def epoch_propose(
 
     Example: ledgerfed epoch propose next.json --rpc http://127.0.0.1:8545 --keystore owner.json
     """
-    from ledgerfed.node.federation_file import read_federation_file
+    from ledgerfed.membership.federation_file import read_federation_file
 
     note("`ledgerfed epoch propose`", "`ledgerfed config propose`")
     after = read_federation_file(following)
@@ -111,7 +111,7 @@ def epoch_open(
 
     Example: ledgerfed epoch open next.json --rpc http://127.0.0.1:8545 --keystore key.json
     """
-    from ledgerfed.node.federation_file import read_federation_file
+    from ledgerfed.membership.federation_file import read_federation_file
 
     note("`ledgerfed epoch open`", "a running node, which opens the epoch by itself")
     after = read_federation_file(following)

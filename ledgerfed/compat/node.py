@@ -8,7 +8,6 @@ from typing import Annotated
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.signing import open_signer
 from ledgerfed.compat.federation_options import (
     DEFAULT_FEDERATION,
     FederationPath,
@@ -17,6 +16,7 @@ from ledgerfed.compat.federation_options import (
     Rpc,
 )
 from ledgerfed.compat.notes import note
+from ledgerfed.runtime.signing import open_signer
 
 
 def node(
@@ -53,11 +53,11 @@ def node(
     Example: ledgerfed node --rpc http://127.0.0.1:8545 --keystore key.json --panel load.csv
     """
     note("`ledgerfed node`", "`ledgerfed up` or `ledgerfed join` for a new federation")
-    from ledgerfed.cli.node import Equipment, Run, following_files
     from ledgerfed.compat.node_rows import read_rows
     from ledgerfed.compat.node_start import own_place, run_in
+    from ledgerfed.membership.federation_file import read_federation_file
     from ledgerfed.models import load_family
-    from ledgerfed.node.federation_file import read_federation_file
+    from ledgerfed.runtime.node import Equipment, Run, following_files
 
     file, run = read_federation_file(federation), Run(rounds, poll, following=tuple(following or ()))
     files = (file, *following_files(run, file))

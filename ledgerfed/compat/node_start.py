@@ -15,19 +15,11 @@ from typing import Final
 
 import typer
 
-from ledgerfed.cli import moving
-from ledgerfed.cli.first_directory import first_lock
-from ledgerfed.cli.home import EARLIER, founded, held
-from ledgerfed.cli.node import Equipment, Run, checked_members, run_node
 from ledgerfed.cli.output import emit
-from ledgerfed.cli.telling import Teller
-from ledgerfed.cli.workspace import connect
+from ledgerfed.cli.progress import Teller
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import require_spared
-from ledgerfed.network import peers_note
-from ledgerfed.network.peer import TCP, TLS, Peer
-from ledgerfed.node.context import Progress
-from ledgerfed.node.federation_file import (
+from ledgerfed.membership.federation_file import (
     FOUNDED,
     FederationFile,
     own_index,
@@ -35,8 +27,16 @@ from ledgerfed.node.federation_file import (
     read_federation_file,
     write_federation_file,
 )
+from ledgerfed.network import peers_note
+from ledgerfed.network.peer import TCP, TLS, Peer
+from ledgerfed.node.context import Progress
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.runtime import moving
+from ledgerfed.runtime.directory import EARLIER, founded, held
+from ledgerfed.runtime.first_directory import first_lock
+from ledgerfed.runtime.node import Equipment, Run, checked_members, run_node
+from ledgerfed.runtime.workspace import connect
 from ledgerfed.store import chain_place, open_store
 from ledgerfed.store.directory_version import MARKER
 from ledgerfed.store.workspace import DATABASE_FILE

@@ -12,17 +12,17 @@ from typing import TYPE_CHECKING, Any
 import typer
 
 from ledgerfed.cli import config
-from ledgerfed.cli.home import KEY
-from ledgerfed.cli.signing import KEY_VARIABLE, open_signer
 from ledgerfed.compat.federation_options import DEFAULT_FEDERATION, DEFAULT_OWNER, HiddenPath, names_directory
 from ledgerfed.compat.notes import note
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.protocol.hashing import from_hex
+from ledgerfed.runtime.directory import KEY
+from ledgerfed.runtime.signing import KEY_VARIABLE, open_signer
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
     from ledgerfed.ledger.keys import Signer
-    from ledgerfed.node.federation_file import FederationFile
+    from ledgerfed.membership.federation_file import FederationFile
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +38,7 @@ class Sender:
     @contextmanager
     def connected(self) -> Iterator[tuple[FederationFile, LedgerGateway, Signer]]:
         """Yield what `cli.config.owned` yields for a node's directory."""
-        from ledgerfed.node.federation_file import read_federation_file
+        from ledgerfed.membership.federation_file import read_federation_file
 
         file, signer = read_federation_file(self.federation), open_signer(self.keystore, self.password_file)
         with config.owned_contract(self.rpc, file, signer, self.directory) as ledger:

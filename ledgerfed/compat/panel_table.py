@@ -3,7 +3,7 @@
     time,load,weather/temperature,weather/wind,calendar/holiday
     2026-01-01T00:00:00,41.5,3.2,,1
 
-Today's reader (`datasets.member`) finds columns, leaves out unusual values and wants every channel. This
+Today's reader (`tables.member`) finds columns, leaves out unusual values and wants every channel. This
 layout is taken as it is written, so that a node trains on the rows that it trained on before. Rules:
 - the first column is `time`: ISO 8601 in UTC, `Z` or nothing behind it, increasing, on the grid of the basis;
 - the column named as the basis' target holds it, in the basis' unit; a column `modality/channel` holds a

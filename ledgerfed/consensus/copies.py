@@ -1,7 +1,7 @@
 """Finds updates that are copies of another member's, or of its data (gate V6); the first author's stays.
 
 Rules:
-- `consensus.likeness` decides which updates show the same data;
+- `consensus.similarity` decides which updates show the same data;
 - of updates in one round whose coefficients agree to within `ring_distance`, whatever data they claim, one
   counts. With rows of their own members never agree so closely, but projected models do; 0 turns this rule
   off;
@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ledgerfed.aggregation.space import Contribution
-from ledgerfed.consensus.likeness import Alike
+from ledgerfed.consensus.similarity import Alike
 
 
 @dataclass(frozen=True, slots=True, eq=False)

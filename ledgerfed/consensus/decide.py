@@ -25,7 +25,7 @@ from ledgerfed.consensus.history import shown_openings
 from ledgerfed.consensus.regret import quality, regret, share, usual_score
 from ledgerfed.consensus.scores import ScorerWeights, counted_scores, scorers, validated, weigh_scorers
 from ledgerfed.consensus.stability import stabilise
-from ledgerfed.consensus.standing import Standing, standings, weights
+from ledgerfed.consensus.weights import Standing, standings, weights
 from ledgerfed.errors import InvalidValueError, RoundAbortedError
 from ledgerfed.protocol.manifest import Drift, Outcome, Reason, Scorer, Verdict
 from ledgerfed.protocol.model import GlobalModel

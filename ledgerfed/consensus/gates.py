@@ -24,7 +24,7 @@ from ledgerfed.aggregation.space import SPACES, Contribution, Space, expand
 from ledgerfed.consensus.authenticate import culprits, effective_leaves, equivocators
 from ledgerfed.consensus.claims import are_consistent, claims_of
 from ledgerfed.consensus.copies import Copied, Shown, find_copies, find_rings
-from ledgerfed.consensus.likeness import Likeness, ProbeLikeness
+from ledgerfed.consensus.similarity import Likeness, ProbeLikeness
 from ledgerfed.consensus.stability import is_stable, largest_coefficient
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig

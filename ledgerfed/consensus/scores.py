@@ -2,7 +2,7 @@
 
 Rules:
 - a validator's score of its own update does not count, nor do those of colluders and outliers
-  (`consensus.conduct`);
+  (`consensus.collusion`);
 - a score counts twice if its author's reputation as a validator is at least COUNTS_TWICE, once from
   COUNTS_ONCE on (a newcomer has exactly that), else not at all. It is repeated as often in the list of
   scores, so the lower median of the list is the weighted one, and the contract can check it from the list
@@ -24,7 +24,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from ledgerfed.consensus import reputation as rule
-from ledgerfed.consensus.conduct import has_revealed, scores_of, suspects
+from ledgerfed.consensus.collusion import has_revealed, scores_of, suspects
 from ledgerfed.consensus.gates import RoundInput
 from ledgerfed.protocol.manifest import MAX_VOICE, Conduct, Scorer, Verdict
 from ledgerfed.protocol.reputation import Reputation

@@ -11,6 +11,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.datasets.episodes import Recording, join_episodes
+from ledgerfed.series.frequency import HOUR
 from ledgerfed.series.panel import Panel
 
 FILE: Final = Path(__file__).parent / "data/physionet.npz"
@@ -21,7 +22,6 @@ MISSING: Final = -(2**31)
 """The stored value for a missing reading."""
 PATIENTS: Final = 163
 HOURS: Final = 48
-HOUR: Final = 3_600
 TARGET: Final = "HR"
 
 # fmt: off

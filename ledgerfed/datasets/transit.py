@@ -11,13 +11,13 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.exchange.basis import Basis, ChannelTerm
+from ledgerfed.series.frequency import DAY
 from ledgerfed.series.panel import Modality, Panel
 
 FILE: Final = Path(__file__).parent / "data/chicago.npz"
 """What `python -m studies.sources.chicago` makes."""
 SCALE: Final = 10_000
 """Riders and weather are stored as integers, rounded to four decimals."""
-DAY: Final = 86_400
 
 # fmt: off
 STATIONS: Final = (

@@ -28,12 +28,11 @@ from ledgerfed.datasets.transit import TRANSIT_BASIS, load_transit
 from ledgerfed.errors import NotFoundError
 from ledgerfed.evaluation.one_step import ONE_STEP_MODELS, one_step_errors
 from ledgerfed.exchange.basis import HELD, MICRO, STANDARD, Basis, ChannelTerm
+from ledgerfed.forecasting.ensemble import trained
+from ledgerfed.forecasting.predict import forecast
+from ledgerfed.forecasting.result import Forecast
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.node import UpdateMaker, honest_update
-from ledgerfed.node.forecasting import trained
-from ledgerfed.node.forecasts import Forecast, forecast
-from ledgerfed.node.terms import configuration
-from ledgerfed.node.walk import LocalModel
+from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.score import ONE
@@ -41,6 +40,8 @@ from ledgerfed.series import Panel, Split, Window, split
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.simulation.backtest import MODELS, backtest
 from ledgerfed.simulation.federation import Member
+from ledgerfed.training.local import LocalModel
+from ledgerfed.training.update import UpdateMaker, honest_update
 
 NODES: Final = 8
 FAMILIES: Final = ("ar", "arx", "arma", "local_level")

@@ -15,8 +15,8 @@ from matplotlib.figure import Figure
 
 from ledgerfed.evaluation.pieces import Piece
 from ledgerfed.evaluation.tables import Case, find_cases
-from ledgerfed.node.pretrained import place
-from ledgerfed.simulation.worth import ALONE, NAIVE, OWN, POOLED, PRETRAINED, TOGETHER
+from ledgerfed.forecasting.zero_shot import place
+from ledgerfed.simulation.comparison import ALONE, NAIVE, OWN, POOLED, PRETRAINED, TOGETHER
 
 RIVALS: Final = {
     OWN: "best own model",

@@ -2,7 +2,7 @@
 
 Rules:
 - the columns stand in this order: the target's past, channel terms, calendar terms, intercept;
-- the target's past is some of its lags, for a model of the next row, or the columns of `exchange.ahead`, for
+- the target's past is some of its lags, for a model of the next row, or the columns of `exchange.direct`, for
   a model of any row up to a day ahead;
 - the document contains everything that gives a column its meaning, in integers and strings only; its hash is
   the basis id, the schema of every update on it;
@@ -19,7 +19,7 @@ from dataclasses import dataclass, fields, replace
 from typing import Any
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange.ahead import COLUMNS
+from ledgerfed.exchange.direct import COLUMNS
 from ledgerfed.protocol.canonical import document_hash, parse_canonical
 from ledgerfed.protocol.hashing import require_range
 
@@ -131,7 +131,7 @@ class Basis:
     With `logarithm`, members take the target in logarithms (`series.standardise`), and cannot fix its units.
 
     With `ahead`, the number of rows in a day, there are no lags: each row is forecast from 1 to `ahead` rows
-    before, on the columns of `exchange.ahead`, so that the model forecasts every horizon directly.
+    before, on the columns of `exchange.direct`, so that the model forecasts every horizon directly.
     """
 
     target: str

@@ -15,8 +15,8 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange.ahead import columns_ahead, leads, weights
 from ledgerfed.exchange.basis import AGE, ANY, CYCLES, MEAN, MICRO, OBSERVED, STANDARD, Basis, ChannelTerm
+from ledgerfed.exchange.direct import columns_ahead, leads, weights
 from ledgerfed.series.arrays import Booleans, Floats, Times
 from ledgerfed.series.panel import Panel
 from ledgerfed.series.split import Window

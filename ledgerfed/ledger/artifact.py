@@ -21,7 +21,7 @@ ARTIFACT_NAME = "RoundLedger.json"
 
 @dataclass(frozen=True, slots=True)
 class Artifact:
-    """The file that `tests/contracts/write_artifact.py` writes; its fields are explained there."""
+    """The file that `scripts/write_artifact.py` writes; its fields are explained there."""
 
     abi: tuple[dict[str, Any], ...]
     creation_code: bytes

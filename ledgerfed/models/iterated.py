@@ -23,7 +23,7 @@ class System:
     """The variables of a basis: `variable[c]` and `lag[c]` say which one column c holds, and how old it is.
 
     Variable 0 is the target, the others are the lagged channel terms in the order of their first columns. A
-    column that is known ahead, or is no plain lag (`exchange.ahead`), has the variable -1.
+    column that is known ahead, or is no plain lag (`exchange.direct`), has the variable -1.
     """
 
     variable: tuple[int, ...]

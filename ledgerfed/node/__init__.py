@@ -1,12 +1,12 @@
 """The program of one member's node: training, validating, relaying, forecasting."""
 
+from ledgerfed.membership.federation_file import FederationFile, read_federation_file, write_federation_file
 from ledgerfed.node.agent import NodeAgent, run_rounds
 from ledgerfed.node.context import Ports, Progress
-from ledgerfed.node.federation_file import FederationFile, read_federation_file, write_federation_file
-from ledgerfed.node.own_rows import Reading
 from ledgerfed.node.service import NodeService
-from ledgerfed.node.trainer import TrainingContext, UpdateMaker, honest_update
 from ledgerfed.released import keep_released
+from ledgerfed.training.local import Reading
+from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update
 
 __all__ = [
     "FederationFile",

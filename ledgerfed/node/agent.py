@@ -10,21 +10,21 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 
 from ledgerfed.errors import ConflictError, NotFoundError, TransactionRevertedError, WaitTimeoutError
+from ledgerfed.forecasting.personalisation import personalise
 from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.membership.federation_file import Validators
 from ledgerfed.models import Family
 from ledgerfed.node.challenger import Challenger
 from ledgerfed.node.context import NodeContext, Ports, Progress, SilentError
-from ledgerfed.node.federation_file import Validators
+from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.messages import Statement
-from ledgerfed.node.news import News
-from ledgerfed.node.own_rows import OwnRows, Reading
+from ledgerfed.node.min_cohort import SeriesBehind
 from ledgerfed.node.recovery import Recovery
 from ledgerfed.node.relayer import Relayer
-from ledgerfed.node.series_behind import SeriesBehind
+from ledgerfed.node.round_trigger import News
 from ledgerfed.node.statements import Statements
-from ledgerfed.node.trainer import Trainer, UpdateMaker, honest_update
+from ledgerfed.node.trainer import Trainer
 from ledgerfed.node.validator import Validator
-from ledgerfed.node.walk import LocalModel, personalise
 from ledgerfed.node.witnesses import Witnesses, settled_transcript
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
@@ -34,6 +34,8 @@ from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.rounds import CertifiedRound
 from ledgerfed.series.arrays import Floats
+from ledgerfed.training.local import LocalModel, Reading
+from ledgerfed.training.update import UpdateMaker, honest_update
 
 
 class NodeAgent:

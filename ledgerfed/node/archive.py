@@ -7,15 +7,14 @@ from functools import lru_cache
 
 from ledgerfed.consensus import PastUpdate
 from ledgerfed.consensus.history import authors_of_copies, held_openings, past_updates
-from ledgerfed.node import walk
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.model import GlobalModel, adopt_model
 from ledgerfed.protocol.reputation import NEWCOMER, Reputation
 from ledgerfed.replay import FederationState
 
-_read_model = lru_cache(maxsize=16)(walk.adopt_model)
+_read_model = lru_cache(maxsize=16)(adopt_model)
 _read_config = lru_cache(maxsize=16)(FederationConfig.from_bytes)
 _read_manifest = lru_cache(maxsize=16)(Manifest.from_bytes)
 _read_evidence = lru_cache(maxsize=16)(RoundEvidence.from_bytes)

@@ -27,6 +27,7 @@ from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.transactions import MinedTransaction
 from ledgerfed.node.archive import Archive
 from ledgerfed.node.chain_reader import followed, read_new, require_known, require_member
+from ledgerfed.node.evidence_pool import Notebook, Signed, digest_of
 from ledgerfed.node.messages import (
     ANYBODY,
     BLOB,
@@ -40,7 +41,6 @@ from ledgerfed.node.messages import (
     TOPICS,
     Statement,
 )
-from ledgerfed.node.notebook import Notebook, Signed, digest_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak, to_hex, word

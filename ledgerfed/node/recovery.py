@@ -26,8 +26,8 @@ from typing import TYPE_CHECKING
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.node.context import NodeContext
+from ledgerfed.node.local_data import SEEN
 from ledgerfed.node.messages import WORD, Statement
-from ledgerfed.node.own_rows import SEEN
 from ledgerfed.node.relayer import acknowledged
 from ledgerfed.node.trainer import COMMIT
 from ledgerfed.node.validator import SCORES, SIGNED

@@ -15,13 +15,13 @@ from collections.abc import Iterator
 from ledgerfed.consensus.authenticate import score_root, seal_root
 from ledgerfed.consensus.history import held_indices
 from ledgerfed.ledger.transactions import MinedTransaction
-from ledgerfed.node import walk
 from ledgerfed.node.context import NodeContext
+from ledgerfed.node.evidence_pool import UNSIGNED, Notebook
 from ledgerfed.node.messages import RECEIPT, Statement
-from ledgerfed.node.notebook import UNSIGNED, Notebook
 from ledgerfed.node.validator import Validator
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
+from ledgerfed.protocol.manifest import certified_transcript
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 
 SEAL, ANCHOR, SENT = "seal", "anchor", "sent certificate"
@@ -169,7 +169,7 @@ class Relayer:
         outcome = self._validator.outcome
         if outcome is None:
             return
-        signatures = node.notebook.signatures(walk.certified_transcript(outcome, view.transcript))
+        signatures = node.notebook.signatures(certified_transcript(outcome, view.transcript))
         if len(signatures) < node.config.quorum:
             return
         chosen = b"".join(list(signatures.values())[: node.config.quorum])

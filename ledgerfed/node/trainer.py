@@ -3,21 +3,18 @@
 from __future__ import annotations
 
 import struct
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 
 from ledgerfed.consensus import PastUpdate
 from ledgerfed.consensus.gates import refusal
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
-from ledgerfed.node import walk
 from ledgerfed.node.context import NodeContext
+from ledgerfed.node.evidence_pool import UNSIGNED
+from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.messages import PAYLOAD
-from ledgerfed.node.notebook import UNSIGNED
-from ledgerfed.node.own_rows import OwnRows
-from ledgerfed.node.series_behind import SeriesBehind
+from ledgerfed.node.min_cohort import SeriesBehind
 from ledgerfed.node.statements import Statements
-from ledgerfed.node.walk import LocalModel, PreparedSeries
 from ledgerfed.node.witnesses import Witnesses
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
 from ledgerfed.protocol.hashing import to_hex
@@ -26,39 +23,11 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update, encode_update, update_hash
 from ledgerfed.protocol.score import ONE
 from ledgerfed.replay.events import Sealed
+from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update, notices_drift
 
 COMMIT, DRAFT = "commit", "draft"
 _BOUND = struct.Struct("<32sQ")
 """The header of a draft, before the payload: base model and sample count, which the leaf binds."""
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class TrainingContext:
-    """Everything that the update of one series may be made from; the node sends the sum over its series.
-
-    `history` holds the updates that nodes published in earlier rounds. `drift`: the node's detectors fired;
-    `forgets`: because of this or the federation's drift, old rows count for less.
-    """
-
-    prepared: PreparedSeries
-    local: LocalModel
-    base: GlobalModel
-    round: int
-    index: int
-    history: tuple[PastUpdate, ...]
-    drift: bool = False
-    forgets: bool = False
-
-
-UpdateMaker = Callable[[TrainingContext], Update]
-"""How a node turns a series and its local model into an update; an honest node uses `honest_update`."""
-
-
-def honest_update(context: TrainingContext) -> Update:
-    """Return the update of an honest node."""
-    return walk.make_update(
-        context.prepared, context.local, context.base, context.drift, forgets=context.forgets
-    )
 
 
 @dataclass(eq=False)
@@ -171,7 +140,7 @@ class Trainer:
         """Return each series' name and update; a series whose update does not fit a payload is left out."""
         node, view = self._node, self._node.view
         declared, fits = self._drift_declared(), self._rows.fits()
-        alarms = [walk.notices_drift(prepared, base) for prepared, _ in fits]
+        alarms = [notices_drift(prepared, base) for prepared, _ in fits]
         # as large a share of the series as, among members, declares a drift
         drift = any(alarms) and sum(alarms) * ONE >= node.config.gates.drift_share * len(alarms)
         if drift:

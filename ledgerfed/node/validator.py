@@ -2,7 +2,7 @@
 
 Rules:
 - scores are committed before any is revealed (threat V1); a validator with too few series gives none
-  (`node.series_behind`);
+  (`node.min_cohort`);
 - while fewer than a quorum of validators are here, no scores can be anchored, so a validator goes on waiting
   for missing updates, but only until the last eighth of the window (threat N6);
 - one certificate per scored transcript; its evidence is in the journal before the signature leaves, so after
@@ -23,18 +23,18 @@ from __future__ import annotations
 from ledgerfed.consensus import authenticate, decide
 from ledgerfed.consensus.history import held_openings
 from ledgerfed.errors import InvalidValueError, NotFoundError, RoundAbortedError, VerificationError
-from ledgerfed.node import walk
 from ledgerfed.node.context import NodeContext
+from ledgerfed.node.evidence_pool import UNSIGNED
+from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.messages import SIGNATURE, Statement
-from ledgerfed.node.notebook import UNSIGNED
-from ledgerfed.node.own_rows import OwnRows
-from ledgerfed.node.series_behind import blurred
+from ledgerfed.node.min_cohort import blurred
 from ledgerfed.protocol.evidence import RoundEvidence, SignedScoreCommitment
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.manifest import Outcome
+from ledgerfed.protocol.manifest import Outcome, certified_transcript
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.typed_data import certificate_digest
+from ledgerfed.training.scoring import give_verdicts
 
 SCORES, CERTIFICATE, SIGNED = "scores", "certificate", "signed certificate"
 """Journal steps: `SIGNED` refers to the transcript that was signed, `CERTIFICATE` to the one before it."""
@@ -66,7 +66,7 @@ class Validator:
         """Return the outcomes of the proposals judged so far, by the transcript that each leads to."""
         t = self._node.view.transcript
         known = self._decided.values() if self._scored_at == t else ()
-        return {walk.certified_transcript(outcome, t): outcome for outcome in known if outcome is not None}
+        return {certified_transcript(outcome, t): outcome for outcome in known if outcome is not None}
 
     def while_sealed(self) -> None:
         """Commit to scores once every update has arrived or time is up; without rows there are none."""
@@ -111,7 +111,7 @@ class Validator:
         evidence = node.notebook.evidence()
         held = {o.update_hash for o in evidence.openings if node.has_payload(o.update_hash)}
         indices = frozenset(o.index for o in evidence.openings if o.update_hash in held)
-        scores = walk.give_verdicts(self._rows.series, node.index, node.round_input(evidence, held), indices)
+        scores = give_verdicts(self._rows.series, node.index, node.round_input(evidence, held), indices)
         if node.config.min_series > 1:
             scores = blurred(scores, node.index, node.secret_salt("blur"))
         vector = ScoreVector(view.round, node.index, scores, node.secret_salt("scores"))
@@ -160,7 +160,7 @@ class Validator:
             self._certify(proposal, outcome)
 
     def _is_vouched_for(self, outcome: Outcome) -> bool:
-        after = walk.certified_transcript(outcome, self._node.view.transcript)
+        after = certified_transcript(outcome, self._node.view.transcript)
         return len(self._node.notebook.signatures(after)) > self._node.config.faults
 
     def _decide(self, digest: bytes, proposal: RoundEvidence) -> Outcome | None:
@@ -200,7 +200,7 @@ class Validator:
         key = f"signature after {to_hex(view.transcript)}"
         if not node.is_due(key):
             return
-        after = walk.certified_transcript(outcome, view.transcript)
+        after = certified_transcript(outcome, view.transcript)
         digest = certificate_digest(view.federation, view.round, after)
         signature = node.remembered(SIGNED, after, lambda: node.ports.signer.sign_digest(digest))
         statement = Statement(view.round, node.index, node.index, after, signature)

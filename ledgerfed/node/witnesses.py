@@ -21,8 +21,8 @@ from functools import partial
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, shown_url
+from ledgerfed.membership.federation_file import Validators
 from ledgerfed.node.context import NodeContext
-from ledgerfed.node.federation_file import Validators
 from ledgerfed.node.messages import SETTLED
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.transcript import Phase

@@ -20,6 +20,7 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.reputation import Reputation, reputation_tree, result_hash
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.transition import Certify
 
 MAX_VOICE = 2
 """The largest weight of a scorer."""
@@ -231,3 +232,9 @@ class Manifest(Document):
             raise InvalidValueError("a manifest has one verdict per registry index, in order")
         if any(a.index >= b.index for a, b in pairwise(self.scorers)):
             raise InvalidValueError("the scorers of a manifest ascend")
+
+
+def certified_transcript(outcome: Outcome, scored_at: bytes) -> bytes:
+    """Return the transcript t' that the outcome leads to from the scored transcript."""
+    manifest = outcome.manifest().hash()
+    return Certify(outcome.round, manifest, outcome.model.hash(), outcome.reputation_root).after(scored_at)

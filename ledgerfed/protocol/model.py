@@ -5,7 +5,7 @@ from __future__ import annotations
 import struct
 from dataclasses import dataclass
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.hashing import keccak, require_hash, require_range
 from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH, row_start
@@ -100,3 +100,13 @@ def decode_model(data: bytes) -> GlobalModel:
         raise InvalidValueError(f"a model of width {d} has {size} bytes, got {len(data)}")
     theta = FixedVector.from_bytes(data[_HEADER.size : split], t_scale)
     return GlobalModel(schema, contributors, theta, FixedVector.from_bytes(data[split:], p_scale), kind)
+
+
+def adopt_model(data: bytes, certified: bytes) -> GlobalModel:
+    """Decode the certified global model; VerificationError: it is another one."""
+    model = decode_model(data)
+    if model.hash() != certified:
+        raise VerificationError(
+            f"the model hashes to 0x{model.hash().hex()}, the ledger certified 0x{certified.hex()}"
+        )
+    return model

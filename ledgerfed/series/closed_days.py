@@ -20,9 +20,9 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.series.arrays import Booleans, Floats, Integers, Times
+from ledgerfed.series.frequency import DAY
 from ledgerfed.series.panel import Panel, align
 
-DAY: Final = 86_400
 WEEKS: Final = 8
 FEWEST_WEEKS: Final = 4
 CHANCE: Final = 1e-4

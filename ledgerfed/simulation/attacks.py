@@ -7,8 +7,8 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from ledgerfed.exchange import Information, dequantise, model_to_theta, quantise
-from ledgerfed.node import TrainingContext, honest_update
 from ledgerfed.protocol.payload import Update
+from ledgerfed.training.update import TrainingContext, honest_update
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,17 +7,18 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.datasets.frame import Columns
 from ledgerfed.exchange import Basis
-from ledgerfed.node.added_models import added_models
-from ledgerfed.node.forecast_table import forecast_columns
-from ledgerfed.node.forecasting import Forecaster
-from ledgerfed.node.forecasts import Forecast, Forecasts, forecast_all, newest
-from ledgerfed.node.founding.decisions import FEWEST_MEMBERS
-from ledgerfed.node.terms import season
+from ledgerfed.forecasting.ensemble import Forecaster
+from ledgerfed.forecasting.frame import forecast_columns
+from ledgerfed.forecasting.plugins import added_models
+from ledgerfed.forecasting.predict import forecast_all, newest
+from ledgerfed.forecasting.result import Forecast, Forecasts
+from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
+from ledgerfed.series.frequency import season
+from ledgerfed.tables.frame import Columns
 
 LEAST_TESTED: Final = 60
 MODELS: Final = ("naive", "alone", "together")

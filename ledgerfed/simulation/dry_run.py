@@ -11,15 +11,7 @@ from dataclasses import replace
 from ledgerfed.consensus import PastUpdate, RoundInput, decide
 from ledgerfed.consensus.history import authors_of_copies, past_updates
 from ledgerfed.errors import RoundAbortedError
-from ledgerfed.node import TrainingContext, UpdateMaker, honest_update
-from ledgerfed.node.walk import (
-    Commitment,
-    LocalModel,
-    PreparedSeries,
-    give_verdicts,
-    make_leaf,
-    notices_drift,
-)
+from ledgerfed.protocol.commitment import Commitment, make_leaf
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment
 from ledgerfed.protocol.federation import Federation
@@ -29,6 +21,9 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
+from ledgerfed.training.local import LocalModel, PreparedSeries
+from ledgerfed.training.scoring import give_verdicts
+from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update, notices_drift
 
 NOWHERE = Federation(1, b"\x01" * 20)
 _UNSIGNED = bytes(SIGNATURE_BYTES)

@@ -17,30 +17,23 @@ from ledgerfed.ledger.funding import grant
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.models import load_family
-from ledgerfed.network import InProcessTransport, Peer
-from ledgerfed.node import (
-    NodeAgent,
-    Ports,
-    Progress,
-    Reading,
-    UpdateMaker,
-    honest_update,
-    run_rounds,
-)
-from ledgerfed.node.federation_file import (
+from ledgerfed.membership.federation_file import (
     FOUNDED,
     FederationFile,
     read_federation_file,
     write_federation_file,
 )
+from ledgerfed.models import load_family
+from ledgerfed.network import InProcessTransport, Peer
+from ledgerfed.node import NodeAgent, Ports, Progress, run_rounds
 from ledgerfed.node.service import documents_of
-from ledgerfed.node.walk import prepare
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.series import Panel, Split
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_place import remember_chain
+from ledgerfed.training.local import Reading, prepare
+from ledgerfed.training.update import UpdateMaker, honest_update
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -13,17 +13,17 @@ import numpy as np
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, RoundAbortedError
 from ledgerfed.exchange import Basis
-from ledgerfed.node import UpdateMaker, honest_update
-from ledgerfed.node.forecasting import Forecaster, forecaster, own_family, prepare_and_fit, windows
-from ledgerfed.node.founding.decisions import FEWEST_MEMBERS
-from ledgerfed.node.short_series import fewest_values
-from ledgerfed.node.terms import configuration
-from ledgerfed.node.walk import LocalModel, PreparedSeries
+from ledgerfed.forecasting.cold_start import fewest_values
+from ledgerfed.forecasting.ensemble import Forecaster, forecaster
+from ledgerfed.membership.defaults import configuration
+from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.simulation.dry_run import DryRun
+from ledgerfed.training.local import LocalModel, PreparedSeries, own_family, prepare_and_fit, windows
+from ledgerfed.training.update import UpdateMaker, honest_update
 
 NAME: Final = "simulation"
 _Decided = tuple[GlobalModel, tuple[Manifest, ...], tuple[str, ...]]
@@ -104,8 +104,8 @@ def _on_ledger(
     on_progress: Callable[[str], None],
 ) -> _Decided:
     from ledgerfed.ledger.keys import demo_key
+    from ledgerfed.runtime.devnet import own_chain
     from ledgerfed.simulation.federation import Member, simulated_nodes
-    from ledgerfed.simulation.own_chain import own_chain
 
     if len(panels) < FEWEST_MEMBERS:
         raise InvalidValueError(

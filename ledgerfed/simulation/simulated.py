@@ -19,25 +19,27 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from ledgerfed.datasets.frame import KNOWN, Columns, SeriesTable, joined, read_series
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.exchange.basis import ANY, HELD, ChannelTerm
+from ledgerfed.exchange.features import shared_columns
 from ledgerfed.files import require_spared
-from ledgerfed.node import UpdateMaker
-from ledgerfed.node.added_models import added_models, model_files
-from ledgerfed.node.forecast_table import forecast_columns
-from ledgerfed.node.forecasts import Forecasts, checked_levels, forecast_all, newest
-from ledgerfed.node.founding.decisions import FEWEST_MEMBERS
-from ledgerfed.node.founding.logarithm import in_logarithms, suits_logarithm
-from ledgerfed.node.terms import season, shared_columns
+from ledgerfed.forecasting.frame import forecast_columns
+from ledgerfed.forecasting.plugins import added_models, model_files
+from ledgerfed.forecasting.predict import checked_levels, forecast_all, newest
+from ledgerfed.forecasting.result import Forecasts
+from ledgerfed.membership.log_transform import in_logarithms, suits_logarithm
+from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.series import Panel
+from ledgerfed.series.frequency import season
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.simulation.backtest import backtest, most_tested, windows
+from ledgerfed.simulation.comparison import NO_DIFFERENCE, Worth, against_rivals, places
 from ledgerfed.simulation.frames import Frames
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.rounds import Played, play
-from ledgerfed.simulation.worth import NO_DIFFERENCE, Worth, against_rivals, places
+from ledgerfed.tables.frame import KNOWN, Columns, SeriesTable, joined, read_series
+from ledgerfed.training.update import UpdateMaker
 
 if TYPE_CHECKING:
     from matplotlib.figure import Figure
@@ -67,7 +69,7 @@ def simulate(
 
     With fewer than four series, which make no federation, each is forecast by a model of its own.
     Args:
-        df: a pandas, polars or pyarrow frame with one row per series and time (`datasets.frame` has the
+        df: a pandas, polars or pyarrow frame with one row per series and time (`tables.frame` has the
             rules).
         h: how many rows ahead to forecast.
         hostile: members that attack, by name, and how: "sign flip" or "free rider".
@@ -317,7 +319,7 @@ class Simulation:
 
         ConfigurationError: `path` is the file of a model that the forecasts use.
         """
-        from ledgerfed.simulation.picture import draw, saved_as
+        from ledgerfed.simulation.plots import draw, saved_as
 
         if isinstance(path, str | Path):  # matplotlib takes open files, too
             require_spared(model_files(), [saved_as(Path(path))])

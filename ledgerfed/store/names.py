@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 FOUNDED: Final = "founded.json"
-"""The federation file in a workspace (`node.federation_file`)."""
+"""The federation file in a workspace (`membership.federation_file`)."""
 
 
 def read_names(directory: Path) -> tuple[str, ...]:

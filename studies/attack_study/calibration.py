@@ -20,9 +20,9 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.aggregation.information import ROW_SCALE, ExactInformation, distance, pool, solve
-from ledgerfed.node.walk import make_update
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.score import ONE
+from ledgerfed.training.update import make_update
 from studies.attack_study.nodes import MOST_HOSTILE, SCENARIOS, Federation, find_scenario, load
 from studies.hostile import dry_rounds
 

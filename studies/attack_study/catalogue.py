@@ -12,9 +12,9 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.errors import NotFoundError
-from ledgerfed.node import honest_update
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series.arrays import Floats
+from ledgerfed.training.update import honest_update
 from studies.attacks.claims import Inflated, TinyClaim
 from studies.attacks.coefficients import (
     AlongSpread,

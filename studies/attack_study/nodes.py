@@ -17,12 +17,12 @@ from typing import Final
 from ledgerfed.datasets.episodes import episodes
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.evaluation.demo import HEALTH, INDUSTRY, TRANSIT, DemoScenario, demo_config
+from ledgerfed.membership.defaults import PRECISION_SCALE
 from ledgerfed.models import load_family
-from ledgerfed.node.terms import PRECISION_SCALE
-from ledgerfed.node.walk import LocalModel, PreparedSeries, prepare
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel, Split, Window
+from ledgerfed.training.local import LocalModel, PreparedSeries, prepare
 from studies.cases.scenarios import find_case, participants
 from studies.cases.trained import Trained, train_or_replace
 

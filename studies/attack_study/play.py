@@ -11,15 +11,16 @@ import numpy as np
 
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.exchange import model_to_precision, model_to_theta
-from ledgerfed.fusion import shrinkage
+from ledgerfed.forecasting.personalisation import shrinkage
 from ledgerfed.models import Fitted
 from ledgerfed.models.arima import FittedARIMA
 from ledgerfed.models.least_squares import Linear
 from ledgerfed.models.structural import FittedStructural
-from ledgerfed.node.walk import LocalModel, PreparedSeries, inform
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series.arrays import Floats
+from ledgerfed.training.local import LocalModel, PreparedSeries
+from ledgerfed.training.update import inform
 from studies.attack_study.catalogue import Play
 from studies.attack_study.nodes import Federation
 from studies.cases.trained import Trained

@@ -14,10 +14,10 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Information, dequantise
-from ledgerfed.node import honest_update
 from ledgerfed.protocol.payload import Update
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.attacks import as_honest
+from ledgerfed.training.update import honest_update
 from studies.hostile import AttackContext
 
 Lie = Callable[[Floats, Floats, np.random.Generator], Floats]

@@ -11,10 +11,9 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from ledgerfed.exchange import dequantise, model_to_theta
-from ledgerfed.node import honest_update
-from ledgerfed.node.walk import make_update
 from ledgerfed.protocol.payload import Update
 from ledgerfed.simulation.attacks import as_honest
+from ledgerfed.training.update import honest_update, make_update
 from studies.attacks.coefficients import draws
 from studies.hostile import AttackContext
 

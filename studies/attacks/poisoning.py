@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from ledgerfed.node.walk import fit_local, make_update
 from ledgerfed.protocol.payload import Update
 from ledgerfed.series.arrays import Floats
+from ledgerfed.training.local import fit_local
+from ledgerfed.training.update import make_update
 from studies.hostile import AttackContext
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.node import honest_update
 from ledgerfed.protocol.payload import Update
+from ledgerfed.training.update import honest_update
 from studies.hostile import Attack, AttackContext
 
 

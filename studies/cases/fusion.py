@@ -12,7 +12,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.information import Information
-from ledgerfed.fusion import KAPPA
+from ledgerfed.forecasting.personalisation import KAPPA
 from ledgerfed.series.arrays import Floats
 
 

@@ -20,7 +20,7 @@ import numpy as np
 from ledgerfed.datasets.transit import TRANSIT_BASIS, load_transit
 from ledgerfed.errors import NotFoundError
 from ledgerfed.exchange import Design, Information, design, information
-from ledgerfed.exchange.claiming import age_weights
+from ledgerfed.exchange.random_effects import age_weights
 from ledgerfed.series import Panel, Window, align, standardisation
 from ledgerfed.series.arrays import Floats, Integers
 from ledgerfed.series.standardise import TARGET

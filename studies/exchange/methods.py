@@ -9,7 +9,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.exchange import Information, information
-from ledgerfed.fusion import KAPPAS, shrinkage
+from ledgerfed.forecasting.personalisation import KAPPAS, shrinkage
 from ledgerfed.series.arrays import Floats
 from studies.cases.fusion import fuse, personal
 from studies.cases.metrics import geometric_mean

@@ -18,7 +18,7 @@ from typing import Final
 from ledgerfed.datasets.transit import TRANSIT_BASIS, load_transit
 from ledgerfed.evaluation.demo import DEMO_STATIONS, FAMILIES
 from ledgerfed.exchange import Basis, Design, Information, dequantise, design, information, quantise
-from ledgerfed.fusion import KAPPA
+from ledgerfed.forecasting.personalisation import KAPPA
 from ledgerfed.models import Family, Fitted, load_family
 from ledgerfed.protocol.payload import BITS_MAX, BITS_MIN, encode_update, family_tag, payload_size
 from ledgerfed.series import Panel, Split, Window, align, split, standardisation

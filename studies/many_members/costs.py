@@ -23,17 +23,10 @@ from ledgerfed.network.envelope import (
 )
 from ledgerfed.node import messages as topics
 from ledgerfed.node.messages import Statement
-from ledgerfed.node.walk import (
-    Commitment,
-    certified_transcript,
-    give_verdicts,
-    make_leaf,
-    make_update,
-    notices_drift,
-)
+from ledgerfed.protocol.commitment import Commitment, make_leaf
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment
 from ledgerfed.protocol.hashing import keccak, word
-from ledgerfed.protocol.manifest import Outcome
+from ledgerfed.protocol.manifest import Outcome, certified_transcript
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.transition import Scores
@@ -44,6 +37,8 @@ from ledgerfed.protocol.typed_data import (
     score_commitment_digest,
 )
 from ledgerfed.simulation.dry_run import NOWHERE
+from ledgerfed.training.scoring import give_verdicts
+from ledgerfed.training.update import make_update, notices_drift
 from studies.many_members.members import Members
 
 OPENED_AT: Final = keccak(b"many members")

@@ -16,9 +16,9 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.membership.settings import windows
 from ledgerfed.network import Links
 from ledgerfed.node import messages as topics
-from ledgerfed.node.founding.decisions import windows
 from ledgerfed.series.arrays import Floats
 from studies.many_members.costs import Costs
 

@@ -12,7 +12,7 @@ import sys
 from math import comb
 from typing import Final
 
-from ledgerfed.node.terms import hostile_bound
+from ledgerfed.membership.defaults import hostile_bound
 
 SEATS: Final = (13, 31, 100, 200)
 """What founders get today, what the contract allows today, and more."""

@@ -9,15 +9,17 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.node.forecasting import forecaster, prepare_and_fit
-from ledgerfed.node.terms import DAY, configuration, shared_columns
-from ledgerfed.node.walk import LocalModel, PreparedSeries
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.forecasting.ensemble import forecaster
+from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
+from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
+from ledgerfed.training.local import LocalModel, PreparedSeries, prepare_and_fit
 from studies.attacks.scores import Favouring
 from studies.honest_admission import WEEKDAYS, noise, panels
 from studies.hostile import Hostile, dry_rounds

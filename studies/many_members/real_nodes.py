@@ -17,12 +17,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
+from ledgerfed.exchange.features import shared_columns
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.network import InProcessTransport
-from ledgerfed.node.forecasting import own_family, windows
-from ledgerfed.node.terms import DAY, shared_columns
+from ledgerfed.runtime.devnet import own_chain
+from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.federation import Member, simulated_nodes
-from ledgerfed.simulation.own_chain import own_chain
+from ledgerfed.training.local import own_family, windows
 from studies.many_members.members import KNOWN, TESTED, found
 
 CREDENTIALS, SIGNATURE = 147, 65

@@ -15,14 +15,14 @@ import numpy as np
 from ledgerfed.aggregation.information import ExactInformation, pool, ratio_cap, solve
 from ledgerfed.aggregation.whitened import dampings, robust_centre
 from ledgerfed.exchange import Information, dequantise, quantise
-from ledgerfed.node import terms
+from ledgerfed.membership.defaults import GATES, PRECISION_SCALE, PRIOR, THETA_SCALE
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ONE, lower_median
 from ledgerfed.series.arrays import Floats
 
-PRIOR: Final = terms.PRIOR >> terms.PRECISION_SCALE
+PRIOR: Final = PRIOR >> PRECISION_SCALE
 """The precision of the zero model in all, where nothing else is said (`studies.personal.prior`)."""
-THETA_SCALE: Final = terms.THETA_SCALE
+THETA_SCALE: Final = THETA_SCALE
 _NOBODY: Final = bytes(32)
 
 
@@ -68,7 +68,7 @@ def combine(updates: Sequence[Update], prior: int = PRIOR) -> tuple[Floats, tupl
 def _caps(updates: Sequence[Update], expanded: Sequence[ExactInformation]) -> list[int]:
     trace = lower_median([item.trace for item in expanded])
     count = lower_median([update.n_samples for update in updates])
-    gates = terms.GATES
+    gates = GATES
     return [
         ratio_cap(item.trace, gates.trace_cap, trace) * ratio_cap(u.n_samples, gates.sample_cap, count) >> 16
         for item, u in zip(expanded, updates, strict=True)

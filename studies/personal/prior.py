@@ -15,7 +15,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.exchange import information, noise_about
-from ledgerfed.fusion import shrinkage
+from ledgerfed.forecasting.personalisation import shrinkage
 from ledgerfed.series.arrays import Floats
 from studies.cases.metrics import geometric_mean, rmse
 from studies.personal.fusing import fuse_exactly

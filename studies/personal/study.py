@@ -25,8 +25,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.exchange import Information, information, noise_about
-from ledgerfed.fusion import KAPPA, KAPPAS, shrinkage
-from ledgerfed.fusion.personal import TEMPER
+from ledgerfed.forecasting.personalisation import KAPPA, KAPPAS, TEMPER, shrinkage
 from ledgerfed.series.arrays import Floats
 from studies.cases.metrics import geometric_mean, rmse
 from studies.cases.scenarios import Case, batches, find_case, hours, last_days, participants
@@ -223,7 +222,7 @@ RULES: Final[Mapping[str, Rule]] = {
     "* and local, half each": half_and_half,
     "* and local as earned **": harmless,
 }
-"""The rules; * is `fusion.personal`, ** with `no_harm`."""
+"""The rules; * is `forecasting.personalisation`, ** with `no_harm`."""
 
 
 def judge(sights: Sequence[Sight], rule: Rule) -> Judged:

@@ -7,7 +7,7 @@ from fractions import Fraction
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from rational import eliminate_half_even
+from support.rational_solver import eliminate_half_even
 
 from ledgerfed.errors import InvalidValueError
 

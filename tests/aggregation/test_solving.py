@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from rational import eliminate_half_even
+from support.rational_solver import eliminate_half_even
 
 from ledgerfed.aggregation import solving
 from ledgerfed.aggregation.solving import back_substitute, solve_half_even

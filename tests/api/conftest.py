@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from simulated_federation import FIRST_BLOCK, SimulatedFederation
+from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
 from ledgerfed.observer import Finality, Observer, observe
 from ledgerfed.protocol.manifest import Reason

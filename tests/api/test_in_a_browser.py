@@ -8,11 +8,11 @@ from pathlib import Path
 import httpx
 import pandas as pd
 import pytest
-from browser import Browser, browsing
-from node_processes import called
-from patience import until
 from selenium.webdriver.remote.webelement import WebElement
-from simulated_clinics import clinics, visits
+from support.browser import Browser, browsing
+from support.node_processes import called
+from support.tutorial_federation import clinics, visits
+from support.waiting import until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 PAGES = ("/", "/forecasts", "/rounds", "/rounds/1", "/members/1", "/trail", "/docs")

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import importlib.util
 import json
 import re
 from pathlib import Path
 
 import pytest
+import write_api_examples
 from ledgerfed_api import schemas
 from ledgerfed_api.application import bare_app
 from ledgerfed_api.openapi import rendered
@@ -33,12 +33,8 @@ def test_the_committed_description_is_the_present_one() -> None:
 
 @pytest.mark.integration
 def test_the_committed_examples_are_what_a_server_says() -> None:
-    path = Path(__file__).with_name("write_examples.py")
-    spec = importlib.util.spec_from_file_location("write_examples", path)
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
     committed = (API / "examples.json").read_text(encoding="utf-8")
-    assert module.examples() == committed, "run: python tests/api/write_examples.py"
+    assert write_api_examples.examples() == committed, "run: python scripts/write_api_examples.py"
 
 
 def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:

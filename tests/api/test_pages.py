@@ -17,9 +17,9 @@ from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.pages.words import next_step
 from ledgerfed_api.routes.live import Bell, _look
-from node_processes import called
-from patience import until
-from simulated_federation import write_names
+from support.node_processes import called
+from support.simulated_federation import write_names
+from support.waiting import until
 
 from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.network.web_server import web_server

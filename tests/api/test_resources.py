@@ -10,8 +10,8 @@ import zipfile
 import polars as pl
 import pytest
 from ledgerfed_api.routes import trail
-from simulated_federation import write_names
 from sqlalchemy import delete
+from support.simulated_federation import write_names
 
 from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.merkle import verify_inclusion

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import httpx
 import pytest
-from online import online
+from support.api_server import online
 
 pytestmark = pytest.mark.integration
 

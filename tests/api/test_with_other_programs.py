@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from online import online
-from simulated_federation import write_names
+from support.api_server import online
+from support.simulated_federation import write_names
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 INSTALLED = Path(sys.prefix) / "api-clients" / "bin"

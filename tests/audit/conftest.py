@@ -13,10 +13,10 @@ from random import Random
 from typing import Any
 
 import pytest
-from limits import limits
-from made_blocks import on_a_chain
-from second_opinion import verify_bundle
-from simulated_federation import SimulatedFederation, configuration
+from support.gate_limits import limits
+from support.generated_blocks import on_a_chain
+from support.second_verifier import verify_bundle
+from support.simulated_federation import SimulatedFederation, configuration
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.contract import contract_code_hash

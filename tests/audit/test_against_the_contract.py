@@ -14,7 +14,7 @@ from deployed_ledger import OWNER, deploy
 from histories import HISTORIES, tell
 from local_evm import LocalEvm
 from random_walks import walk_at_random
-from simulated_federation import follow
+from support.simulated_federation import follow
 
 from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.change import VACANT, Change

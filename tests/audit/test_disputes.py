@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from retold_history import refused, replay
-from second_opinion import verify_bundle
+from support.forged_history import refused, replay
+from support.second_verifier import verify_bundle
 
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import EMPTY, keccak

@@ -19,7 +19,7 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from second_opinion import verify_bundle
+from support.second_verifier import verify_bundle
 
 from ledgerfed.audit.bundle import (
     BLOBS,

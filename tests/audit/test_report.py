@@ -12,8 +12,8 @@ import pytest
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import load_pem_public_key
-from made_blocks import on_a_chain
 from reportlab.graphics.shapes import String
+from support.generated_blocks import on_a_chain
 
 from ledgerfed.audit.bundle import open_archive, write_bundle
 from ledgerfed.audit.page import report_page

@@ -13,7 +13,7 @@ from pathlib import Path
 from random import Random
 
 import pytest
-from second_opinion import SECOND, refusal, runtime_code, second_verifier
+from support.second_verifier import SECOND, refusal, runtime_code, second_verifier
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.consensus.stability import stabilise

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 import rlp
-from made_blocks import on_a_chain
-from second_opinion import verify_bundle
+from support.generated_blocks import on_a_chain
+from support.second_verifier import verify_bundle
 
 from ledgerfed.audit.report import BY_WORD, Status
 from ledgerfed.audit.round_checks import unfold

@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 from eth_account import Account
-from patience import until
+from support.waiting import until
 from web3 import HTTPProvider, Web3
 
 from chain_devnet import DevnetServer

@@ -15,8 +15,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from patience import PATIENCE
-from ports import reserved_port
+from support.ports import reserved_port
+from support.waiting import PATIENCE
 from web3 import HTTPProvider, Web3
 
 from chain_devnet import DevnetServer

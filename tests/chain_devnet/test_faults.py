@@ -19,10 +19,10 @@ from typing import Any
 
 import pytest
 import rlp
-from devnet_history import replay
 from eth_account import Account
 from eth_hash.auto import keccak
-from patience import until
+from support.devnet_history import replay
+from support.waiting import until
 from web3 import HTTPProvider, Web3
 from web3.exceptions import Web3RPCError
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 import pytest
-from patience import until
+from support.waiting import until
 from web3 import HTTPProvider, Web3
 
 from chain_devnet import DevnetServer, producer

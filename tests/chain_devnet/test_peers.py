@@ -15,8 +15,8 @@ from pathlib import Path
 
 import pytest
 from eth_account import Account
-from patience import PATIENCE, until
-from ports import reserved_port
+from support.ports import reserved_port
+from support.waiting import PATIENCE, until
 from web3 import HTTPProvider, Web3
 from web3.exceptions import TransactionNotFound
 from web3.middleware import ExtraDataToPOAMiddleware

@@ -10,20 +10,20 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from command_line import Ended
-from node_processes import called
+from support.command_line import Ended
+from support.node_processes import called
 
 from chain_devnet import DevnetServer
-from ledgerfed.cli.home import JOINED, Startup, own_signer, remember, remembered
-from ledgerfed.datasets.member import Source
 from ledgerfed.ledger.chain import block_number, read_header
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.network import Links
-from ledgerfed.node.member import MemberData
-from ledgerfed.node.member import remembered as member_data
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.runtime.directory import JOINED, Startup, own_signer, remember, remembered
+from ledgerfed.runtime.member import MemberData
+from ledgerfed.runtime.member import remembered as member_data
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_place import BEHIND, OWN_CHAIN
+from ledgerfed.tables.member import Source
 
 FEDERATION = Federation(31337, b"\x11" * 20)
 STARTUP = Startup("http://chain:8545", "old.example:9100", Source("/data/south.csv"), 1, 7, Links("ring"))

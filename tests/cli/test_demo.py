@@ -11,15 +11,15 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from command_line import PROGRAM, ledgerfed
-from node_processes import called
-from rewriting_proxy import Forward, rewritten
+from support.command_line import PROGRAM, ledgerfed
+from support.node_processes import called
+from support.rewriting_proxy import Forward, rewritten
 
 from ledgerfed.audit.report import BY_HASHES
 from ledgerfed.cli.app import run
 from ledgerfed.evaluation.demo import demo_members
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.simulation.own_chain import own_chain
+from ledgerfed.runtime.devnet import own_chain
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_log import find_federation
 

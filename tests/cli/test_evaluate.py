@@ -9,9 +9,9 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from command_line import PROGRAM, Ended
-from node_processes import called
-from patience import until
+from support.command_line import PROGRAM, Ended
+from support.node_processes import called
+from support.waiting import until
 
 
 def quick(directory: Path, *arguments: str) -> Ended:

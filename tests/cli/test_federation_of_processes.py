@@ -11,14 +11,14 @@ from pathlib import Path
 
 import httpx
 import pytest
-from anvil_process import running_anvil
-from command_line import PROGRAM
-from node_processes import Running, called, federation, running_devnet
+from support.anvil_process import running_anvil
+from support.command_line import PROGRAM
+from support.node_processes import Running, called, federation, running_devnet
 
 from chain_devnet import DevnetServer
 from ledgerfed.ledger.chain import block_number, mine_towards
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.node import read_federation_file
+from ledgerfed.membership.federation_file import read_federation_file
 
 pytestmark = pytest.mark.slow
 

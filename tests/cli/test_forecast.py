@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pandas as pd
 import pytest
-from command_line import ledgerfed
-from node_processes import federation, running_devnet, write_tables
-from patience import until
+from support.command_line import ledgerfed
+from support.node_processes import federation, running_devnet, write_tables
+from support.waiting import until
 
 import ledgerfed as lf
-from ledgerfed.node.kept_forecasts import newest_forecasts
-from ledgerfed.node.member import FILE
+from ledgerfed.forecasting.accuracy import newest_forecasts
+from ledgerfed.runtime.member import FILE
 
 pytestmark = pytest.mark.integration
 NAMES = ("north", "south", "east", "west")

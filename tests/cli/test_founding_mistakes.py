@@ -9,17 +9,17 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
-from command_line import Ended
-from founding_decisions import DECISIONS
-from node_processes import called
-from ports import reserved_port
+from support.command_line import Ended
+from support.founding_settings import DECISIONS
+from support.node_processes import called
+from support.ports import reserved_port
 
-from ledgerfed.cli.guests import invited
-from ledgerfed.cli.home import held, own_signer
-from ledgerfed.datasets.member import Source
-from ledgerfed.node.founding.file import Founder, write_founder
-from ledgerfed.node.founding.guests import GuestBook
-from ledgerfed.node.founding.host import Host, reception
+from ledgerfed.cli.members import invited
+from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.join_server import Host, reception
+from ledgerfed.membership.settings_file import Founder, write_founder
+from ledgerfed.runtime.directory import held, own_signer
+from ledgerfed.tables.member import Source
 
 pytestmark = pytest.mark.integration
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"

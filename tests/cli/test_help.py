@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 import pytest
-from node_processes import called
+from support.node_processes import called
 
 HEAVY = ("web3", "eth", "statsmodels", "scipy", "sqlalchemy", "fastapi", "numpy", "pandas", "eth_account")
 HEAVY_FOR_HELP = (*HEAVY, "rich", "httpx", "pydantic")

@@ -5,10 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from node_processes import called
-from written_tables import daily_rows, written
+from support.node_processes import called
+from support.written_tables import daily_rows, written
 
-from ledgerfed.node.founding.file import read_founder
+from ledgerfed.membership.settings_file import read_founder
 
 pytestmark = pytest.mark.integration  # it looks for free ports
 

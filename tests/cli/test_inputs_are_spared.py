@@ -16,14 +16,14 @@ from pathlib import Path
 import pandas as pd
 import pytest
 import typer
-from node_processes import called
+from support.node_processes import called
 
 import ledgerfed
 from ledgerfed.cli.app import app
-from ledgerfed.cli.inputs import node_inputs
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
-from ledgerfed.node import pretrained
+from ledgerfed.forecasting import zero_shot as pretrained
+from ledgerfed.runtime.inputs import node_inputs
 
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
 READ = {

@@ -22,13 +22,13 @@ from typing import Any
 
 import httpx
 import pytest
-from command_line import PROGRAM
-from daily_series import NAMES
-from node_processes import Federation, Running, called, federation
-from ports import reserved_port
+from support.command_line import PROGRAM
+from support.daily_series import NAMES
+from support.node_processes import Federation, Running, called, federation
+from support.ports import reserved_port
 
 from ledgerfed.errors import NotFoundError
-from ledgerfed.node.member import remembered
+from ledgerfed.runtime.member import remembered
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 

@@ -10,23 +10,23 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from founding_decisions import DECISIONS
-from patience import until
-from ports import reserved_port
+from support.founding_settings import DECISIONS
+from support.ports import reserved_port
+from support.waiting import until
 
 from chain_devnet import ChainConfig, DevnetServer, open_chain
 from chain_devnet.pyevm import PyEvmBackend
-from ledgerfed.cli.lost_chain import SCRATCH, bring_back, catch_up
-from ledgerfed.cli.telling import Teller
+from ledgerfed.cli.progress import Teller
 from ledgerfed.ledger.funding import fund
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.network import Links, Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.zenoh_transport import ZenohTransport
-from ledgerfed.node.chain_copy import BLOCKS, ChainCopy, Part, question
-from ledgerfed.node.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.runtime.chain_recovery import SCRATCH, bring_back, catch_up
+from ledgerfed.runtime.chain_replica import BLOCKS, ChainCopy, Part, question
 from ledgerfed.store.block_copy import BlockCopy
 from ledgerfed.store.chain_place import BEHIND, OWN_CHAIN
 

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from command_line import run_in_shell
+from support.command_line import run_in_shell
 
 import ledgerfed as lf
 from chain_devnet.store import ChainStore, LogFilter

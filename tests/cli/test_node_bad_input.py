@@ -9,20 +9,20 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from command_line import Ended
-from node_processes import Federation, Running, called, federation
-from ports import reserved_port
-from rewriting_proxy import Forward, rewritten
+from support.command_line import Ended
+from support.node_processes import Federation, Running, called, federation
+from support.ports import reserved_port
+from support.rewriting_proxy import Forward, rewritten
 
 from chain_devnet import DevnetServer
 from chain_devnet.accounts import dev_accounts
-from ledgerfed.cli import founding
-from ledgerfed.cli.home import KEY, PASSWORD, own_signer, remember, remembered
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.funding import grant
 from ledgerfed.ledger.keys import demo_key, write_keystore
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.node.federation_file import FOUNDED, read_federation_file, write_federation_file
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file, write_federation_file
+from ledgerfed.runtime import founder as founding
+from ledgerfed.runtime.directory import KEY, PASSWORD, own_signer, remember, remembered
 from ledgerfed.store import open_store
 
 pytestmark = pytest.mark.integration

@@ -8,16 +8,16 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from command_line import PROGRAM, Ended
-from daily_series import NAMES
-from node_processes import Federation, Running, called, federation, running_devnet, write_tables
+from support.command_line import PROGRAM, Ended
+from support.daily_series import NAMES
+from support.node_processes import Federation, Running, called, federation, running_devnet, write_tables
 
-from ledgerfed.cli.home import JOINED, KEY, PASSWORD, own_signer
 from ledgerfed.ledger.funding import grant
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.node.federation_file import FOUNDED, read_federation_file
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.protocol.change import VACANT
+from ledgerfed.runtime.directory import JOINED, KEY, PASSWORD, own_signer
 
 pytestmark = pytest.mark.integration
 

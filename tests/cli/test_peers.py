@@ -6,9 +6,9 @@ import json
 from pathlib import Path
 
 import pytest
-from node_processes import called
-from patience import until
-from ports import reserved_port
+from support.node_processes import called
+from support.ports import reserved_port
+from support.waiting import until
 
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.network import Peer, peers_note

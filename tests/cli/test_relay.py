@@ -5,18 +5,18 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
-from command_line import PROGRAM
-from founding_decisions import DECISIONS
-from node_processes import Running
-from patience import until
-from ports import reserved_port
+from support.command_line import PROGRAM
+from support.founding_settings import DECISIONS
+from support.node_processes import Running
+from support.ports import reserved_port
+from support.waiting import until
 
 from ledgerfed.ledger.keys import demo_key
+from ledgerfed.membership.federation_file import FederationFile, write_federation_file
 from ledgerfed.network import Links, Peer
 from ledgerfed.network.links import contact
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.network.zenoh_transport import ZenohTransport
-from ledgerfed.node import FederationFile, write_federation_file
 from ledgerfed.protocol.federation import Federation
 
 pytestmark = pytest.mark.integration

@@ -21,12 +21,12 @@ from urllib.parse import urlsplit
 
 import httpx
 import pytest
-from command_line import PROGRAM
+from support.command_line import PROGRAM
 
 from chain_devnet import DevnetServer
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.cli import serve
-from ledgerfed.cli.telling import Teller
+from ledgerfed.cli.progress import Teller
 
 Demonstration = tuple[Path, dict[str, Any]]
 
@@ -105,7 +105,7 @@ def test_what_goes_wrong_in_the_server_is_a_line_of_json(tmp_path: Path) -> None
         [
             sys.executable,
             "-c",
-            "import logging; from ledgerfed.cli.telling import log_as_json; log_as_json();"
+            "import logging; from ledgerfed.cli.progress import log_as_json; log_as_json();"
             "logging.getLogger('uvicorn.error').error('it broke\\nin two lines')",
         ],
         capture_output=True,

@@ -7,18 +7,18 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from founding_decisions import DECISIONS
-from node_processes import called
+from support.founding_settings import DECISIONS
+from support.node_processes import called
 
 from ledgerfed.audit.provenance import signed
-from ledgerfed.cli.home import KEY, own_signer
+from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.network import Peer
 from ledgerfed.network.tls import TlsKey
-from ledgerfed.node.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.node.member import signed_statement
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.statement import MemberStatement
+from ledgerfed.runtime.directory import KEY, own_signer
+from ledgerfed.runtime.member import signed_statement
 
 MEMBERS = ("North", "South", "East", "West")
 

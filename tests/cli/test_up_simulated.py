@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from ledgerfed.cli.node import until_told
 from ledgerfed.cli.up_simulated import Tables, _watch
-from ledgerfed.datasets.member import Source
-from ledgerfed.node.founding.guests import GuestBook
+from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.runtime.node import until_told
+from ledgerfed.tables.member import Source
 
 
 def test_an_interrupt_ends_it_between_two_messages_and_never_while_it_takes_one(tmp_path: Path) -> None:

@@ -6,12 +6,12 @@ import shutil
 from pathlib import Path
 
 import pytest
-from node_processes import federation
+from support.node_processes import federation
 
-from ledgerfed.cli.workspace import chain_of, connect
 from ledgerfed.errors import ChainUnreachableError
-from ledgerfed.node.federation_file import FOUNDED, read_federation_file, write_federation_file
-from ledgerfed.simulation.own_chain import own_chain
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file, write_federation_file
+from ledgerfed.runtime.devnet import own_chain
+from ledgerfed.runtime.workspace import chain_of, connect
 from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
 
 pytestmark = pytest.mark.integration

@@ -6,9 +6,9 @@ import json
 from collections.abc import Iterator
 from pathlib import Path
 
-import chains
 import pytest
 from deployed_ledger import constructor_arguments
+from support import chains
 
 from chain_devnet import dev_accounts
 from chain_devnet.accounts import MNEMONIC

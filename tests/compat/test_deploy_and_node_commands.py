@@ -8,23 +8,23 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from keystore_nodes import Members, address, key, members_of, says
-from node_processes import called
-from patience import PATIENCE
-from ports import reserved_port
+from support.keystore_nodes import Members, address, key, members_of, says
+from support.node_processes import called
+from support.ports import reserved_port
+from support.waiting import PATIENCE
 
 from chain_devnet import DevnetServer
-from ledgerfed.cli import node as todays_node
 from ledgerfed.compat.node_start import claimed_directory, own_place
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.evaluation.demo import demo_config
 from ledgerfed.ledger.keys import demo_key, write_keystore
+from ledgerfed.membership.federation_file import read_federation_file, write_federation_file
 from ledgerfed.models import load_family
 from ledgerfed.network import Peer
-from ledgerfed.node.federation_file import read_federation_file, write_federation_file
-from ledgerfed.node.own_rows import Reading
+from ledgerfed.runtime import node as todays_node
 from ledgerfed.store.lock import locked
+from ledgerfed.training.local import Reading
 
 pytestmark = pytest.mark.integration
 STRANGER = {"LEDGERFED_PRIVATE_KEY": "0x" + "11" * 32}

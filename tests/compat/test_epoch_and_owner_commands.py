@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from keystore_nodes import Members, address, key, says
-from node_processes import called
+from support.keystore_nodes import Members, address, key, says
+from support.node_processes import called
 
 from chain_devnet import DevnetServer
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import demo_key, write_keystore
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.node.federation_file import read_federation_file
+from ledgerfed.membership.federation_file import read_federation_file
 from ledgerfed.store import open_store
 
 pytestmark = pytest.mark.integration

@@ -10,7 +10,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from node_processes import called
+from support.node_processes import called
 
 from ledgerfed.compat import evaluate as released
 from ledgerfed.compat.evaluate_studies import MOVED, REPLACED, find_studies

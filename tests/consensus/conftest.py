@@ -13,7 +13,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from limits import limits
+from support.gate_limits import limits
 
 from ledgerfed.consensus import PastUpdate, RoundInput, authenticate, decide
 from ledgerfed.consensus.authenticate import score_root, sealed_transcript

@@ -10,11 +10,11 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from spread import sweep
+from support.sampling import sweep
 
 from ledgerfed.consensus import PastUpdate, decide
 from ledgerfed.consensus.decide import available
-from ledgerfed.consensus.standing import LEAST
+from ledgerfed.consensus.weights import LEAST
 from ledgerfed.errors import InvalidValueError, RoundAbortedError
 from ledgerfed.exchange import dequantise, model_to_precision, model_to_theta
 from ledgerfed.protocol.fixedpoint import round_significant

@@ -11,7 +11,7 @@ from ledgerfed.consensus import PastUpdate
 from ledgerfed.consensus.copies import Shown, find_copies
 from ledgerfed.consensus.gates import COPY_OF
 from ledgerfed.consensus.history import authors_of_copies, past_updates
-from ledgerfed.consensus.likeness import is_stretched
+from ledgerfed.consensus.similarity import is_stretched
 from ledgerfed.exchange import dequantise, quantise
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason

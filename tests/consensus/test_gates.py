@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from spread import sweep
+from support.sampling import sweep
 
 from ledgerfed.consensus import PastUpdate, decide, gates, pass_gates
 from ledgerfed.consensus.stability import is_stable

@@ -10,11 +10,11 @@ from random import Random
 
 import numpy as np
 import pytest
-from rational import eliminate_half_even
+from support.rational_solver import eliminate_half_even
 
 from ledgerfed.aggregation import information
 from ledgerfed.consensus import PastUpdate, decide, gates
-from ledgerfed.consensus.likeness import Likeness
+from ledgerfed.consensus.similarity import Likeness
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.score import ONE

@@ -9,7 +9,7 @@ from math import comb
 import numpy as np
 import pytest
 
-from ledgerfed.consensus.conduct import APART, BAND, COMMON, suspects
+from ledgerfed.consensus.collusion import APART, BAND, COMMON, suspects
 from ledgerfed.consensus.gates import order_key
 from ledgerfed.consensus.reputation import HARD, STATISTICAL
 from ledgerfed.protocol.manifest import Conduct, Scorer

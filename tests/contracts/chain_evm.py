@@ -6,9 +6,9 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
-from chains import CHAIN_ID, KEY_OF, Chain
 from contract_values import Receipt, RevertedError, decode_log, revert_reason
 from eth_account import Account
+from support.chains import CHAIN_ID, KEY_OF, Chain
 
 from ledgerfed.protocol.hashing import EMPTY
 
@@ -111,7 +111,7 @@ def _request(sender: bytes, to: bytes, data: bytes) -> dict[str, str]:
 
 
 def _signed(sender: bytes, to: bytes, data: bytes, nonce: int) -> str:
-    assert sender in KEY_OF, f"nobody has funded {_hex(sender)}: name its key in tests/chains.py"
+    assert sender in KEY_OF, f"nobody has funded {_hex(sender)}: name its key in tests/support/chains.py"
     fields = {
         "chainId": CHAIN_ID,
         "nonce": nonce,

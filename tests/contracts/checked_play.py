@@ -11,7 +11,6 @@ from agreement import (
     require_same_progress,
     require_same_terms,
 )
-from chains import node_key, stranger
 from contract_model import DUE, Model
 from deployed_ledger import OWNER, Ledger
 from faults import (
@@ -25,6 +24,7 @@ from faults import (
     wrong_median,
 )
 from played_rounds import SCORE_ROOT, History, as_tuple, leaf_of
+from support.chains import node_key, stranger
 
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.hashing import EMPTY, keccak

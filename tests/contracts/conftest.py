@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 from chain_evm import ChainEvm
-from chains import Chain
 from contract_values import RevertedError
 from deployed_ledger import Evm, Ledger, deploy
 from local_evm import LocalEvm, Record
+from support.chains import Chain
 
 
 @pytest.fixture(scope="session")

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Protocol
 
-from chains import node_key, stranger
 from contract_values import Receipt, RevertedError
 from eth_abi import decode, encode
+from support.chains import node_key, stranger
 
 from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.ledger.calls import constructor_types, functions

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
-from chains import node_key, stranger
 from contract_values import Receipt
 from deployed_ledger import NOW, Ledger, deploy
 from faults import (
@@ -24,9 +23,10 @@ from faults import (
 )
 from local_evm import LocalEvm
 from played_rounds import Play
+from support.chains import node_key, stranger
 
 from ledgerfed.ledger.anchors import CREATION
-from ledgerfed.node.founding.decisions import MOST_FOUNDERS
+from ledgerfed.membership.settings import MOST_FOUNDERS
 from ledgerfed.protocol.anchor import Anchor
 from ledgerfed.protocol.change import MAX_ENTRIES, Change
 from ledgerfed.protocol.federation import Federation

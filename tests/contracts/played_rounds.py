@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from chains import stranger
 from contract_values import Receipt
 from deployed_ledger import NOW, OWNER, Ledger
 from faults import Proof
+from support.chains import stranger
 
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.hashing import keccak

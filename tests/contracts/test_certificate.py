@@ -1,9 +1,9 @@
 """Which signatures make a certificate (threats N9, V4; EIP-2 and EIP-712)."""
 
 import pytest
-from chains import stranger
 from deployed_ledger import NOW, deploy
 from local_evm import LocalEvm
+from support.chains import stranger
 from write_artifact import SOURCE
 
 from ledgerfed.ledger.calls import functions

@@ -1,7 +1,6 @@
 """Challenges: what a fault leads to, and why a near-miss is refused (threats N5, V4, V5, R1; ADR 7)."""
 
 import pytest
-from chains import stranger
 from deployed_ledger import NOW, deploy
 from faults import (
     OUTCOMES,
@@ -17,6 +16,7 @@ from faults import (
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from played_rounds import ANYBODY, OUTCOME, SCORE_ROOT, Play, leaf_of
+from support.chains import stranger
 
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY, keccak

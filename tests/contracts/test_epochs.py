@@ -1,13 +1,13 @@
 """Epochs: what the owner announces, when it is opened, and what it may say (ADR 8; threats N13, N14, O1)."""
 
 import pytest
-from chains import node_key
 from deployed_ledger import FIRST_STATE, NOW, OWNER, deploy
 from eth_abi import encode
 from faults import two_statements
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from played_rounds import ANYBODY, Play, as_tuple, leaf_of
+from support.chains import node_key
 
 from ledgerfed.protocol.change import MAX_ENTRIES, VACANT, Change
 from ledgerfed.protocol.hashing import keccak

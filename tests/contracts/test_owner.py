@@ -1,9 +1,9 @@
 """The owner announces and hands over; no call of it moves a phase (threat O1)."""
 
 import pytest
-from chains import node_key, stranger
 from deployed_ledger import NOW, OWNER, deploy
 from played_rounds import ANYBODY, Play, as_tuple
+from support.chains import node_key, stranger
 
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.hashing import keccak

@@ -19,10 +19,10 @@ from ledgerfed.evaluation.demo import (
     without,
 )
 from ledgerfed.models import load_family
-from ledgerfed.node.walk import LocalModel, PreparedSeries, fit_local, prepare
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.series import align
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
+from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
 from studies.gate_limits import calibrate, report
 from studies.hostile import dry_rounds
 

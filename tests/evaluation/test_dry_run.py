@@ -11,9 +11,9 @@ from ledgerfed.datasets.transit import load_transit
 from ledgerfed.evaluation.demo import TRANSIT, demo_config
 from ledgerfed.exchange import model_to_theta
 from ledgerfed.models import load_family
-from ledgerfed.node.walk import LocalModel, PreparedSeries, fit_local, prepare
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.score import ONE
+from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
 from studies.cases.metrics import rmse_ratio, seasonal_naive
 from studies.hostile import dry_rounds
 

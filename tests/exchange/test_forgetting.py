@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import information
-from ledgerfed.exchange.claiming import age_weights, forget
+from ledgerfed.exchange.random_effects import age_weights, forget
 
 
 def rows(seed: int = 0, n: int = 80, d: int = 5) -> tuple[np.ndarray, np.ndarray, np.ndarray]:

@@ -7,9 +7,9 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from threading import Thread
 
 import pytest
-from patience import until
-from ports import reserved_port
-from rewriting_proxy import rewritten
+from support.ports import reserved_port
+from support.rewriting_proxy import rewritten
+from support.waiting import until
 
 from chain_devnet import DevnetServer
 from ledgerfed.errors import (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from contract_windows import windows_of
+from support.contract_windows import windows_of
 
 from ledgerfed.errors import ConflictError, TransactionRevertedError
 from ledgerfed.ledger.calls import TransactionKind, functions

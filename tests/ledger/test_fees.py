@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 import pytest
-from anvil_process import running_anvil
-from rewriting_proxy import Forward, rewritten
+from support.anvil_process import running_anvil
+from support.rewriting_proxy import Forward, rewritten
 
 from ledgerfed.errors import ConfigurationError, StoreError
 from ledgerfed.ledger.fees import Fees, present_fees, raised

@@ -2,7 +2,7 @@ from concurrent.futures import ThreadPoolExecutor
 from threading import Barrier
 
 import pytest
-from contract_windows import windows_of
+from support.contract_windows import windows_of
 
 from ledgerfed.errors import ConfigurationError, NotFoundError, TransactionRevertedError
 from ledgerfed.ledger.calls import TransactionKind

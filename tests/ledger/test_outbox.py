@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from contract_windows import windows_of
+from support.contract_windows import windows_of
 
 from ledgerfed.errors import (
     ChainUnreachableError,

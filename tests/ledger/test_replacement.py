@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 import pytest
-from anvil_process import running_anvil
-from contract_windows import windows_of
-from rewriting_proxy import rewritten
+from support.anvil_process import running_anvil
+from support.contract_windows import windows_of
+from support.rewriting_proxy import rewritten
 
 from ledgerfed.errors import ConflictError, WaitTimeoutError
 from ledgerfed.ledger.challenges import TwoStatements

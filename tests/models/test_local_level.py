@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from single_series import HOURS, daily, hourly
+from support.single_series import HOURS, daily, hourly
 
 from ledgerfed.datasets.transit import TRANSIT_BASIS, load_transit
 from ledgerfed.errors import FitError

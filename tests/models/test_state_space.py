@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from single_series import HOURS, daily, explained, hourly
+from support.single_series import HOURS, daily, explained, hourly
 
 from ledgerfed.errors import FitError
 from ledgerfed.exchange import Design

@@ -6,8 +6,8 @@ import signal
 from collections.abc import Callable, Collection, Iterator
 
 import pytest
-from patience import until
-from town import Town, missing
+from support.peer_processes import Town, missing
+from support.waiting import until
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow]
 SIZE, MESSAGES = 8, 20

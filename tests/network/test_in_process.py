@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from lossy_network import Fault, LossyTransport
+from support.lossy_network import Fault, LossyTransport
 
 from ledgerfed.errors import InvalidValueError, NotFoundError, WaitTimeoutError
 from ledgerfed.network import MAX_MESSAGE_BYTES, InProcessTransport, Message

@@ -7,8 +7,8 @@ from contextlib import ExitStack
 
 import pytest
 import zenoh
-from patience import until
-from ports import reserved_port
+from support.ports import reserved_port
+from support.waiting import until
 
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.network import Peer

@@ -11,11 +11,11 @@ from pathlib import Path
 import httpx
 import pytest
 import uvicorn
-from patience import PATIENCE, until
 from starlette.applications import Starlette
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse
 from starlette.routing import Route
+from support.waiting import PATIENCE, until
 
 import ledgerfed
 from ledgerfed.network import web_server

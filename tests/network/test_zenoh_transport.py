@@ -14,8 +14,8 @@ from types import SimpleNamespace
 
 import pytest
 import zenoh
-from patience import PATIENCE, until
-from ports import reserved_port
+from support.ports import reserved_port
+from support.waiting import PATIENCE, until
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, WaitTimeoutError
 from ledgerfed.ledger.keys import DemoSigner, demo_key

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from direct_rpc import DirectRpc
-from limits import limits
-from lossy_network import Fault, LossyTransport, deliver
+from support.direct_rpc import DirectRpc
+from support.gate_limits import limits
+from support.lossy_network import Fault, LossyTransport, deliver
 
 from chain_devnet import DevnetServer
 from ledgerfed.exchange import Basis
@@ -19,18 +19,10 @@ from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import DemoSigner, demo_key
 from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.federation_file import Validators
 from ledgerfed.models import Family, load_family
-from ledgerfed.node import (
-    NodeAgent,
-    Ports,
-    Progress,
-    Reading,
-    UpdateMaker,
-    honest_update,
-)
-from ledgerfed.node.federation_file import Validators
+from ledgerfed.node import NodeAgent, Ports, Progress
 from ledgerfed.node.messages import PROPOSAL
-from ledgerfed.node.walk import PreparedSeries, prepare
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.configuration import FederationConfig, Windows
@@ -41,6 +33,8 @@ from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
 from ledgerfed.series import Panel, split
 from ledgerfed.store import Store, open_store
+from ledgerfed.training.local import PreparedSeries, Reading, prepare
+from ledgerfed.training.update import UpdateMaker, honest_update
 
 NODES = 4
 MOST_NODES = 7

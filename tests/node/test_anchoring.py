@@ -8,19 +8,19 @@ from threading import Event
 
 import pytest
 from node.conftest import NODES, key
-from ports import reserved_port
+from support.ports import reserved_port
 
 from chain_devnet import DevnetServer
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
-from ledgerfed.cli.history import read_history
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.anchors import AnchorChain, found_anchors
 from ledgerfed.node.anchoring import PATIENCE, Anchoring
 from ledgerfed.protocol.anchor import Anchor
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.typed_data import certificate_digest
+from ledgerfed.runtime.audit_export import read_history
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ import pytest
 
 from ledgerfed.exchange import model_to_theta
 from ledgerfed.models import load_family
-from ledgerfed.node import TrainingContext, honest_update, relayer, walk
+from ledgerfed.node import relayer
 from ledgerfed.node.relayer import Relayer
 from ledgerfed.node.trainer import Trainer
 from ledgerfed.node.validator import Validator
@@ -17,6 +17,9 @@ from ledgerfed.protocol.evidence import SignedScoreCommitment
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.typed_data import score_commitment_digest
+from ledgerfed.training.local import fit_local
+from ledgerfed.training.scoring import _improvement
+from ledgerfed.training.update import TrainingContext, honest_update, make_update
 
 
 class TwoFaced(Trainer):
@@ -116,11 +119,11 @@ def test_a_root_that_stands_for_nothing_costs_one_round(world, monkeypatch) -> N
 
 def test_an_update_that_drowns_the_base_in_rounding_is_scored_and_not_fatal(series, world) -> None:
     base = world.config.genesis_model()
-    local = walk.fit_local(series[0], load_family("ar"))
-    honest = walk.make_update(series[0], local, base)
+    local = fit_local(series[0], load_family("ar"))
+    honest = make_update(series[0], local, base)
     top = (1 << 15) - 1
     flat = (top, top, top, 1, 1, 1)
     hostile = replace(honest, exponents=(-24, 40, 40), upper=flat, z=(1, 1, 1), bits=16)
-    score = walk._improvement(series[1].holdout.sample(), base, hostile, ONE)
+    score = _improvement(series[1].holdout.sample(), base, hostile, ONE)
     assert -ONE <= score <= ONE
     assert np.all(model_to_theta(base) == 0)

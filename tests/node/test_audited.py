@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from second_opinion import verify_bundle
+from support.second_verifier import verify_bundle
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.trust import TrustInputs
-from ledgerfed.cli.history import gas_by_round, read_history
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.node.messages import EVIDENCE
 from ledgerfed.protocol.evidence import SignedLeaf
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.typed_data import leaf_digest
+from ledgerfed.runtime.audit_export import gas_by_round, read_history
 
 OWNER, JOINER = demo_key(11, 5), demo_key(11, 4)
 

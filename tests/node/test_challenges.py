@@ -10,8 +10,8 @@ from ledgerfed.consensus import decide
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.node import validator
 from ledgerfed.node.challenger import Challenger
+from ledgerfed.node.evidence_pool import Notebook
 from ledgerfed.node.messages import EVIDENCE, RECEIPT, SIGNATURE, Statement
-from ledgerfed.node.notebook import Notebook
 from ledgerfed.node.relayer import Relayer
 from ledgerfed.node.validator import Validator
 from ledgerfed.protocol.evidence import SignedLeaf, SignedScoreCommitment

@@ -9,10 +9,10 @@ from node.conftest import BASIS, configuration, panel
 
 from ledgerfed.evaluation.demo import TRANSIT, demo_config, demo_members
 from ledgerfed.models import load_family
-from ledgerfed.node import walk
-from ledgerfed.node.walk import LocalModel, PreparedSeries
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.series import Panel, split
+from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
+from ledgerfed.training.update import FORGET, inform, make_update, notices_drift
 from studies.hostile import dry_rounds
 
 pytestmark = pytest.mark.integration
@@ -30,8 +30,8 @@ def changed(panel: Panel) -> Panel:
 
 
 def prepare_and_fit(panels: Sequence[Panel]) -> tuple[list[PreparedSeries], list[LocalModel]]:
-    series = [walk.prepare(panel, split(panel), TRANSIT.basis) for panel in panels]
-    return series, [walk.fit_local(prepared, load_family("arx")) for prepared in series]
+    series = [prepare(panel, split(panel), TRANSIT.basis) for panel in panels]
+    return series, [fit_local(prepared, load_family("arx")) for prepared in series]
 
 
 def rounds(broken: frozenset[int]) -> tuple[tuple[Outcome, ...], list[PreparedSeries], list[LocalModel]]:
@@ -55,16 +55,14 @@ def test_the_first_round_cannot_know_of_a_drift(
 ) -> None:
     outcomes, series, _ = broken_world
     assert not outcomes[0].drift.declared
-    assert not walk.notices_drift(series[0], demo_config().genesis_model())
+    assert not notices_drift(series[0], demo_config().genesis_model())
 
 
 def test_a_drift_that_enough_nodes_notice_is_declared_and_certified(
     broken_world: tuple[tuple[Outcome, ...], list[PreparedSeries], list[LocalModel]],
 ) -> None:
     outcomes, series, _ = broken_world
-    noticing = [
-        index for index, prepared in enumerate(series) if walk.notices_drift(prepared, outcomes[0].model)
-    ]
+    noticing = [index for index, prepared in enumerate(series) if notices_drift(prepared, outcomes[0].model)]
     assert set(noticing) <= set(range(0, 8, 2))
     assert len(noticing) >= 3
     assert outcomes[1].drift.declared
@@ -76,24 +74,24 @@ def test_who_knows_of_a_drift_counts_old_rows_for_less_and_says_so(
 ) -> None:
     outcomes, series, fits = broken_world
     base = outcomes[1].model
-    told = walk.make_update(series[1], fits[1], base, True, forgets=True)
-    assert (walk.make_update(series[1], fits[1], base).drift, told.drift) == (False, True)
-    plain, forgetting = (walk.inform(series[1], fits[1], base, forgets=forgets) for forgets in (False, True))
-    expected = sum(walk.FORGET ** (60 - 1 - age) for age in range(60))
+    told = make_update(series[1], fits[1], base, True, forgets=True)
+    assert (make_update(series[1], fits[1], base).drift, told.drift) == (False, True)
+    plain, forgetting = (inform(series[1], fits[1], base, forgets=forgets) for forgets in (False, True))
+    expected = sum(FORGET ** (60 - 1 - age) for age in range(60))
     assert (plain.n, forgetting.n) == (60, round(expected))
 
 
 def test_a_node_does_not_forget_below_what_is_admitted() -> None:
     panel = replace(demo_members(0)[0].panel)
-    prepared = walk.prepare(panel, split(panel, train=37), TRANSIT.basis)
-    local = walk.fit_local(prepared, load_family("ar"))
+    prepared = prepare(panel, split(panel, train=37), TRANSIT.basis)
+    local = fit_local(prepared, load_family("ar"))
     base = demo_config().genesis_model()
-    assert walk.inform(prepared, local, base, forgets=True).n == 37
+    assert inform(prepared, local, base, forgets=True).n == 37
 
 
 def test_an_hourly_row_counts_as_much_after_a_day_as_a_daily_one() -> None:
     hourly = panel(0, 10 * 24 + 70)
-    prepared = walk.prepare(hourly, split(hourly, holdout=40, train=10 * 24, test=30), BASIS)
-    local = walk.fit_local(prepared, load_family("ar"))
-    told = walk.inform(prepared, local, configuration().genesis_model(), forgets=True)
-    assert told.n == round(sum(walk.FORGET ** (hour / 24) for hour in range(10 * 24)))
+    prepared = prepare(hourly, split(hourly, holdout=40, train=10 * 24, test=30), BASIS)
+    local = fit_local(prepared, load_family("ar"))
+    told = inform(prepared, local, configuration().genesis_model(), forgets=True)
+    assert told.n == round(sum(FORGET ** (hour / 24) for hour in range(10 * 24)))

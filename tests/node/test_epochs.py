@@ -6,14 +6,14 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from second_opinion import verify_bundle
+from support.second_verifier import verify_bundle
 
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.cli.history import read_history
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.reputation import NEWCOMER
+from ledgerfed.runtime.audit_export import read_history
 
 NODES = 4
 OWNER, JOINER, NEW_KEY = (demo_key(11, index) for index in (NODES + 1, NODES, NODES + 2))

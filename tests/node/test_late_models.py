@@ -6,17 +6,18 @@ from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
-from second_opinion import verify_bundle
+from support.second_verifier import verify_bundle
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.trust import TrustInputs
-from ledgerfed.cli.history import read_history
 from ledgerfed.consensus.history import held_openings
 from ledgerfed.network import Message
-from ledgerfed.node import Ports, honest_update
+from ledgerfed.node import Ports
 from ledgerfed.protocol.manifest import Drift
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.runtime.audit_export import read_history
+from ledgerfed.training.update import honest_update
 
 LATE = 3
 SEATS = {"committee": (0, 1, 2, 3)}

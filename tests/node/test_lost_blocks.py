@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from itertools import accumulate
 
 import pytest
-from founding_decisions import DECISIONS
+from support.founding_settings import DECISIONS
 
 from ledgerfed.errors import InvalidValueError, WaitTimeoutError
-from ledgerfed.node.chain_copy import PATIENCE_SECONDS, Part, best_history, still_missing
 from ledgerfed.protocol.hashing import EMPTY, keccak
+from ledgerfed.runtime.chain_replica import PATIENCE_SECONDS, Part, best_history, still_missing
 
 CONFIG = DECISIONS.configuration(4, 1.0)
 BACKUP = ["genesis", "round 1 certified", "a"]

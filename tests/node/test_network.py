@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from lossy_network import Fault, LossyTransport
+from support.lossy_network import Fault, LossyTransport
 
 from ledgerfed.network import Message
 from ledgerfed.node.messages import BLOB, EVIDENCE, PAYLOAD, PROPOSAL, SIGNATURE, WORD, Statement

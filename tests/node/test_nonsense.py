@@ -12,8 +12,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.node.evidence_pool import MAX_SUBJECTS, MAX_WAITING
 from ledgerfed.node.messages import BLOB, EVIDENCE, PROPOSAL, RECEIPT, SIGNATURE, TOPICS, WORD, Statement
-from ledgerfed.node.notebook import MAX_SUBJECTS, MAX_WAITING
 from ledgerfed.node.trainer import _BOUND
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.evidence import RoundEvidence

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from lossy_network import LossyTransport
+from support.lossy_network import LossyTransport
 
 from ledgerfed.network import Message
 from ledgerfed.node.messages import EVIDENCE

@@ -7,9 +7,9 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 
 import pytest
-from anvil_process import running_anvil
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
+from support.anvil_process import running_anvil
 
 from chain_devnet import DevnetServer
 from ledgerfed.ledger.keys import demo_key

@@ -8,12 +8,12 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 import pytest
-from lossy_network import LossyTransport
+from support.lossy_network import LossyTransport
 
 from ledgerfed.network import Message
-from ledgerfed.node import honest_update
 from ledgerfed.node.messages import PROPOSAL, SIGNATURE, Statement
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.training.update import honest_update
 
 LASTING = ("record", "put", "seal", "force", "scores", "certify", "abort")
 

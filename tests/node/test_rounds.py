@@ -12,14 +12,14 @@ from ledgerfed.errors import ConfigurationError, FitError, VerificationError
 from ledgerfed.exchange import dequantise, model_to_precision, model_to_theta
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.models import load_family
-from ledgerfed.node import Reading, honest_update
-from ledgerfed.node.walk import prepare
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Drift
 from ledgerfed.protocol.payload import decode_update
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.series import split
+from ledgerfed.training.local import Reading, prepare
+from ledgerfed.training.update import honest_update
 
 
 def test_honest_nodes_share_one_history_and_nobody_waits_for_a_deadline(world) -> None:

@@ -10,13 +10,14 @@ from node.conftest import BASIS, NODES, configuration, panel, same
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.exchange import dequantise
-from ledgerfed.exchange.claiming import add_up
+from ledgerfed.exchange.random_effects import add_up
 from ledgerfed.models import load_family
-from ledgerfed.node import Reading, walk
-from ledgerfed.node.walk import PreparedSeries, prepare
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.payload import Update
 from ledgerfed.series import Panel, split
+from ledgerfed.training.local import PreparedSeries, Reading, fit_local, prepare
+from ledgerfed.training.scoring import held_out
+from ledgerfed.training.update import make_update
 
 
 def prepared(number: int, length: int = 160, rows: Panel | None = None) -> PreparedSeries:
@@ -41,7 +42,7 @@ class Table:
 
 def updates(series: tuple[PreparedSeries, ...]) -> list[Update]:
     base, family = configuration().genesis_model(), load_family("ar")
-    return [walk.make_update(b, walk.fit_local(b, family), base) for b in series]
+    return [make_update(b, fit_local(b, family), base) for b in series]
 
 
 def test_a_member_with_several_series_sends_what_as_many_members_would_send_in_sum() -> None:
@@ -140,6 +141,6 @@ def _claimed_samples(world, index: int) -> list[int]:
 
 def test_scores_count_the_hold_out_rows_of_all_series() -> None:
     series = (prepared(0), prepared(8))
-    X, y = walk.held_out(series)
+    X, y = held_out(series)
     assert len(y) == sum(int(b.holdout.rows.sum()) for b in series)
     assert X.shape == (len(y), BASIS.width)

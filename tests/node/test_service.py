@@ -10,16 +10,16 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from founding_decisions import DECISIONS
-from rewriting_proxy import Forward, rewritten
+from support.founding_settings import DECISIONS
+from support.rewriting_proxy import Forward, rewritten
 
 from ledgerfed.consensus.history import held_openings
 from ledgerfed.errors import ConfigurationError, VerificationError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.federation_file import AddressBook, FederationFile, write_federation_file
 from ledgerfed.network import Peer
-from ledgerfed.node import FederationFile, NodeService, Progress
-from ledgerfed.node.federation_file import AddressBook, write_federation_file
+from ledgerfed.node import NodeService, Progress
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.manifest import Manifest

@@ -6,8 +6,8 @@ from contextlib import ExitStack
 
 import pytest
 from node.conftest import NODES, key
-from patience import until
-from ports import reserved_port
+from support.ports import reserved_port
+from support.waiting import until
 
 from chain_devnet import DevnetServer, dev_accounts
 from chain_devnet.authority import Authority

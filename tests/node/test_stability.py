@@ -3,11 +3,14 @@
 from dataclasses import replace
 
 import numpy as np
-from daily_series import daily
+from support.daily_series import daily
 
-from ledgerfed.datasets.frame import read_series
-from ledgerfed.node.forecasting import trained, until, without_explosion
-from ledgerfed.node.terms import DAY, configuration, shared_columns
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.forecasting.ensemble import trained, without_explosion
+from ledgerfed.membership.defaults import configuration
+from ledgerfed.series.frequency import DAY
+from ledgerfed.tables.frame import read_series
+from ledgerfed.training.local import until
 
 DAYS, AHEAD = 200, 28
 BASIS = shared_columns("y", "", DAY, DAYS)

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import json
 
-from second_opinion import verify_bundle
+from support.second_verifier import verify_bundle
 
 from ledgerfed.audit.bundle import BLOBS, MANIFEST, encode_archive, manifest_bytes, open_archive, write_bundle
 from ledgerfed.audit.page import report_page
 from ledgerfed.audit.statements import statements_in
-from ledgerfed.cli.history import read_history
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.statement import ANSWERS, MemberStatement, digest_of
+from ledgerfed.runtime.audit_export import read_history
 
 
 def says(world, index: int, purpose: str) -> MemberStatement:

@@ -11,14 +11,15 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from patience import until
-from ports import reserved_port
+from support.ports import reserved_port
+from support.waiting import until
 
 from ledgerfed.models import load_family
 from ledgerfed.network import Links, Message, Peer
 from ledgerfed.network.zenoh_transport import ZenohTransport
-from ledgerfed.node import NodeAgent, Ports, Progress, honest_update
+from ledgerfed.node import NodeAgent, Ports, Progress
 from ledgerfed.store import open_store
+from ledgerfed.training.update import honest_update
 
 pytestmark = pytest.mark.integration
 

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
+from ledgerfed.node.evidence_pool import Notebook
 from ledgerfed.node.messages import BLOB, HELD, PAYLOAD
-from ledgerfed.node.notebook import Notebook
 from ledgerfed.node.witnesses import SURE
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.transcript import Phase

@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
-from indexed import content, digests
-from simulated_federation import FIRST_BLOCK, SimulatedFederation
-from spread import sweep
 from sqlalchemy import event
+from support.index_contents import content, digests
+from support.sampling import sweep
+from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
 from ledgerfed.observer import Finality, observe
 from ledgerfed.protocol.change import VACANT

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from indexed import indexed, is_sound, waiting
-from simulated_federation import FIRST_BLOCK, SimulatedFederation
+from support.index_contents import indexed, is_sound, waiting
+from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
 from ledgerfed.observer import Finality, Observer, observe
 from ledgerfed.protocol.change import VACANT, Change

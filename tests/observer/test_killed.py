@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from simulated_federation import FIRST_BLOCK, SimulatedFederation
+from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
 from ledgerfed.observer import Finality, check_index, observe
 from ledgerfed.store import Store, open_store

@@ -6,9 +6,9 @@ import threading
 from dataclasses import replace
 
 import pytest
-from indexed import content, decided, indexed, is_sound, taken_back, waiting
-from simulated_federation import FIRST_BLOCK, SimulatedFederation
 from sqlalchemy import text
+from support.index_contents import content, decided, indexed, is_sound, taken_back, waiting
+from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
 from ledgerfed.errors import ChainUnreachableError, ConflictError, InvalidValueError, VerificationError
 from ledgerfed.observer import (

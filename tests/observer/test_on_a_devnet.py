@@ -8,8 +8,8 @@ from pathlib import Path
 
 import httpx
 import pytest
-from indexed import indexed, is_sound, taken_back, waiting
-from simulated_federation import SimulatedFederation
+from support.index_contents import indexed, is_sound, taken_back, waiting
+from support.simulated_federation import SimulatedFederation
 
 from chain_devnet import DevnetServer
 from ledgerfed.ledger.challenges import TwoStatements

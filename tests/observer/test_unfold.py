@@ -7,8 +7,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from indexed import indexed
-from simulated_federation import FIRST_BLOCK, SimulatedFederation
+from support.index_contents import indexed
+from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
 from ledgerfed.errors import NotFoundError, VerificationError
 from ledgerfed.observer import Finality, observe

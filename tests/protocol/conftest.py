@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib.util
 import json
 from collections.abc import Callable
 from pathlib import Path
@@ -10,16 +9,14 @@ from types import ModuleType
 from typing import Any
 
 import pytest
+import write_vectors
 
 VECTORS = Path(__file__).parents[1] / "vectors"
 
 
 @pytest.fixture(scope="session")
 def golden() -> ModuleType:
-    spec = importlib.util.spec_from_file_location("write_vectors", VECTORS / "write_vectors.py")
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
+    return write_vectors
 
 
 @pytest.fixture(scope="session")

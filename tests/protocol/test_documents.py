@@ -7,7 +7,7 @@ from dataclasses import replace
 from itertools import product
 
 import pytest
-from spread import sweep
+from support.sampling import sweep
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.anchor import AnchorPlace

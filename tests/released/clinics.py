@@ -17,9 +17,9 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from pathlib import Path
 
-from command_line import PROGRAM
-from node_processes import Running
-from ports import reserved_port
+from support.command_line import PROGRAM
+from support.node_processes import Running
+from support.ports import reserved_port
 
 ROOT = Path(__file__).parents[2]
 FOUNDER, *PARTNERS = NAMES = ("north", "south", "east", "west")

@@ -11,8 +11,8 @@ from contextlib import closing
 from pathlib import Path
 
 import httpx
-from patience import until
 from released.clinics import NAMES, founder_port
+from support.waiting import until
 
 STORED = Path(__file__).parent / "stored" / "f92c6ee"
 ARCHIVE, ANSWERS = STORED / "clinics.tar.xz", STORED / "clinics-answers.json"

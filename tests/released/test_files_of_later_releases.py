@@ -9,14 +9,14 @@ import zipfile
 from contextlib import closing
 
 import pytest
-from node_processes import called
 from released.stored_clinics import unpack
+from support.node_processes import called
 
 import ledgerfed as lf
 from chain_devnet.store import STORE_VERSION, ChainStore
-from ledgerfed.cli.backup_file import unpack_backup
 from ledgerfed.errors import InvalidValueError, NewerVersionError, StoreError
 from ledgerfed.protocol.versions import BACKUP, DIRECTORY
+from ledgerfed.runtime.backup import unpack_backup
 from ledgerfed.store import block_copy, directory_version, open_store
 from ledgerfed.store.directory_version import MARKER, require_known
 

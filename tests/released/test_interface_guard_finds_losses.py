@@ -25,7 +25,7 @@ from released.lister.signatures import refused_calls, signature_of
 import ledgerfed
 from ledgerfed import errors
 from ledgerfed.cli import app as command_line
-from ledgerfed.node.founding import file as founder_file
+from ledgerfed.membership import settings_file as founder_file
 
 RELEASE = "f92c6ee"
 RELEASED = facts.read(facts.snapshot(RELEASE))

@@ -5,9 +5,9 @@ from __future__ import annotations
 import shutil
 
 import pytest
-from node_processes import called
 from released.clinics import FOUNDER, TODAY
 from released.stored_clinics import BACKED_UP, answers, relocate, served, signed, unpack
+from support.node_processes import called
 
 from ledgerfed.errors import StoreError
 from ledgerfed.store import open_store

@@ -5,9 +5,9 @@ import random
 from dataclasses import replace
 
 import pytest
-from node_processes import called
 from released.archives import RELEASES, files_of, histories, history_file, repacked, unpacked
-from second_opinion import second_verifier
+from support.node_processes import called
+from support.second_verifier import second_verifier
 
 from ledgerfed.audit import steps
 from ledgerfed.audit.report import Status

@@ -6,10 +6,10 @@ import httpx
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
-from node_processes import called
-from patience import until
 from released.archives import RELEASES, unpacked
 from released.clinics import TODAY
+from support.node_processes import called
+from support.waiting import until
 
 from ledgerfed.audit.verify import verify_bundle
 

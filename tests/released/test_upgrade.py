@@ -6,19 +6,19 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from node_processes import Running, called
-from ports import reserved_port
 from released.archives import unpacked
 from released.clinics import TODAY
+from support.node_processes import Running, called
+from support.ports import reserved_port
 
 from chain_devnet import DevnetServer
 from ledgerfed.audit.verify import verify_bundle
-from ledgerfed.cli import moving
 from ledgerfed.errors import ChainAwayError
 from ledgerfed.ledger.gateway import LedgerGateway
-from ledgerfed.node.federation_file import read_federation_file
+from ledgerfed.membership.federation_file import read_federation_file
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.versions import NEWEST_CONTRACT
+from ledgerfed.runtime import moving
 
 pytestmark = pytest.mark.integration
 FILE = Path("federation.json")

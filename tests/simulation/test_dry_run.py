@@ -1,18 +1,20 @@
 """Rounds without a chain follow the rules of real ones."""
 
 import numpy as np
-from daily_series import NAMES, daily
+from support.daily_series import NAMES, daily
 
-from ledgerfed.datasets.frame import read_series
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.evaluation.demo import TRANSIT, demo_config
 from ledgerfed.exchange import model_to_theta
-from ledgerfed.exchange.claiming import claimed_share
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.exchange.random_effects import claimed_share
+from ledgerfed.membership.defaults import configuration
 from ledgerfed.models import load_family
-from ledgerfed.node.forecasting import prepare_and_fit
-from ledgerfed.node.terms import DAY, configuration, shared_columns
-from ledgerfed.node.walk import fit_local, inform, prepare
 from ledgerfed.protocol.score import ONE
+from ledgerfed.series.frequency import DAY
+from ledgerfed.tables.frame import read_series
+from ledgerfed.training.local import fit_local, prepare, prepare_and_fit
+from ledgerfed.training.update import inform
 from studies.hostile import dry_rounds
 
 

@@ -7,8 +7,8 @@ import numpy as np
 import pandas as pd
 import polars as pl
 import pytest
-from command_line import ledgerfed
-from daily_series import NAMES, daily
+from support.command_line import ledgerfed
+from support.daily_series import NAMES, daily
 
 import ledgerfed as lf
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError

@@ -5,11 +5,12 @@ from __future__ import annotations
 import numpy as np
 import pandas as pd
 import pytest
-from daily_series import NAMES, daily
+from support.daily_series import NAMES, daily
 
 import ledgerfed as lf
-from ledgerfed.node.terms import DAY, shared_columns
+from ledgerfed.exchange.features import shared_columns
 from ledgerfed.series import Panel
+from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.rounds import play
 
 ROWS = (120, 120, 200, 200, 200, 1460, 1460, 1460)

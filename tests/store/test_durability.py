@@ -10,8 +10,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from indexed import digests
 from sqlalchemy import event, text
+from support.index_contents import digests
 
 from ledgerfed.errors import StoreError
 from ledgerfed.outbox import OutboxEntry

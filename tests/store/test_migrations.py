@@ -12,9 +12,9 @@ from alembic import command
 from alembic.autogenerate import compare_metadata
 from alembic.runtime.migration import MigrationContext
 from alembic.script import ScriptDirectory
-from indexed import content, is_sound
-from simulated_federation import FIRST_BLOCK, SimulatedFederation
 from sqlalchemy import CheckConstraint, Connection, MetaData, Table, inspect, text
+from support.index_contents import content, is_sound
+from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
 from ledgerfed.errors import StoreError
 from ledgerfed.observer import Finality, observe

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from node_processes import called
+from support.node_processes import called
 
 from studies.attack_study.__main__ import main
 

@@ -13,12 +13,12 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.evaluation.demo import TRANSIT, demo_config
 from ledgerfed.exchange import dequantise, model_to_theta
 from ledgerfed.models import load_family
-from ledgerfed.node import honest_update
-from ledgerfed.node.walk import fit_local, make_update, prepare
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.series.arrays import Floats
+from ledgerfed.training.local import fit_local, prepare
+from ledgerfed.training.update import honest_update, make_update
 from studies.attacks.claims import Inflated, TinyClaim
 from studies.attacks.coefficients import (
     AlongSpread,

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from stable_models import reflections
 from statsmodels.tsa.stattools import acovf
+from support.stable_models import reflections
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import dequantise, information, quantise

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from stable_models import autoregressions
+from support.stable_models import autoregressions
 
 from ledgerfed.errors import InvalidValueError
 from studies.exchange.differencing import Difference

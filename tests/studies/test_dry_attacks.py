@@ -10,16 +10,11 @@ from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.evaluation.demo import TRANSIT, demo_config
 from ledgerfed.models import load_family
-from ledgerfed.node import honest_update
-from ledgerfed.node.walk import (
-    LocalModel,
-    PreparedSeries,
-    fit_local,
-    prepare,
-)
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ONE
+from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
+from ledgerfed.training.update import honest_update
 from studies.attacks.scores import Constant, Silent
 from studies.hostile import AttackContext, Hostile, ScoringContext, dry_rounds, play_rounds
 

@@ -8,7 +8,7 @@ import pytest
 from scipy.stats import multivariate_normal
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.fusion import KAPPAS
+from ledgerfed.forecasting.personalisation import KAPPAS
 from studies.cases.fusion import fuse, personal
 from studies.exchange import study as exchange_study
 from studies.exchange.differencing import Difference

@@ -6,14 +6,15 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from small_case import case_of, panel, trained
+from support.small_case import case_of, panel, trained
 
 from ledgerfed.evaluation.demo import FAMILIES, SCENARIOS, DemoScenario, demo_config
 from ledgerfed.exchange import model_to_precision, model_to_theta
-from ledgerfed.exchange.claiming import claimed
+from ledgerfed.exchange.random_effects import claimed
 from ledgerfed.models import load_family
-from ledgerfed.node.walk import fit_local, inform, make_update, notices_drift, prepare
 from ledgerfed.protocol.score import ONE
+from ledgerfed.training.local import fit_local, prepare
+from ledgerfed.training.update import inform, make_update, notices_drift
 from studies.hostile import dry_rounds
 from studies.personal.fusing import combine, fuse_exactly
 

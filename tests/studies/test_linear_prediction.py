@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from stable_models import reflections
 from statsmodels.tsa.statespace.tools import constrain_stationary_univariate
 from statsmodels.tsa.stattools import levinson_durbin_pacf
+from support.stable_models import reflections
 
 from ledgerfed.errors import InvalidValueError
 from studies.exchange.linear_prediction import step_down, step_up

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from stable_models import autoregressions
 from statsmodels.tsa.stattools import levinson_durbin
+from support.stable_models import autoregressions
 
 from ledgerfed.errors import InvalidValueError
 from studies.exchange.prediction import cepstrum, from_cepstrum, levinson

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from stable_models import autoregressions, moving_averages, reflections
 from statsmodels.tsa.arima_process import arma2ar, arma_acovf
+from support.stable_models import autoregressions, moving_averages, reflections
 
 from ledgerfed.errors import InvalidValueError
 from studies.exchange.differencing import Difference

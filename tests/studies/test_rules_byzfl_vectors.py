@@ -1,4 +1,4 @@
-"""Our rules against what byzfl 0.0.11 made of the same integers (tests/benchmarks/write_byzfl_vectors.py).
+"""Our rules against what byzfl 0.0.11 made of the same integers (benchmarks/write_byzfl_vectors.py).
 
 Rules that choose or weigh whole updates are compared by their integer weights: weights @ values in float64
 against byzfl's output. Rules of coordinates are compared by their result, on inputs multiplied until every

@@ -8,7 +8,7 @@ from math import isqrt
 import numpy as np
 import pytest
 from hypothesis import given
-from robust_rows import Case, cases, centre, radii, rows_of, squared
+from support.robust_rows import Case, cases, centre, radii, rows_of, squared
 
 from ledgerfed.aggregation.rules import clipping, redescending
 from ledgerfed.aggregation.rules.clipping import centered_clipping

@@ -7,7 +7,7 @@ from fractions import Fraction
 import numpy as np
 import pytest
 from hypothesis import given
-from robust_rows import KINDS, Case, cases, centre, rows_of, squared
+from support.robust_rows import KINDS, Case, cases, centre, rows_of, squared
 
 from ledgerfed.aggregation.rules import covariance_filter as rule
 from ledgerfed.aggregation.rules.covariance_filter import covariance_filter

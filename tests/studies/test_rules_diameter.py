@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from robust_rows import KINDS, Case, cases, rows_of, squared
+from support.robust_rows import KINDS, Case, cases, rows_of, squared
 
 from ledgerfed.aggregation.rules.diameter import minimum_diameter, minimum_diameter_subset
 from ledgerfed.aggregation.rules.distances import squared_distances

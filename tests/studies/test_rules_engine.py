@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from robust_rows import KINDS, TOP, Case, cases, centre, rows_of
+from support.robust_rows import KINDS, TOP, Case, cases, centre, rows_of
 
 from ledgerfed.aggregation.rules.mixing import nearest_neighbour_mixing
 from ledgerfed.aggregation.rules.weighing import WEIGHING, weigh

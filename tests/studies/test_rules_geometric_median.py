@@ -8,7 +8,7 @@ from math import isqrt
 import numpy as np
 import pytest
 from hypothesis import given
-from robust_rows import KINDS, TOP, Case, cases, centre, radii, rows_of, squared
+from support.robust_rows import KINDS, TOP, Case, cases, centre, radii, rows_of, squared
 
 from ledgerfed.aggregation.rules import geometric_median as rule
 from ledgerfed.aggregation.rules.geometric_median import geometric_median

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from robust_rows import cases
+from support.robust_rows import cases
 
 from ledgerfed.aggregation.rules.distances import WeightedProduct, mixed_gram, squared_distances
 from ledgerfed.protocol.fixedpoint import shift_half_even

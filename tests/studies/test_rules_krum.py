@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 from hypothesis import given
-from robust_rows import Case, cases, squared
+from support.robust_rows import Case, cases, squared
 
 from ledgerfed.aggregation.rules.krum import krum, multi_krum, scores
 from ledgerfed.aggregation.rules.weights import WEIGHT_ONE

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 from hypothesis import given
-from robust_rows import cases, squared
+from support.robust_rows import cases, squared
 
 from ledgerfed.aggregation.rules.mixing import nearest_neighbour_mixing
 

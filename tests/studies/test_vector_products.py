@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from robust_rows import TOP, Case, cases
+from support.robust_rows import TOP, Case, cases
 
 from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
 from ledgerfed.errors import InvalidValueError

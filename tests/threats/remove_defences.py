@@ -15,7 +15,18 @@ from pathlib import Path
 
 from threats.catalogue import ROOT, Removal, threats
 
-PARTS = ("api", "chain_devnet", "contracts", "docs", "ledgerfed", "migrations", "studies", "tests")
+PARTS = (
+    "scripts",
+    "benchmarks",
+    "api",
+    "chain_devnet",
+    "contracts",
+    "docs",
+    "ledgerfed",
+    "migrations",
+    "studies",
+    "tests",
+)
 LEFT_OUT = shutil.ignore_patterns("node_modules", "__pycache__")
 
 
@@ -31,7 +42,7 @@ def survivors(removal: Removal) -> list[str]:
         assert source.count(removal.text) == 1, f"{removal.file} does not hold {removal.text!r} once"
         path.write_text(source.replace(removal.text, removal.instead), encoding="utf-8")
         if path.suffix == ".vy":
-            done = _run(copy, "tests.contracts.write_artifact")
+            done = _run(copy, "scripts.write_artifact")
             assert done.returncode == 0, done.stderr
         ended = _run(copy, "pytest", "-q", "-p", "no:cacheprovider", "-rf", "-m", "", *removal.tests)
     failed = [line for line in ended.stdout.splitlines() if line.startswith("FAILED ")]

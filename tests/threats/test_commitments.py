@@ -6,12 +6,12 @@ from dataclasses import replace
 from itertools import combinations
 
 import pytest
-from chains import node_key
 from contract_values import RevertedError
 from deployed_ledger import NOW
 from faults import broken_receipt
 from played_rounds import ANYBODY, OUTCOME, SCORE_ROOT, Play, leaf_of
-from spread import sweep
+from support.chains import node_key
+from support.sampling import sweep
 
 from ledgerfed.consensus import authenticate, decide
 from ledgerfed.consensus.authenticate import sealed_transcript

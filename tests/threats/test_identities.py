@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from chains import node_key, stranger
 from deployed_ledger import NOW, OWNER
 from played_rounds import as_tuple, leaf_of
+from support.chains import node_key, stranger
 
 from ledgerfed.consensus import reputation as rule
 from ledgerfed.protocol.change import VACANT, Change

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from faults import scored_outcome, two_certificates, wrong_median
 from played_rounds import ANYBODY, OUTCOME
-from spread import sweep
+from support.sampling import sweep
 
 from ledgerfed.consensus import authenticate
 from ledgerfed.errors import RoundAbortedError, VerificationError

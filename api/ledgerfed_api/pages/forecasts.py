@@ -24,9 +24,9 @@ def newest(directory: Path) -> dict[str, Any]:
     Raises:
         NotFoundError: it is no node's directory, or no round has been certified since it started.
     """
-    from ledgerfed.node.forecast_table import MODEL, SERIES, TIME, band
-    from ledgerfed.node.kept_forecasts import ALONE, accuracy, newest_forecasts, over_all_series
-    from ledgerfed.node.member import open_node
+    from ledgerfed.forecasting.accuracy import ALONE, accuracy, newest_forecasts, over_all_series
+    from ledgerfed.forecasting.frame import MODEL, SERIES, TIME, band
+    from ledgerfed.runtime.member import open_node
 
     member = open_node(directory)
     found, rows = newest_forecasts(directory), member.rows()
@@ -70,8 +70,8 @@ def newest_rows(directory: Path) -> str:
     Raises:
         NotFoundError: it is no node's directory, or no round has been certified since it started.
     """
-    from ledgerfed.node.kept_forecasts import newest_forecasts
-    from ledgerfed.node.member import open_node
+    from ledgerfed.forecasting.accuracy import newest_forecasts
+    from ledgerfed.runtime.member import open_node
 
     basis, found = open_node(directory).basis, newest_forecasts(directory)
     rows = found.to_json(orient="records", date_format="iso")

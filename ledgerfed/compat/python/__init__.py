@@ -51,7 +51,6 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "models": {"models.family": "Iterated family_names"},
     "network": {"compat.python.network": "Fault deliver"},
-    "node.walk": {"compat.python.node": "forecast", "node.walk": "Workbench=PreparedSeries"},
     "observer": {"observer.finality": "parse_finality=Finality.from_text"},
     "series": {
         "series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",
@@ -64,13 +63,12 @@ AMENDED: Final = ("consensus", "exchange", "network", "node", "series")
 
 
 def keep(package: str) -> None:
-    """Give a package that is being imported, and those of its modules in `NAMES`, their released names."""
+    """Give a package that is being imported its released names."""
     short = package.removeprefix("ledgerfed.")
-    for name in (name for name in NAMES if name.partition(".")[0] == short):
-        namespace, homes = vars(sys.modules[f"ledgerfed.{name}"]), _homes(name)
+    if short in NAMES:
+        namespace, homes = vars(sys.modules[package]), _homes(short)
         namespace["__getattr__"] = partial(_find, namespace, homes)
-        if name == short:
-            namespace["__all__"] = sorted({*namespace.get("__all__", ()), *homes})
+        namespace["__all__"] = sorted({*namespace.get("__all__", ()), *homes})
     if short in AMENDED:
         import_module(f"{__name__}.{short}")
 

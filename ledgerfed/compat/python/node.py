@@ -11,15 +11,14 @@ from ledgerfed.compat.notes import warn
 from ledgerfed.compat.python.calls import amends, besides
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.exchange import Design
+from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.models import Family
 from ledgerfed.node.agent import NodeAgent
 from ledgerfed.node.context import Ports, Progress
-from ledgerfed.node.federation_file import FederationFile
-from ledgerfed.node.own_rows import Reading
-from ledgerfed.node.trainer import TrainingContext, UpdateMaker, honest_update
-from ledgerfed.node.walk import PreparedSeries
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.series.arrays import Floats
+from ledgerfed.training.local import PreparedSeries, Reading
+from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update
 
 
 def forecast(design_rows: Design, theta: Floats) -> Floats:
@@ -114,3 +113,7 @@ class _File:
         """The released name of `genesis_transcript`."""
         warn("FederationFile.genesis", "genesis_transcript")
         return self.genesis_transcript
+
+
+Workbench = PreparedSeries
+"""What `ledgerfed.node.walk` called a prepared series."""

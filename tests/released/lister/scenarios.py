@@ -20,9 +20,9 @@ from unittest.mock import patch
 
 import httpx
 from eth_utils import keccak
-from ports import reserved_port
 from released.lister.session import WAIT_SECONDS, CommandFailedError, Session
 from released.lister.settings import SAMPLE, keys_of
+from support.ports import reserved_port
 
 import ledgerfed
 

@@ -1,0 +1,93 @@
+"""Chooses the features of the global model from the frequency and the number of rows."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from ledgerfed.exchange import Basis
+from ledgerfed.exchange.basis import WEEKDAYS, ChannelTerm, fourier
+from ledgerfed.series.frequency import DAY, HOUR, WEEK, season
+
+ROWS_PER_COLUMN: Final = 5
+"""Rows needed for each column of the shared model. Gate V5 requires three training rows a column, and a
+member holds out a fifth of its rows to score others."""
+ROWS_PER_LAG: Final = 16
+"""A lag of two or more weeks needs so many times as many rows as its distance. Its column lacks the newest
+rows: if the level has changed in these, and there are few others, columns contradict each other (gate V5).
+"""
+FARTHEST: Final = 1_441
+"""The longest lag: a day of minutes and one. Every member tests every update for stability (gate V5), in a
+time that grows with the square of the longest lag: half a second here, 25 for a week of minutes."""
+
+
+def shared_columns(
+    target: str,
+    unit: str,
+    step: int,
+    rows: int,
+    known_ahead: Sequence[ChannelTerm] = (),
+    *,
+    logarithm: bool = False,
+) -> Basis:
+    """Return the columns of the shared model, for rows `step` seconds apart.
+
+    `rows` is how many an ordinary member can train on. Hourly series are forecast directly for every horizon,
+    from what is known that long before (`exchange.direct`); others row by row, from `lagged_columns`.
+    """
+    plain = Basis(target, unit, step, (), tuple(known_ahead), logarithm=logarithm)
+    if step == HOUR:
+        direct = replace(plain, calendar=WEEKDAYS[5:], ahead=DAY // step)
+        if rows - direct.reach >= ROWS_PER_COLUMN * direct.width:
+            return direct
+    return lagged_columns(plain, rows)
+
+
+def lagged_columns(basis: Basis, rows: int) -> Basis:
+    """Return the columns that predict the next value of a basis's target, when so many rows are trained on.
+
+    They are its last values, those a day, a week or more ago, the weekday or the time of day, and what is
+    known ahead. With few rows, the oldest lags are left out.
+    """
+    step = basis.period
+    calendar, hold = _calendar(step, rows), _hold(step)
+    lags: list[int] = []
+    for lag in _lags(step):
+        if step == DAY and lag > 7 and lag * ROWS_PER_LAG > rows:
+            continue
+        columns = len(lags) + 1 + len(calendar) + len(basis.channels)
+        complete = rows - max(*lags, lag, 1) - hold  # rows that have all their lags
+        if not lags or complete >= ROWS_PER_COLUMN * columns:
+            lags.append(lag)
+    lagged = replace(basis, lags=tuple(sorted(lags)), hold=hold, ahead=0)
+    return replace(lagged, calendar=calendar, intercept=calendar != WEEKDAYS)
+
+
+def _lags(step: int) -> list[int]:
+    """Return the target's lags, the most useful first."""
+    near, cycle = [1, 2, 3], season(step)
+    if step == DAY:
+        return [1, 7, 2, 3, 4, 5, 6, 14, 21, 28]
+    if cycle == 1:
+        return [*near, 4]
+    week = WEEK // step if WEEK % step == 0 else 2 * cycle
+    return [
+        lag
+        for lag in dict.fromkeys([1, cycle, 2, week, 3, cycle + 1, 2 * cycle, week + 1])
+        if lag <= FARTHEST
+    ]
+
+
+def _calendar(step: int, rows: int) -> tuple[str, ...]:
+    """Return the columns of the calendar; a cycle that so many rows do not cover twice has none."""
+    if step == DAY:
+        return WEEKDAYS
+    if step < DAY:
+        return (*fourier("day", 2) * (rows * step >= 2 * DAY), *WEEKDAYS[5:] * (rows * step >= 2 * WEEK))
+    return fourier("year", 1) if step <= 5 * WEEK else ()
+
+
+def _hold(step: int) -> int:
+    """Return for how many missing rows the last value before them may stand in."""
+    return 3 if step >= DAY else min(season(step), 6)

@@ -1,0 +1,191 @@
+"""Stores a member's forecasts, one CSV file for each certified round, and measures their errors later.
+
+Each row names the round, the model's hash, and the manifest's hash, which leads to the updates behind the
+model.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.files import write_whole
+from ledgerfed.forecasting.frame import MODEL, SERIES, TIME, band, forecast_columns
+from ledgerfed.forecasting.result import Forecast
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.store.directory_version import require_known
+from ledgerfed.tables.member import MemberRows
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+FOLDER: Final = "forecasts"
+LEVELS: Final = (80.0, 95.0)
+NEWEST: Final = 100
+"""The most forecasts per series and horizon to measure errors on: the newest with a known true value."""
+ENOUGH: Final = 20
+"""How many forecasts must have met their truth before errors are compared in a sentence."""
+ALONE, NAIVE = "alone", "naive"
+METHODS: Final = [MODEL, ALONE, NAIVE]
+
+
+def keep(directory: Path, manifest: Manifest, found: Sequence[Forecast]) -> None:
+    """Write the forecasts made with a round's model.
+
+    Those that were made with it from another last value stay. If the table has lost its newest rows, nothing
+    is written: the truth of such forecasts was known, and they would look better than they are.
+
+    ConfigurationError: the file cannot be written.
+    """
+    import pandas as pd
+
+    table = pd.DataFrame(forecast_columns(found))
+    table[ALONE] = np.concatenate([forecast.alone for forecast in found])
+    table[NAIVE] = np.concatenate([forecast.naive for forecast in found])
+    table["cutoff"] = np.concatenate([np.full(len(f.times), f.after) for f in found])
+    table["round"], table["model"] = manifest.round, to_hex(manifest.model)
+    table["manifest"] = to_hex(manifest.hash())
+    path = _path(directory, manifest.round)
+    if is_kept(directory, manifest):
+        before = _read(path)
+        newest = before.groupby(SERIES)["cutoff"].max()
+        table = table[~(table["cutoff"] < table[SERIES].map(newest))]
+        made = [SERIES, "cutoff"]
+        again = pd.MultiIndex.from_frame(before[made]).isin(pd.MultiIndex.from_frame(table[made]))
+        table = pd.concat([before[~again], table], ignore_index=True)
+    try:
+        path.parent.mkdir(exist_ok=True)
+        write_whole(path, table.to_csv(index=False, float_format="%.7g").encode())
+    except OSError as error:
+        raise ConfigurationError(f"cannot write {path}: {error.strerror}") from error
+
+
+def is_kept(directory: Path, manifest: Manifest) -> bool:
+    """Return whether the forecasts made with this round's certified model are stored."""
+    path = _path(directory, manifest.round)
+    return path.exists() and to_hex(manifest.hash()) in path.read_text("utf-8")
+
+
+def kept(directory: Path) -> pd.DataFrame:
+    """Return all stored forecasts, oldest round first, one row for each round, series and time.
+
+    Raises:
+        NotFoundError: no round has been certified since the node started.
+        ConfigurationError: a file is damaged.
+    """
+    import pandas as pd
+
+    require_known(directory)
+    paths = sorted((directory / FOLDER).glob("round-*.csv"))
+    if not paths:
+        raise NotFoundError(f"there are no forecasts in {directory} yet; a node writes them after a round")
+    return pd.concat(map(_read, paths), ignore_index=True)
+
+
+def newest_forecasts(directory: Path) -> pd.DataFrame:
+    """Return the newest forecast of each series by the newest round's model; raises what `kept` raises."""
+    found = kept(directory)
+    found = found[found["round"] == found["round"].max()]
+    return found[found["cutoff"] == found.groupby(SERIES)["cutoff"].transform("max")]
+
+
+def _read(path: Path) -> pd.DataFrame:
+    import pandas as pd
+
+    try:
+        table = pd.read_csv(
+            path,
+            dtype={SERIES: str},
+            parse_dates=[TIME, "cutoff"],
+            keep_default_na=False,  # a series may be called NA
+            na_values="",
+        )
+        return table.astype({MODEL: float, ALONE: float, NAIVE: float, "round": int})
+    except (ValueError, KeyError) as error:  # pandas' parser errors are ValueErrors
+        raise ConfigurationError(f"{path} is damaged; move it away: {error}") from error
+
+
+def accuracy(directory: Path, rows: MemberRows) -> pd.DataFrame:
+    """Return the errors of the stored forecasts whose true values are known.
+
+    A zero counts, too, on a day that has turned out closed since the forecast was made.
+
+    One row for each series and number of rows `ahead`: the number of `forecasts` compared, at most the newest
+    100, and the root mean squared errors of `ledgerfed`, of the member's own models (`alone`) and of
+    repeating the last season (`naive`). `inside-80` is the share of values in the band at the level 80.
+    Raises:
+        NotFoundError: no round has been certified since the node started.
+        ConfigurationError: a file of forecasts is damaged.
+    """
+    met = _met(kept(directory), rows).groupby([SERIES, "ahead"]).tail(NEWEST)
+    truth = met["truth"]
+    errors = {name: (met[name] - truth).abs() for name in METHODS}
+    inside = {f"inside-{k:g}": truth.between(met[band(k)[0]], met[band(k)[1]]) for k in LEVELS}
+    return _pooled(met[[SERIES, "ahead"]].assign(forecasts=1, **errors, **inside), [SERIES, "ahead"])
+
+
+def over_all_series(found: pd.DataFrame) -> pd.DataFrame:
+    """Return the table of `accuracy` pooled over all series: one row for each number of rows ahead."""
+    return _pooled(found, ["ahead"])
+
+
+def errors_together(found: pd.DataFrame) -> pd.Series[float]:
+    """Return the table of `accuracy` pooled into one row."""
+    return _pooled(found.assign(ahead=0), ["ahead"]).iloc[0]
+
+
+def _pooled(found: pd.DataFrame, by: Sequence[str]) -> pd.DataFrame:
+    """Return one row for each value of the columns `by`, in which each forecast weighs alike."""
+    weights, keys = found["forecasts"], [found[name] for name in by]
+    figures = found.drop(columns=[SERIES, "ahead", "forecasts"])
+    figures[METHODS] **= 2
+    sums = figures.mul(weights, axis=0).groupby(keys).sum()
+    total = weights.groupby(keys).sum()
+    means = sums.div(total, axis=0)
+    means[METHODS] **= 0.5
+    means.insert(0, "forecasts", total)
+    return means.reset_index()
+
+
+def accuracy_in_words(found: pd.DataFrame) -> str:
+    """Return what `accuracy` found in a sentence without the member's own figures.
+
+    It is empty if fewer than ENOUGH forecasts have met their truth.
+    """
+    if found.empty or over_all_series(found)["forecasts"].max() < ENOUGH:
+        return ""
+    total, ahead = errors_together(found), found["ahead"]
+    change = 1 - total[MODEL] / total[NAIVE] if total[NAIVE] else 0.0
+    smaller = "smaller" if change >= 0 else "larger"
+    return (
+        f"{total['forecasts']:.0f} forecast values, {ahead.min()} to {ahead.max()} rows ahead, were made "
+        f"before the truth was known. Their errors were {abs(change):.0%} {smaller} than those of repeating "
+        f"the last season, and {total['inside-80']:.0%} of the values lay inside the 80 % band."
+    )
+
+
+def _met(forecasts: pd.DataFrame, rows: MemberRows) -> pd.DataFrame:
+    """Return the forecasts whose `truth` is known, and how many rows `ahead` they were, by cutoff.
+
+    If several rounds forecast from the same last value, the last round counts.
+    """
+    import pandas as pd
+
+    parts = []
+    for panel in rows.panels:
+        own = forecasts[forecasts[SERIES] == panel.name]
+        own = own[own["round"] == own.groupby("cutoff")["round"].transform("max")]
+        ahead = (own[TIME] - own["cutoff"]) // pd.Timedelta(seconds=panel.period)
+        known = rows.table[panel.name]
+        truth = pd.Series(known.target, known.times).reindex(own[TIME])
+        parts.append(own.assign(ahead=ahead, truth=truth.array).sort_values("cutoff"))
+    return pd.concat(parts).dropna(subset="truth")
+
+
+def _path(directory: Path, number: int) -> Path:
+    return directory / FOLDER / f"round-{number:06d}.csv"

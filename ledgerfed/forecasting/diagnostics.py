@@ -1,0 +1,97 @@
+"""Notices that a series has just moved to another level, so that its forecasts deserve less trust.
+
+The newest two seasons, such as two weeks of days, are held against the eight before. It is said only if that
+change exceeds by half every earlier one in the table: of honest series of days that nothing had happened to,
+0 to 4 % got such a note.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.exchange import Basis
+from ledgerfed.exchange.future_covariates import never_met, shortfalls
+from ledgerfed.exchange.imputation import missing_rows
+from ledgerfed.forecasting.result import Forecast, in_words
+from ledgerfed.series import Panel
+from ledgerfed.series.arrays import Times
+from ledgerfed.series.closed_days import ClosedDays, closed_days
+from ledgerfed.series.frequency import DAY, season
+from ledgerfed.training.local import until
+
+_NEWEST: Final = 2
+_BEFORE: Final = 8
+_MORE: Final = 1.5
+"""How many times the largest earlier change the newest one must be."""
+_LEAST: Final = 0.1
+"""Smaller changes, as a share of the usual level, matter to nobody."""
+RARELY: Final = 0.02
+"""Up to this share of values, a zero says that a day was unlike others."""
+
+
+def moved(panel: Panel) -> str:
+    """Return a sentence if the newest values lie on another level than those before, else an empty text."""
+    values = panel.target[~np.isnan(panel.target)]
+    newest, before = (seasons * season(panel.period) for seasons in (_NEWEST, _BEFORE))
+    if len(values) < 2 * (newest + before):
+        return ""
+    sums = np.concatenate([[0.0], np.cumsum(values)])
+    now = np.arange(newest + before, len(sums))
+    usual = (sums[now - newest] - sums[now - newest - before]) / before
+    changes = (sums[now] - sums[now - newest]) / newest - usual
+    least = max(_MORE * np.abs(changes[:-newest]).max(), _LEAST * abs(usual[-1]))
+    if abs(changes[-1]) <= least:
+        return ""
+    size = f"{abs(changes[-1] / usual[-1]):.0%} " if usual[-1] > 0 else ""
+    return (
+        f"the newest {newest} values are {size}{'higher' if changes[-1] > 0 else 'lower'} than the {before} "
+        "before, a larger change than ever in this table; for a while, forecasts are less sure"
+    )
+
+
+def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Iterator[str]:
+    """Yield what the table lacked, and what else a reader of the forecast should know."""
+    if found.rests:
+        yield found.rests
+    if change := moved(panel):
+        yield change
+    closed, late = closed_days(panel), rows_late(panel, found.after)
+    if closed != ClosedDays():
+        yield f"never has values on {closed}; they are left out"
+    known = until(panel, late)
+    rows = np.array([*missing_rows(panel, basis), *range(len(known) - late, len(known))], int)
+    missing = known.times[rows[~closed.rows(known)[rows]]]
+    if missing.size:
+        first = in_words(missing[0])
+        yield f"{missing.size} of the newest values are missing, from {first} on; older ones stand in"
+    yield from shortfalls(panel, basis, found.times)
+    yield from never_met(panel, found.times)
+    yield from _closed_last_year(panel, found.times)
+    if found.bands and found.measured < steps:
+        yield (
+            f"too few rows to measure errors more than {found.measured} rows ahead; from there on the bands "
+            "keep their width, which may be too little"
+        )
+
+
+def _closed_last_year(panel: Panel, times: Times) -> Iterator[str]:
+    """Yield a note if a value a year before was 0, and zeros are rare: the day may be closed every year."""
+    zeros = panel.target == 0
+    if panel.period != DAY or zeros.sum() > RARELY * (~np.isnan(panel.target)).sum():
+        return
+    shut = {str(time)[:10] for time in panel.times[zeros]}
+    again = [day for day in (str(time)[:10] for time in times) if f"{int(day[:4]) - 1}{day[4:]}" in shut]
+    if again:
+        yield (
+            f"a year before {', '.join(again)} the value was 0. If you are closed on such days, mark them in "
+            "a column, such as 'closed', in the rows to come, too"
+        )
+
+
+def rows_late(panel: Panel, after: np.datetime64) -> int:
+    """Return how many rows lie between a panel's last value and the time `after`."""
+    last = panel.times[~np.isnan(panel.target)][-1:]
+    return max(0, int((after - last[0]).astype(np.int64)) // panel.period) if last.size else 0

@@ -1,0 +1,141 @@
+"""The models that a member adds to its forecasts: a pretrained one, and one that it has written itself.
+
+Its own model is a Python file with one function, named by the environment variable `LEDGERFED_MODEL`:
+
+    def forecast(df, h, X_df):
+        '''df: ds, y and other columns until now; X_df: ds and the columns that are known ahead, h rows.'''
+        return h_numbers
+
+Rules:
+- it forecasts on the member's machine; nothing of it is sent, so members need not agree on it;
+- ledgerfed's own forecast, the pretrained model and the member's model have the same weight;
+- a band is moved with its forecast, and keeps its width;
+- where the model fails, the forecast is made without it, and a note says why.
+"""
+
+from __future__ import annotations
+
+import importlib.util
+import os
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from functools import cache
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.forecasting.zero_shot import installed
+from ledgerfed.forecasting.zero_shot import place as pretrained_place
+from ledgerfed.models.chronos import Chronos
+from ledgerfed.series import Panel, align
+from ledgerfed.series.arrays import Floats
+from ledgerfed.training.local import until
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from ledgerfed.forecasting.result import Forecast
+
+VARIABLE: Final = "LEDGERFED_MODEL"
+FUNCTION: Final = "forecast"
+FAR: Final = 3.0
+"""A forecast may leave the range of the values so far by so many times that range."""
+OwnModel = Callable[["pd.DataFrame", int, "pd.DataFrame"], Sequence[float]]
+
+
+@dataclass(frozen=True, slots=True)
+class AddedModels:
+    """The models that take part in a member's forecasts beside ledgerfed's; None where there is none."""
+
+    pretrained: Chronos | None = None
+    own: OwnModel | None = None
+
+
+NONE: Final = AddedModels()
+
+
+def added_models() -> AddedModels:
+    """Return the models that this machine adds.
+
+    ConfigurationError: the file of the member's own model cannot be used.
+    """
+    place = os.environ.get(VARIABLE)
+    return AddedModels(installed(), _read(place) if place else None)
+
+
+def model_files() -> list[Path]:
+    """Return the files that `added_models` reads."""
+    return [Path(place) for place in (os.environ.get(VARIABLE), pretrained_place()) if place]
+
+
+@cache
+def _read(place: str) -> OwnModel:
+    spec = importlib.util.spec_from_file_location("ledgerfed_own_model", Path(place))
+    if spec is None or spec.loader is None or not Path(place).is_file():
+        raise ConfigurationError(f"{VARIABLE}={place} is no Python file")
+    module = importlib.util.module_from_spec(spec)
+    try:
+        spec.loader.exec_module(module)
+        found: OwnModel = getattr(module, FUNCTION)
+    except Exception as error:  # whatever somebody's file raises
+        raise ConfigurationError(
+            f"{VARIABLE}={place} cannot be used: {type(error).__name__}: {error}"
+        ) from error
+    return found
+
+
+def with_own_model(found: Forecast, panel: Panel, added: AddedModels) -> Forecast:
+    """Return a forecast in which the member's own model takes part.
+
+    InvalidValueError: the model failed, or did not return a number for each row.
+    """
+    if added.own is None:
+        return found
+    share = 1 / 3 if added.pretrained is not None else 1 / 2
+    made = _ahead(added.own, panel, found)
+    moved = share * (made - found.mean)
+    return replace(
+        found,
+        mean=found.mean + moved,
+        alone=found.alone + share * (made - found.alone),
+        bands={level: (lower + moved, upper + moved) for level, (lower, upper) in found.bands.items()},
+    )
+
+
+def _ahead(own: OwnModel, panel: Panel, found: Forecast) -> Floats:
+    """Return the own model's forecasts of the same rows, float64 [h]."""
+    known = 1 + int(np.flatnonzero(~np.isnan(panel.target))[-1])
+    last, period = panel.times[known - 1], np.timedelta64(panel.period, "s")
+    places = ((found.times - last) // period).astype(int) - 1
+    steps = int(places[-1]) + 1
+    past, to_come = _tables(panel, known, steps)
+    try:
+        made = np.asarray(own(past, steps, to_come), np.float64)
+    except Exception as error:  # whatever somebody's model raises
+        raise InvalidValueError(f"{type(error).__name__}: {error}") from error
+    if made.shape != (steps,) or not np.isfinite(made).all():
+        raise InvalidValueError(f"it must return {steps} numbers, got {made!r:.100}")
+    lowest, highest = float(past["y"].min()), float(past["y"].max())
+    far = FAR * (highest - lowest or abs(highest) or 1.0)
+    if made.min() < lowest - far or made.max() > highest + far:
+        raise InvalidValueError(
+            f"it forecast values from {made.min():g} to {made.max():g}, and all so far are from "
+            f"{lowest:g} to {highest:g}"
+        )
+    return np.asarray(made[places])
+
+
+def _tables(panel: Panel, known: int, steps: int) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Return the rows of a series until now, and the rows to come with what is known of them."""
+    import pandas as pd
+
+    aligned = align(until(panel, steps))
+    whole = pd.DataFrame({"ds": aligned.times, "y": aligned.target})
+    ahead = ["ds"]
+    for modality in aligned.modalities:
+        for channel in modality.channels:
+            whole[channel] = modality.column(channel)
+            ahead += [channel] * modality.known_ahead
+    return whole[:known], whole.loc[known:, ahead].reset_index(drop=True)

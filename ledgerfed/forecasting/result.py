@@ -1,0 +1,54 @@
+"""Point forecasts with their prediction intervals, as values."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+import numpy as np
+
+from ledgerfed.series.arrays import Floats, Times
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Forecast:
+    """Forecasts of the next rows of one series: `times` [h], `mean` float64 [h] in the target's unit.
+
+    `alone` is the forecast of the member's own models without the shared one, `naive` repeats the last
+    season, float64 [h] each; `after` is the time of the newest value in the member's table. `bands` maps a
+    level in per cent to the band's lower and upper ends, float64 [h] each; widths were measured up to
+    `measured` rows ahead and stay constant from there on. `rests` explains what the forecast is made from if
+    the series is too short for a model of its own, else it is empty. `closed` are the times between that are
+    left out, since the series never has values there.
+    """
+
+    series: str
+    after: np.datetime64
+    times: Times
+    mean: Floats
+    alone: Floats
+    naive: Floats
+    bands: Mapping[float, tuple[Floats, Floats]]
+    measured: int
+    rests: str = ""
+    closed: Times = field(default_factory=lambda: np.array([], "datetime64[s]"))
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Forecasts:
+    """The forecasts of a member's series; `notes` say which series have none or lacked data, and why."""
+
+    found: tuple[Forecast, ...]
+    notes: tuple[str, ...]
+
+    def in_words(self) -> str:
+        """Return the first forecast as text, or the number of series if there are several."""
+        first = self.found[0]
+        if len(self.found) == 1:
+            return f"{first.mean[0]:.4g} for {in_words(first.times[0])}"
+        return f"{len(self.found)} series, {max(len(f.times) for f in self.found)} rows ahead each"
+
+
+def in_words(time: np.datetime64) -> str:
+    """Return a time in ISO 8601, without the time of day at midnight."""
+    return str(time).removesuffix("T00:00:00")

@@ -1,0 +1,144 @@
+"""The pretrained model, where its weights are installed: it makes half of each forecast.
+
+Others trained it on many public series (`models.chronos`). It reads only the member's own rows, on the
+member's machine, so members need not agree on using it and rounds do not depend on it. docs/adr/0048 says
+what it gains.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import shutil
+from collections.abc import Callable
+from functools import cache
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import ConfigurationError, shown_url
+from ledgerfed.exchange import Basis
+from ledgerfed.exchange.design import standardised_target
+from ledgerfed.files import is_same_file, require_spared
+from ledgerfed.models.chronos import QUANTILES, Chronos
+from ledgerfed.series import Panel, Standardisation, align
+from ledgerfed.series.arrays import Floats
+
+NAME: Final = "amazon/chronos-2"
+REVISION: Final = "915ec4364a8c2ad819c5cbfaf17fb092943969b0"
+SHA256: Final = "ddcda3c7508bf2528087723e98a20707cc04b7f370ae275a9fd88078ddba4f42"
+MEGABYTES: Final = 478
+VARIABLE: Final = "LEDGERFED_PRETRAINED"
+"""The environment variable with the path of the weights, by default in the user's cache; empty: use none."""
+_AT_ONCE: Final = 1 << 20
+
+
+def place() -> Path | None:
+    """Return the path of the weights, whether they are there or not; None if VARIABLE is empty."""
+    said = os.environ.get(VARIABLE)
+    if said is not None:
+        return Path(said) if said else None
+    return (
+        Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "ledgerfed/chronos-2.safetensors"
+    )
+
+
+def installed() -> Chronos | None:
+    """Return the pretrained model if its weights are on this machine."""
+    file = place()
+    return None if file is None or not file.is_file() else _read(file)
+
+
+_read = cache(Chronos.read)
+
+
+def fetch(file: Path, on_progress: Callable[[int], None]) -> None:
+    """Download the weights to `file`; an interrupted download is resumed.
+
+    `on_progress` is called with the number of bytes received.
+    """
+    import httpx
+
+    from ledgerfed.ledger.endpoint import discreet
+
+    host = os.environ.get("HF_ENDPOINT", "https://huggingface.co").rstrip("/")
+    url = f"{host}/{NAME}/resolve/{REVISION}/model.safetensors"
+    part = file.with_suffix(".part")
+    with discreet(host):
+        try:
+            file.parent.mkdir(parents=True, exist_ok=True)
+            _download(url, part, on_progress)
+        except (OSError, httpx.HTTPError, httpx.InvalidURL) as error:
+            raise ConfigurationError(
+                f"cannot get model.safetensors of {NAME}, revision {REVISION}, from {shown_url(host)}: "
+                f"{error}. Run the command again to go on, or download the file elsewhere and give it with "
+                "--file"
+            ) from error
+    _accept(part, file)
+
+
+def _download(url: str, part: Path, on_progress: Callable[[int], None]) -> None:
+    import httpx
+
+    with part.open("ab") as out:
+        there = {"Range": f"bytes={out.tell()}-"} if out.tell() else {}
+        with httpx.stream("GET", url, headers=there, follow_redirects=True, timeout=60) as answer:
+            if answer.status_code != httpx.codes.REQUESTED_RANGE_NOT_SATISFIABLE:  # all of it is there
+                answer.raise_for_status()
+                if answer.status_code != httpx.codes.PARTIAL_CONTENT:
+                    out.truncate(0)
+                for data in answer.iter_bytes(_AT_ONCE):
+                    out.write(data)
+                    on_progress(out.tell())
+
+
+def take(given: Path, file: Path) -> None:
+    """Copy weights that were downloaded elsewhere to `file`; if they are that file, only check them."""
+    if given.is_file() and is_same_file(given, file):
+        _require_known(given)
+        return
+    part = file.with_suffix(".part")
+    require_spared([given], [part], "give it another name first")
+    try:
+        file.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(given, part)
+    except OSError as error:
+        raise ConfigurationError(f"cannot copy {given} to {part}: {error.strerror or error}") from error
+    _accept(part, file)
+
+
+def _accept(part: Path, file: Path) -> None:
+    try:
+        _require_known(part)
+    except ConfigurationError:
+        part.unlink()
+        raise
+    part.replace(file)
+
+
+def _require_known(weights: Path) -> None:
+    with weights.open("rb") as data:
+        found = hashlib.file_digest(data, "sha256").hexdigest()
+    if found != SHA256:
+        raise ConfigurationError(
+            f"this is not model.safetensors of {NAME}, revision {REVISION[:12]}: its SHA-256 is {found}, not "
+            f"{SHA256}. Download it again"
+        )
+
+
+def quantiles_ahead(model: Chronos, panel: Panel, basis: Basis, scale: Standardisation, steps: int) -> Floats:
+    """Return the model's `QUANTILES` of a panel's last `steps` rows, float64 [21, steps], in standard units.
+
+    It also uses the columns that are known ahead and that the shared model uses.
+    """
+    aligned = align(panel)
+    values = standardised_target(aligned, basis, scale)
+    terms = [(term.modality, name) for term in basis.channels if not term.lag for name in term.channels]
+    known = [aligned.modality(m).column(name) for m, name in dict.fromkeys(terms) if aligned.has(m, name)]
+    return model.forecast(values[: len(values) - steps], steps, np.array(known) if known else None)
+
+
+def quantile(quantiles: Floats, share: float) -> Floats:
+    """Interpolate the forecast quantile at `share` (0.5: the median), float64 [steps]."""
+    return np.array([np.interp(share, QUANTILES, row) for row in quantiles.T])

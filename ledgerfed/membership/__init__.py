@@ -1,0 +1,1 @@
+"""Founding a federation, inviting members, and changing them between epochs."""

@@ -1,0 +1,97 @@
+"""Derives a federation's configuration from the founder's decisions: committee, fewest updates, limits.
+
+Founders choose the target, the step between two rows, and the columns that are known ahead. `shared_columns`
+and `configuration` derive the rest from that and the number of members: the shared model's columns, the
+committee, the thresholds.
+
+The thresholds were set on years that end before the demonstration's first row: `python -m
+studies.gate_limits` prints the values measured there on honest nodes beside each limit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Final
+
+from ledgerfed.exchange import Basis
+from ledgerfed.protocol.canonical import canonical_json
+from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
+from ledgerfed.protocol.reputation import Evidence, Reputation
+from ledgerfed.protocol.rule import Aggregation
+from ledgerfed.protocol.score import ONE
+
+MAX_COMMITTEE: Final = 13
+"""Members that score and sign: 4 of them may be faulty, and every signature costs gas."""
+WINDOWS: Final = Windows(commit=40, force=3, score=40, certify=40, challenge=3)
+GATES: Final = Gates(
+    max_payload_bytes=1 << 16,
+    stale_rounds=2,
+    stale_discount=ONE // 2,
+    root_bound=3 * ONE // 2,
+    noise_band=8 * ONE,
+    norm_bound=16 * ONE,
+    base_distance=3 * ONE // 128,
+    copy_alignment_bits=14,
+    copy_memory=8,
+    moment_band=4 * ONE,
+    lag_spread=ONE,
+    twin_alignment_bits=1,
+    twin_distance=ONE // 256,
+    ring_distance=0,
+    outlier_factor=8 * ONE,
+    score_floor=-ONE * 15 // 16,
+    regret_limit=2 * ONE,
+    regret_scale=ONE // 8,
+    trace_cap=2 * ONE,
+    sample_cap=2 * ONE,
+    model_root_bound=ONE,
+    drift_share=ONE // 3,
+)
+PRIOR: Final = 1 << 16
+"""Precision of the zero model, at PRECISION_SCALE: 1, as much as a single row."""
+THETA_SCALE: Final = 30
+PRECISION_SCALE: Final = 16
+EARNED: Final = Evidence(6 * ONE, ONE)
+"""The reputation of founding members: as after six good rounds and one bad, R = 0.64."""
+
+
+def configuration(
+    name: str,
+    basis: Basis,
+    members: int,
+    limits: Mapping[str, int] | None = None,
+    committee: int = MAX_COMMITTEE,
+) -> FederationConfig:
+    """Return the configuration of a new federation with so many members.
+
+    The first members, `committee` at most, form the committee. `limits` replaces thresholds of `GATES` by
+    name.
+    """
+    committee = min(members, committee)
+    hostile = hostile_bound(committee)
+    return FederationConfig(
+        name=name,
+        basis=canonical_json(basis.document()),
+        width=basis.width,
+        depth=max(1, (members - 1).bit_length()),
+        committee=tuple(range(committee)),
+        min_updates=fewest_updates(committee),
+        windows=WINDOWS,
+        gates=replace(GATES, **(limits or {})),
+        genesis_reputation=Reputation(EARNED, EARNED),
+        prior=PRIOR,
+        theta_scale=THETA_SCALE,
+        precision_scale=PRECISION_SCALE,
+        aggregation=Aggregation(hostile=hostile),
+    )
+
+
+def fewest_updates(committee: int) -> int:
+    """Return how many updates a round needs with so many committee members."""
+    return max(3, 2 * hostile_bound(committee) + 1)
+
+
+def hostile_bound(committee: int) -> int:
+    """Return how many of so many committee members may be faulty: floor((n - 1) / 3)."""
+    return (committee - 1) // 3

@@ -1,0 +1,159 @@
+"""What the founder of a federation decides; the configuration on the chain follows from it.
+
+A partner receives the decisions with its invitation and checks its own table against them before it joins.
+"""
+
+from __future__ import annotations
+
+from dataclasses import MISSING, dataclass, fields, replace
+from math import ceil
+from typing import Final
+
+from ledgerfed.errors import InvalidValueError, shown_url
+from ledgerfed.exchange import Basis
+from ledgerfed.exchange.basis import ANY, HELD, ChannelTerm
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.ledger.endpoint import is_endpoint
+from ledgerfed.membership.defaults import WINDOWS, configuration
+from ledgerfed.network.links import DEGREE, FULL, Links
+from ledgerfed.protocol.configuration import MAX_SERIES, FederationConfig, Windows
+from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.hashing import require_range
+from ledgerfed.tables.frame import KNOWN
+
+FEWEST_MEMBERS: Final = 4
+"""A committee of four tolerates one faulty member; a smaller one tolerates none."""
+MOST_MEMBERS: Final = 1024
+"""The contract's limit."""
+MOST_FOUNDERS: Final = 200
+"""The most that fit into the transaction that founds a federation: 15.2 M gas, where public chains allow
+16.7 M (EIP-7825). Others join later, 64 at a time."""
+ROOM: Final = 2
+"""Levels of the Merkle trees beyond what the founding members need, so that four times as many fit."""
+DEEPEST_FORK: Final = 256
+"""A member that was left out proves it within the fork's depth, and the EVM knows so many blocks' hashes."""
+FEWEST_BLOCKS: Final = 12
+"""The shortest window: a transaction may take several blocks."""
+
+
+@dataclass(frozen=True, slots=True)
+class Decisions(Record):
+    """The founder's decisions, as `federation.toml` explains them (`founding.file`); times are in seconds.
+
+    The reasons are in ADR 29 (`min_series`), 33 (`logarithm`), 38 (`magnitude`) and 46 (`anchor_every`).
+    """
+
+    name: str
+    target: str
+    unit: str
+    step: int
+    columns: tuple[str, ...]
+    flags: tuple[str, ...]
+    rows: int
+    horizon: int
+    every: int
+    members: int
+    most: int = 64
+    min_series: int = 1
+    logarithm: bool = False
+    magnitude: int | None = None
+    topology: str = FULL
+    degree: int = DEGREE
+    anchor_every: int = 0
+    anchor_chain: str = ""
+    fork_depth: int = WINDOWS.challenge
+    closed: bool = False
+    leaves_on_chain: bool = False
+
+    def __post_init__(self) -> None:
+        for what in ("name", "target"):
+            value = getattr(self, what)
+            if not isinstance(value, str) or not value.strip() or len(value) > 64:
+                raise InvalidValueError(f"{what} is a text of 1 to 64 characters, got {value!r}")
+        if self.magnitude is not None:
+            require_range("magnitude", self.magnitude, -30, 30)
+        require_range("step", self.step, 1, 366 * 86_400)
+        require_range("rows", self.rows, 2, 1 << 20)
+        require_range("horizon", self.horizon, 1, 1000)
+        require_range("every", self.every, 1, 10 * 366 * 86_400)
+        require_range("min_series", self.min_series, 1, MAX_SERIES)
+        for what in ("logarithm", "closed", "leaves_on_chain"):
+            if not isinstance(getattr(self, what), bool):
+                raise InvalidValueError(f"{what} is true or false, got {getattr(self, what)!r}")
+        require_range("fork_depth", self.fork_depth, 1, DEEPEST_FORK)
+        Links(self.topology, self.degree)
+        require_range("anchor_every", self.anchor_every, 0, 1 << 16)
+        url = self.anchor_chain
+        if not isinstance(url, str) or is_endpoint(url) != bool(self.anchor_every):
+            raise InvalidValueError(
+                "anchor_chain is the URL of a chain if anchor_every is not 0, else empty; got "
+                f"{shown_url(str(url))!r}"
+            )
+        if not FEWEST_MEMBERS <= self.members <= MOST_FOUNDERS:
+            raise InvalidValueError(
+                f"a federation is founded with {FEWEST_MEMBERS} to {MOST_FOUNDERS} members, got "
+                f"{self.members}; with fewer, nobody can tell which one is faulty, and more can join later"
+            )
+        require_range("most", self.most, FEWEST_MEMBERS, MOST_MEMBERS)
+        for what in ("columns", "flags"):
+            if not all(isinstance(name, str) and name for name in getattr(self, what)):
+                raise InvalidValueError(f"{what} is a list of column names, got {getattr(self, what)!r}")
+        names = (self.target, *self.columns, *self.flags)
+        if len(set(names)) < len(names):
+            raise InvalidValueError(f"a column is named twice in {', '.join(names)}; name each once")
+
+    @property
+    def news_rows(self) -> int:
+        """How many new rows make another round worth its gas."""
+        return max(1, self.every // self.step)
+
+    def basis(self) -> Basis:
+        """Return the columns of the shared model."""
+        numbers = [ChannelTerm(KNOWN, (name,), 0, HELD) for name in self.columns]
+        flags = [ChannelTerm(KNOWN, (name,), 0, ANY) for name in self.flags]
+        known = [*numbers, *flags]
+        return shared_columns(self.target, self.unit, self.step, self.rows, known, logarithm=self.logarithm)
+
+    def configuration(self, members: int, block_seconds: float) -> FederationConfig:
+        """Return the configuration for `members` founding members on a chain with this block time."""
+        config = configuration(self.name, self.basis(), members)
+        wanted = max((self.most - 1).bit_length(), config.depth + ROOM)
+        depth = min(wanted, (MOST_MEMBERS - 1).bit_length())
+        return replace(
+            config,
+            depth=depth,
+            windows=windows(block_seconds, self.fork_depth),
+            min_series=self.min_series,
+            leaves_on_chain=self.leaves_on_chain,
+        )
+
+    @classmethod
+    def unknown_keys(cls, document: object) -> list[str]:
+        """Return the keys of a JSON object that are no decisions; a later release may know them."""
+        return sorted(document.keys() - {f.name for f in fields(cls)}) if isinstance(document, dict) else []
+
+    @classmethod
+    def from_document(cls, document: object) -> Decisions:
+        """Read a JSON object, in which keys with a default may be missing."""
+        usual = {field.name: field.default for field in fields(cls) if field.default is not MISSING}
+        return cls.completed(usual | document if isinstance(document, dict) else document)
+
+
+def windows(block_seconds: float, fork_depth: int = WINDOWS.challenge) -> Windows:
+    """Return a round's windows in blocks, as many seconds long as those of `terms.WINDOWS`.
+
+    The windows in which a member can object, after the seal and after the certificate, are as long as forks
+    are deep: an objection may be on a branch of the chain that is given up.
+    """
+
+    def blocks(seconds: int) -> int:
+        return max(FEWEST_BLOCKS, ceil(seconds / block_seconds))
+
+    return replace(
+        WINDOWS,
+        commit=blocks(WINDOWS.commit),
+        score=blocks(WINDOWS.score),
+        certify=blocks(WINDOWS.certify),
+        force=fork_depth,
+        challenge=fork_depth,
+    )

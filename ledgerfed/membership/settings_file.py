@@ -1,0 +1,189 @@
+"""`federation.toml`: the founders' decisions as a person writes them, and what is the founder's own.
+
+name = "riders"
+step = "1 day"
+…
+[own]                  # stays on this machine
+data = "north.csv"
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError, shown_url
+from ledgerfed.files import read_toml, write_whole
+from ledgerfed.ledger.endpoint import is_endpoint
+from ledgerfed.membership.settings import Decisions
+from ledgerfed.network import Links
+from ledgerfed.network.links import contact
+from ledgerfed.tables.member import Source
+from ledgerfed.tables.series_rows import step_in_words
+
+_UNITS: Final = {"second": 1, "minute": 60, "hour": 3_600, "day": 86_400, "week": 604_800}
+_DURATION: Final = re.compile(r"(\d+) (second|minute|hour|day|week)s?")
+_PUBLIC: Final = ("public_rpc", "public_anchor_chain")
+_LATER: Final = "; correct the unknown keys, or upgrade ledgerfed if a later release wrote them"
+_TEXT: Final = """\
+# What the founders of this federation decide. Everything else follows: `ledgerfed config show`.
+name = {name}
+target = {target}  # the column that every member forecasts
+unit = {unit}  # what it counts, such as "riders"; the same for everybody
+{magnitude}logarithm = {logarithm}  # true: ups and downs grow with the level, as sales do; false: they do not
+step = {step}  # from one row to the next
+columns = {columns}  # further columns, known for the days to come; every member needs them
+flags = {flags}  # the same, for columns of 0 and 1 such as holidays
+rows = {rows}  # how many rows an ordinary member has
+horizon = {horizon}  # how many rows ahead members forecast after each round
+every = {every}  # there is a round when so much is new
+members = {members}  # the federation is founded with so many; others can join later
+most = {most}  # how many members it can ever have, 1024 at most; nobody can change that later
+min_series = {min_series}  # who has fewer series sends nothing; 5 or more where each is a person
+topology = {topology}  # who links to whom: full, ring, random or dynamic; messages reach everybody
+degree = {degree}  # with random and dynamic, how many members each one dials
+anchor_every = {anchor_every}  # after so many rounds one payment on another chain makes them final; 0: none
+anchor_chain = {anchor_chain}  # that chain, such as "https://rpc.example"
+fork_depth = {fork_depth}  # how many of its newest blocks the chain may replace; 3 will do if it never does
+leaves_on_chain = {leaves_on_chain}  # true: all fingerprints of a round go on chain, not only their root
+closed = {closed}  # true: nobody joins or leaves after the founding, and no rule ever changes
+
+[own]  # what concerns this member alone
+member = {member}  # its name among the members
+data = {data}
+address = {address}  # where partners reach this machine; the next two ports are used too
+peers = {peers}  # addresses of other members that this node dials besides, such as "south.example:9100"
+"""
+_SIZE: Final = (
+    "magnitude = {}  # tells partners that your values are around 10^{}, and warns who counts otherwise\n"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Founder:
+    """The founder's `federation.toml`: the decisions, the founder's member name, its data source, its
+    address, the addresses of further nodes to connect to (`peers`), and the model family of its node.
+
+    `public_rpc` and `public_anchor_chain` are what partners are told (`ledger.endpoint.for_partners`).
+    """
+
+    decisions: Decisions
+    member: str
+    source: Source
+    host: str
+    port: int
+    peers: tuple[str, ...] = ()
+    family: str = "ar"
+    public_rpc: str | None = None
+    public_anchor_chain: str | None = None
+
+    @property
+    def links(self) -> Links:
+        """Which nodes the founder's node connects to."""
+        return Links(self.decisions.topology, self.decisions.degree, self.peers)
+
+    @property
+    def url(self) -> str:
+        """The URL where partners ask to join."""
+        return f"http://{self.at(0)}"
+
+    def at(self, further: int) -> str:
+        """Return this machine's address as HOST:PORT, with the port number raised by `further`."""
+        host = f"[{self.host}]" if ":" in self.host else self.host
+        return f"{host}:{self.port + further}"
+
+
+def write_founder(path: Path, founder: Founder, size: int | None = None) -> None:
+    """Write a new `federation.toml`, with a comment on each decision.
+
+    `size` is the power of ten of the founder's values; it is written as a comment, which partners do not see.
+    """
+    if path.exists():
+        raise ConfigurationError(f"{path} exists; edit it, or move it away to begin anew")
+    values = founder.decisions.document() | {
+        "step": step_in_words(founder.decisions.step),
+        "every": step_in_words(founder.decisions.every),
+        "member": founder.member,
+        "data": founder.source.place,
+        "address": founder.at(0),
+        "peers": list(founder.peers),
+    }
+    # a JSON text, list or number is one of TOML too
+    spelled = {name: json.dumps(value, ensure_ascii=False) for name, value in values.items()}
+    told = founder.decisions.magnitude
+    spelled["magnitude"] = _SIZE.format(told, told) if told is not None else ""
+    if told is None and size is not None:
+        spelled["magnitude"] = f"# {_SIZE.format(size, size)}"
+    text = _TEXT.format(**spelled)
+    source = founder.source
+    for name in ("time", "series", "query"):
+        if (value := getattr(source, name)) is not None:
+            text += f"{name} = {json.dumps(value, ensure_ascii=False)}\n"
+    for name in _PUBLIC:
+        if (value := getattr(founder, name)) is not None:
+            text += f"{name} = {json.dumps(value, ensure_ascii=False)}\n"
+    try:
+        write_whole(path, text.encode(), private="://" in source.place)  # a URL may hold a password
+    except OSError as error:
+        raise ConfigurationError(f"cannot write {path}: {error.strerror}") from error
+
+
+def read_founder(path: Path) -> Founder:
+    """Read `federation.toml`; NotFoundError: there is none."""
+    document = read_toml(path, "`ledgerfed init TABLE --target COLUMN` writes it")
+    try:
+        own = document.pop("own", {})
+        spans = {name: _seconds(name, document[name]) for name in ("step", "every") if name in document}
+        decisions = Decisions.from_document(document | spans)
+        host, port = _address(own)
+        names = {name: own.get(name) for name in ("time", "series", "query")}
+        member = str(own.get("member") or "founder")
+        source = Source(_data(own, path), decisions.target, **names)
+        family, public = str(own.get("family", "ar")), [public_url(name, own.get(name)) for name in _PUBLIC]
+        return Founder(decisions, member, source, host, port, _peers(own), family, *public)
+    except InvalidValueError as error:
+        later = _LATER if Decisions.unknown_keys(document) else ""
+        raise ConfigurationError(f"{path}: {error}{later}") from error
+
+
+def public_url(name: str, url: object) -> str | None:
+    """Return what a setting or flag of this name tells partners; InvalidValueError: it is no URL."""
+    if url is None or (isinstance(url, str) and (not url or is_endpoint(url))):
+        return url
+    raise InvalidValueError(
+        f'{name} is a URL such as "https://rpc.example", or "" for none; got {shown_url(str(url))!r}'
+    )
+
+
+def _seconds(name: str, text: object) -> int:
+    found = _DURATION.fullmatch(text) if isinstance(text, str) else None
+    if found is None or not int(found[1]):
+        raise InvalidValueError(f'{name} is a time such as "1 day" or "15 minutes", got {text!r}')
+    return int(found[1]) * _UNITS[found[2]]
+
+
+def _address(own: Mapping[str, Any]) -> tuple[str, int]:
+    text = own.get("address")
+    host, _, port = text.rpartition(":") if isinstance(text, str) else ("", "", "")
+    if not host or not port.isdecimal() or not 0 < int(port) < 65_534:
+        raise InvalidValueError(f'address is a host and a port such as "north.example:9100", got {text!r}')
+    return host.strip("[]"), int(port)
+
+
+def _peers(own: Mapping[str, Any]) -> tuple[str, ...]:
+    named = own.get("peers", [])
+    if not isinstance(named, list) or not all(isinstance(address, str) for address in named):
+        raise InvalidValueError(f'peers is a list of addresses such as "south.example:9100", got {named!r}')
+    return tuple(contact(address) for address in named)
+
+
+def _data(own: Mapping[str, Any], path: Path) -> str:
+    """Return the location of the founder's table; a relative path starts at the file's directory."""
+    place = own.get("data")
+    if not isinstance(place, str) or not place:
+        raise InvalidValueError(f"data in [own] names your table, got {place!r}")
+    return place if "://" in place else str(path.parent / place)

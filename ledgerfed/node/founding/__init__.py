@@ -1,1 +1,0 @@
-"""Founding a federation: the founder's decisions, the invitations, and how partners join."""

@@ -1,0 +1,125 @@
+"""The member's own rows in its node, with a fitted model for each series.
+
+Rules:
+- the rows are read when a round opens, and every quarter of the commit window while it stays open, since new
+  rows are what a node waits for (`node.round_trigger`);
+- an error in the rows stops the node at its start; later it is reported, and the node goes on with the rows
+  that it read before;
+- a series that cannot be fitted is left out and reported; the member takes part with the others;
+- a member without a series to train on follows the rounds, but neither trains nor scores.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import FitError, InvalidValueError, LedgerFedError
+from ledgerfed.models import Family
+from ledgerfed.node.context import EVER, NodeContext
+from ledgerfed.protocol.canonical import canonical_json, parse_canonical
+from ledgerfed.replay.rounds import CertifiedRound
+from ledgerfed.series.arrays import Integers
+from ledgerfed.training.local import LocalModel, PreparedSeries, Reading, fit_local
+
+SEEN: Final = "seen"
+_BEFORE_ALL: Final = -(1 << 62)
+Newest = dict[str, int]
+"""Maps each series' name to the time of its newest training row, in seconds since 1970."""
+
+
+class OwnRows:
+    """A member's rows as last read, with a fitted model for each series."""
+
+    def __init__(self, node: NodeContext, read: Callable[[], Reading], family: Family) -> None:
+        self._node = node
+        self._read_table = read
+        self._family = family
+        self._reading = read()
+        self._read_at: tuple[bytes, int] | None = None
+        self._trouble = ""
+        self._fits: tuple[tuple[PreparedSeries, LocalModel], ...] = ()
+
+    @property
+    def series(self) -> tuple[PreparedSeries, ...]:
+        """Every series that takes part, as regression rows; empty while all are too short."""
+        return self._reading.series
+
+    def renew(self) -> None:
+        """Read the rows again if a quarter of the commit window has passed, or another round has opened."""
+        node = self._node
+        opened_at, pause = node.view.opened_at, max(1, node.view.window // 4)
+        if self._read_at is not None:
+            if self._read_at[0] == opened_at and node.head < self._read_at[1] + pause:
+                return
+            self._read()
+        else:
+            for note in self._reading.notes:
+                node.report("data", note)
+        self._read_at = opened_at, node.head
+        for sentence in self._reading.left_out:
+            node.note("left out", sentence, EVER)
+
+    def newest(self) -> Newest:
+        """Return the time of each series' newest training row."""
+        return {prepared.name: int(_trained_on(prepared)[-1]) for prepared in self.series}
+
+    def newer_than(self, before: Newest) -> int:
+        """Return the largest number of new rows that one series has gained since `before`."""
+        return max(
+            int(np.count_nonzero(_trained_on(prepared) > before.get(prepared.name, _BEFORE_ALL)))
+            for prepared in self.series
+        )
+
+    def remember(self) -> None:
+        """Write the newest row times behind this round's update to the journal."""
+        self._node.remembered(SEEN, self._node.view.opened_at, lambda: canonical_json(self.newest()))
+
+    def behind(self, done: CertifiedRound) -> Newest | None:
+        """Return the newest row times behind the node's update of a certified round; None if it made none."""
+        data = self._node.recalled(SEEN, done.opened_at, done.round)
+        return None if data is None else parse_canonical(data)
+
+    def fits(self) -> tuple[tuple[PreparedSeries, LocalModel], ...]:
+        """Return the series that can be fitted, each with its native model; FitError: none can."""
+        if not self._fits:
+            self._fits = self._fit()
+            self._node.report("fit", self._family.name)
+        return self._fits
+
+    def leave_out(self, prepared: PreparedSeries, reason: Exception) -> None:
+        """Report that a series does not take part, and why."""
+        self._node.note("left out", f"{prepared.name!r} is left out: {reason}", EVER)
+
+    def _read(self) -> None:
+        before, self._trouble = self._trouble, ""
+        try:
+            reading = self._read_table()
+        except LedgerFedError as error:
+            self._trouble = f"{error}; going on with the rows read before"
+            if self._trouble != before:
+                self._node.report("old rows", self._trouble)
+            return
+        if reading is not self._reading:
+            self._reading, self._fits = reading, ()
+
+    def _fit(self) -> tuple[tuple[PreparedSeries, LocalModel], ...]:
+        fits = []
+        for prepared in self.series:
+            try:
+                fits.append((prepared, fit_local(prepared, self._family)))
+            except (FitError, InvalidValueError) as error:
+                if len(self.series) == 1:
+                    raise
+                self.leave_out(prepared, error)
+        if not fits:
+            raise FitError(f"none of the {len(self.series)} series can be fitted; give more rows")
+        return tuple(fits)
+
+
+def _trained_on(prepared: PreparedSeries) -> Integers:
+    """Return the times of a series' training rows, int64 [n]."""
+    rows = prepared.train
+    return np.asarray(rows.times[rows.rows].astype("datetime64[s]").astype(np.int64))

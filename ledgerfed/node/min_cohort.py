@@ -1,0 +1,135 @@
+"""Sums a member's updates over enough series that nobody can isolate a single person's (ADR 29).
+
+Rules, in a federation with `min_series` above 1:
+- a member with fewer series sends neither updates nor scores; it still forecasts with the shared model;
+- two successive updates of a member are equal, or differ by at least `min_series` series. So new series wait
+  until as many have come or gone, and new rows until as many series have some;
+- meanwhile the member sends its last update again, byte for byte: another sum over the same rows would reveal
+  something new about them;
+- random noise is added to scores, because they depend on the rows that a validator holds out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence, Set
+from typing import Any, Final
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.exchange.random_effects import add_up
+from ledgerfed.node.context import NodeContext
+from ledgerfed.node.local_data import Newest, OwnRows
+from ledgerfed.protocol.canonical import canonical_json, parse_canonical
+from ledgerfed.protocol.hashing import EMPTY, keccak, word
+from ledgerfed.protocol.leaf import Opening
+from ledgerfed.protocol.payload import Update, decode_update, encode_update, update_hash
+from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, clip_score
+
+BLUR: Final = ONE // 1024
+"""The largest noise added to a score. A validator's scores have a standard deviation of 0.2
+(`studies/privacy.py`)."""
+_BEHIND: Final = "behind"
+
+
+def shortage(series: int, least: int) -> str | None:
+    """Return the message for a member with fewer series than `least`; None if it has enough."""
+    if series >= least:
+        return None
+    return (
+        f"{series} series here, and this federation asks for {least} behind all that a member sends: "
+        f"this node sends nothing until it has {least}, and forecasts with the shared model"
+    )
+
+
+def sendable(before: Newest, now: Newest, least: int) -> Set[str]:
+    """Return the series that a new update may be made from; empty if the last one must be sent again.
+
+    `before` maps the series behind the last update, and `now` the present ones, to the time of their newest
+    row.
+    """
+    changed = before.keys() ^ now.keys()
+    if len(changed) >= least:
+        return now.keys()
+    moved = [name for name in before.keys() & now.keys() if now[name] != before[name]]
+    return before.keys() if before.keys() <= now.keys() and len(moved) >= least else frozenset()
+
+
+def blurred(scores: Sequence[int], own: int, secret: bytes) -> tuple[int, ...]:
+    """Return a validator's scores with up to ±BLUR of noise, derived from `secret`; `own` is its index."""
+
+    def moved(index: int, score: int) -> int:
+        if index == own or score in (NOT_HELD, GATED):
+            return score
+        noise = int.from_bytes(keccak(secret + word(index))[:8]) % (2 * BLUR + 1) - BLUR
+        return clip_score(score + noise)
+
+    return tuple(moved(index, score) for index, score in enumerate(scores))
+
+
+class SeriesBehind:
+    """Remembers which series were in a member's last update, and decides which are in the next one."""
+
+    def __init__(self, node: NodeContext, rows: OwnRows) -> None:
+        self._node = node
+        self._rows = rows
+        self._shortage: str | None = None
+        self._last: Mapping[str, Any] | None = None
+
+    def are_enough(self) -> bool:
+        """Return whether the member has enough series to send anything; report each shortage once."""
+        if not self._rows.series:
+            return False  # all series are too short to train on, which its rows say themselves
+        short = shortage(len(self._rows.series), self._node.config.min_series)
+        if short is not None and short != self._shortage:
+            self._node.report("no update", short)
+        self._shortage = short
+        return short is None
+
+    def have_news(self) -> bool:
+        """Return whether the next update would differ from the last."""
+        least = self._node.config.min_series
+        if least == 1 or (last := self._last_sent()) is None:
+            return True
+        return bool(sendable(last["series"], self._rows.newest(), least))
+
+    def update(self, made: Sequence[tuple[str, Update]]) -> Update:
+        """Return the sum of the series' updates that may be sent, or the last update again."""
+        node, config = self._node, self._node.config
+        if config.min_series == 1 or not made:
+            return add_up([update for _, update in made])
+        # decided once a round, whatever becomes of the chain's branches
+        data = node.remembered(_BEHIND, b"", lambda: canonical_json(self._next(made)))
+        self._last = parse_canonical(data)
+        payload, samples = bytes.fromhex(self._last["payload"]), self._last["samples"]
+        base, digest = made[0][1].base_model, update_hash(payload)
+        opening = Opening(node.view.round, node.index, base, digest, samples, config.schema, EMPTY)
+        return decode_update(payload, opening)
+
+    def _next(self, made: Sequence[tuple[str, Update]]) -> Mapping[str, Any]:
+        """Return the next update, its series and the time of each one's newest row, for the journal."""
+        config, newest, last = self._node.config, self._rows.newest(), self._last_sent()
+        least, now = config.min_series, {name: newest[name] for name, _ in made}
+        if short := shortage(len(now), least):
+            raise InvalidValueError(short)
+        before = {} if last is None else last["series"]
+        chosen = sendable(before, now, least)
+        if waiting := [name for name in now if name not in chosen and now[name] != before.get(name)]:
+            what = f"{len(waiting)} series have news, which is sent once {least} have some"
+            self._node.note("note", what)
+        if last is not None and not chosen:
+            return last
+        update = add_up([update for name, update in made if name in chosen])
+        if update.n_samples < config.min_samples:
+            raise InvalidValueError(
+                f"{update.n_samples} rows stand behind the update, and {least} series need "
+                f"{config.min_samples}; give older rows"
+            )
+        series = {name: now[name] for name in chosen}
+        return {"series": series, "samples": update.n_samples, "payload": encode_update(update).hex()}
+
+    def _last_sent(self) -> Mapping[str, Any] | None:
+        """Return the last update's record from the journal; None before the first update."""
+        if self._last is None:
+            node = self._node
+            found = (node.recalled(_BEHIND, b"", number) for number in range(node.view.round, 0, -1))
+            self._last = next((parse_canonical(data) for data in found if data is not None), None)
+        return self._last

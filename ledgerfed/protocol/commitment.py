@@ -1,0 +1,29 @@
+"""A member's commitment to an update: the payload, its opening, and the leaf that binds both."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.leaf import Opening
+from ledgerfed.protocol.payload import Update, encode_update, update_hash
+
+
+@dataclass(frozen=True, slots=True)
+class Commitment:
+    """An update that a node has committed to: its opening, payload and leaf."""
+
+    opening: Opening
+    payload: bytes
+    leaf: bytes
+
+
+def make_leaf(
+    federation: Federation, round_number: int, index: int, update: Update, salt: bytes
+) -> Commitment:
+    """Return the commitment to an update; its leaf binds node, round, base model and salt."""
+    payload = encode_update(update)
+    opening = Opening(
+        round_number, index, update.base_model, update_hash(payload), update.n_samples, update.schema, salt
+    )
+    return Commitment(opening, payload, opening.leaf(federation))

@@ -1,0 +1,1 @@
+"""Starts and stops a member's processes, and owns its directory."""

@@ -1,0 +1,225 @@
+"""The file from which a member's node goes on elsewhere: how it is written, and unpacked again.
+
+It is a zip of the node's directory, without what a new node gets from the others: the documents of past
+rounds. Databases are copied as they stand at one moment, so the node may run meanwhile.
+
+The old node may have signed more after the backup was made, and whoever signs two different statements is
+expelled. So the journal is marked when it is unpacked, and the node signs nothing new in a round in which
+that could happen (`node.recovery`).
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import sqlite3
+import tempfile
+import zipfile
+import zlib
+from collections.abc import Iterator
+from contextlib import closing, suppress
+from dataclasses import replace
+from pathlib import Path, PurePosixPath
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError, NotFoundError
+from ledgerfed.network.peers_note import FILE as PEERS
+from ledgerfed.protocol.versions import BACKUP
+from ledgerfed.runtime.directory import JOINED, KEY, remember, remembered
+from ledgerfed.runtime.member import remembered as member_data
+from ledgerfed.store import open_store
+from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
+from ledgerfed.store.chain_place import BEHIND, OWN_CHAIN
+from ledgerfed.store.directory_version import MARKER, require_known, version_in
+
+FORMAT: Final = BACKUP.name
+FIRST_RELEASED: Final = 2
+"""No release wrote backups of an earlier version."""
+ABOUT, HOME, DECISIONS = "backup.json", "home/", "federation.toml"
+DATABASE, CHAIN = "ledgerfed.sqlite", f"{OWN_CHAIN}/chain.sqlite"
+_LEFT_OUT: Final = ("blobs", "bundles", "locks", OWN_CHAIN, CHAIN_COPY, PEERS)
+"""What a new node makes or gets from others; the chain's database is copied in its own way."""
+_SALTS: Final = slice(16, 24)
+"""Of the head of a write-ahead log: random numbers that change when it begins anew."""
+
+
+class NewerBackupError(NewerVersionError, InvalidValueError):
+    """A later release wrote the backup; nothing was unpacked."""
+
+
+def write_backup(output: Path, home: Path, address: str, decisions: Path) -> list[str]:
+    """Write the backup of a node's directory, whose key has this address; return the names of its files.
+
+    Only its owner may read it. An older one is replaced when all of the new one is on disk.
+    """
+    require_known(home)
+    with tempfile.TemporaryDirectory(prefix=".", dir=output.parent) as scratch:
+        draft = Path(scratch, "backup")
+        draft.touch(mode=0o600)
+        with zipfile.ZipFile(draft, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
+            archive.writestr(ABOUT, json.dumps({"format": FORMAT, "address": address}, indent=1))
+            for name, path in _files(home, Path(scratch)):
+                if not (output.exists() and path.samefile(output)):
+                    archive.write(path, HOME + name)
+            if not (home / JOINED).exists() and decisions.exists():
+                archive.write(decisions, HOME + DECISIONS)
+        with draft.open("rb+") as file:
+            os.fsync(file.fileno())
+        draft.replace(output)
+    return [name.removeprefix(HOME) for name in archive.namelist()[1:]]
+
+
+def unpack_backup(backup: Path, home: Path, data: str | None, listen: str | None) -> tuple[str, list[str]]:
+    """Make a node's directory from a backup; return the address of its key, and the names of its files.
+
+    `data` and `listen` are where a partner's table and its node are now, None if they are where they were.
+    """
+    if (home / KEY).exists():
+        raise ConfigurationError(f"{home} holds a key, which is never overwritten; choose another with --dir")
+    if home.exists() and (not home.is_dir() or any(home.iterdir())):
+        raise ConfigurationError(f"{home} is not empty; choose another directory with --dir")
+    if not backup.exists():
+        raise NotFoundError(f"there is no backup {backup}")
+    try:
+        with zipfile.ZipFile(backup) as archive:
+            address = _address(archive, backup)
+            home.parent.mkdir(parents=True, exist_ok=True)
+            with tempfile.TemporaryDirectory(prefix=".", dir=home.resolve().parent) as scratch:
+                draft = Path(scratch, "home")
+                draft.mkdir(mode=0o700)
+                names = _unpacked(archive, draft)
+                _settle(draft, data, listen)
+                if home.exists():
+                    home.rmdir()
+                draft.rename(home)
+    except (zipfile.BadZipFile, zlib.error) as error:
+        raise InvalidValueError(f"{backup} is damaged, or no backup: {error}") from error
+    return address, names
+
+
+def kinds(names: list[str]) -> Iterator[str]:
+    """Yield in words what files with these names are."""
+    words = {
+        KEY: "the key",
+        "founded.json": "the federation's papers",
+        DECISIONS: "the founders' decisions",
+        JOINED: "the node's settings",
+        "statement.json": "the member's statement",
+        DATABASE: "the journal of what the node has signed",
+        CHAIN: "the chain",
+    }
+    yield from (kind for name, kind in words.items() if name in names)
+    if forecasts := sum(name.startswith("forecasts/") for name in names):
+        yield f"the forecasts of {forecasts} rounds"
+
+
+def _files(home: Path, scratch: Path) -> Iterator[tuple[str, Path]]:
+    """Yield the name of each file to keep, relative to the node's directory, and where to read it."""
+    kept = (top for top in sorted(home.iterdir()) if top.name not in _LEFT_OUT and top.name[0] != ".")
+    for path in (file for top in kept for file in (sorted(top.rglob("*")) if top.is_dir() else (top,))):
+        passing = path.suffix == ".lock" or path.name.startswith((".", DATABASE))
+        if path.is_file() and not passing:
+            yield path.relative_to(home).as_posix(), path
+    if (home / DATABASE).exists():
+        yield DATABASE, _copied(home / DATABASE, scratch)
+    if (home / CHAIN).exists():
+        yield CHAIN, _copied_exclusive(home / CHAIN, scratch)
+    yield from _newest_model(home)
+
+
+def _newest_model(home: Path) -> Iterator[tuple[str, Path]]:
+    """Yield the model that the node forecasts with, so that it can before it has met the others again."""
+    with suppress(NotFoundError):
+        model = member_data(home).model
+        if model is not None:
+            name = model.removeprefix("0x")
+            path = f"blobs/{name[:2]}/{name[2:4]}/{name}"
+            if (home / path).exists():
+                yield path, home / path
+
+
+def _copied(database: Path, scratch: Path) -> Path:
+    """Return a copy of a SQLite database as it stands at one moment."""
+    copy = scratch / database.name
+    with closing(sqlite3.connect(database)) as source, closing(sqlite3.connect(copy)) as target:
+        source.backup(target)
+    return copy
+
+
+def _copied_exclusive(database: Path, scratch: Path) -> Path:
+    """Return a copy of a SQLite database that a running chain lets nobody open.
+
+    The file is copied first, then its write-ahead log. What the chain moves from the log into the file
+    meanwhile is in both copies. Only when it begins the log anew is the copy made again.
+    """
+    copy, log = scratch / database.name, database.with_name(database.name + "-wal")
+    copied_log = copy.with_name(copy.name + "-wal")
+    while True:
+        before = _salts(log)
+        shutil.copyfile(database, copy)
+        if log.exists():
+            shutil.copyfile(log, copied_log)
+        if before == _salts(log) == _salts(copied_log):
+            break
+    with closing(sqlite3.connect(copy)) as whole:
+        whole.execute("PRAGMA journal_mode = DELETE")  # the log goes into the file
+    return copy
+
+
+def _salts(log: Path) -> bytes:
+    """Return what tells one run of a write-ahead log from the next; nothing if it is empty."""
+    try:
+        with log.open("rb") as file:
+            return file.read(_SALTS.stop)[_SALTS]
+    except FileNotFoundError:
+        return b""
+
+
+def _address(archive: zipfile.ZipFile, place: Path) -> str:
+    """Return the address that a backup names, if this program knows its version and that of its directory."""
+    try:
+        with suppress(KeyError, TypeError, ValueError):
+            document = json.loads(archive.read(ABOUT))
+            if BACKUP.read(document["format"], place) >= FIRST_RELEASED:
+                if HOME + MARKER in archive.namelist():
+                    version_in(archive.read(HOME + MARKER), place)
+                return str(document["address"])
+    except NewerVersionError as error:
+        raise NewerBackupError(str(error)) from error
+    raise InvalidValueError(f"{place} is no backup that this version can read; `ledgerfed backup` writes one")
+
+
+def _unpacked(archive: zipfile.ZipFile, place: Path) -> list[str]:
+    """Write the files of a backup, for their owner alone; return their names."""
+    names = [name.removeprefix(HOME) for name in archive.namelist() if name.startswith(HOME)]
+    for name in names:
+        parts = PurePosixPath(name).parts
+        if not parts or ".." in parts or name.startswith("/"):
+            raise InvalidValueError(f"{archive.filename} names a file outside the directory: {name!r}")
+        path = place.joinpath(*parts)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+        with archive.open(HOME + name) as source, os.fdopen(descriptor, "wb") as target:
+            shutil.copyfileobj(source, target)
+    return names
+
+
+def _settle(draft: Path, data: str | None, listen: str | None) -> None:
+    """Mark the journal, and note where a partner's table and its node are now."""
+    has_chain = (draft / CHAIN).exists()
+    with open_store(draft) as store:
+        store.journal.mark_restored(with_chain=has_chain)
+    if has_chain:
+        (draft / BEHIND).touch()
+    startup = remembered(draft)
+    if startup is None:
+        if data or listen:
+            raise ConfigurationError(
+                f"--data and --listen are for partners; a founder's table and address stand in {DECISIONS}"
+            )
+        return
+    source = startup.source if data is None else replace(startup.source, place=data).resolved()
+    remember(draft, replace(startup, source=source, address=listen or startup.address))
+    with suppress(NotFoundError):
+        replace(member_data(draft), source=source).write(draft)

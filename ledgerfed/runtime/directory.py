@@ -1,0 +1,225 @@
+"""What a member keeps in its node's directory besides its data: its key, the federation file, its address."""
+
+from __future__ import annotations
+
+import json
+import os
+import secrets
+import socket
+import stat
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import asdict, dataclass
+from ipaddress import ip_address
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+from zlib import crc32
+
+from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.files import write_whole
+from ledgerfed.network import Links
+from ledgerfed.network.peer import peer_url
+
+if TYPE_CHECKING:
+    from ledgerfed.ledger.keys import Signer
+    from ledgerfed.membership.federation_file import FederationFile
+    from ledgerfed.tables.member import Source
+
+KEY, PASSWORD, JOINED = "key.json", "key.password", "joined.json"
+EARLIER: Final = "federation.json"
+"""Where the first release named the federation of a directory, instead of `FOUNDED`."""
+LOCK: Final = "member.lock"
+FIRST_PORT, LAST_PORT = 9100, 30_000
+FOUNDER_PORTS: Final = 3
+"""A founder's machine listens for partners, for the other nodes, and for who asks its chain."""
+BLOCK_SECONDS: Final = 1.0
+"""Between two blocks of the chain inside a founder's node."""
+
+
+@dataclass(frozen=True, slots=True)
+class Startup:
+    """What a member's node is started with.
+
+    `rpc` is the chain's URL, `address` where others can dial the node (HOST:PORT; None: it only dials them),
+    `news_rows` how many new rows make a round worth it, `horizon` how many rows ahead the node forecasts
+    then, `links` whom it dials, `anchor_chain` the URL of the chain with the anchors, if there are any, and
+    `family` the model family that it fits.
+    """
+
+    rpc: str
+    address: str | None
+    source: Source
+    news_rows: int
+    horizon: int
+    links: Links
+    anchor_chain: str = ""
+    family: str = "ar"
+
+    @property
+    def url(self) -> str | None:
+        """Where others dial the node."""
+        return None if self.address is None else peer_url(self.address)
+
+    @property
+    def bind(self) -> str | None:
+        """Where the node listens for them, as HOST:PORT."""
+        return None if self.address is None else listening(self.address)
+
+
+def make_private(home: Path) -> None:
+    """Make a node's directory, or take from others what rights they have in it: they could read the password
+    of its key, a database's password in the place of its table, and its forecasts.
+
+    A key file that others may read is left as it is: whoever opens it is told (`ledger.read_keystore`).
+    """
+    from ledgerfed.store.directory_version import require_known
+    from ledgerfed.store.workspace import DATABASE_FILE
+
+    require_known(home)
+    home.mkdir(mode=0o700, parents=True, exist_ok=True)
+    if os.name != "posix":  # rights on Windows come from the directory above
+        return
+    for path in (home, home / PASSWORD, home / JOINED, *home.glob(f"{DATABASE_FILE}*")):
+        with suppress(FileNotFoundError):
+            found = path.stat()
+            if found.st_mode & 0o077 and found.st_uid == os.geteuid():  # a volume may be somebody else's
+                path.chmod(stat.S_IMODE(found.st_mode) & ~0o077)
+
+
+@contextmanager
+def held(home: Path) -> Iterator[None]:
+    """Lock a node's directory against other processes; only their owner can read files written meanwhile."""
+    from ledgerfed.store.lock import locked
+
+    with ExitStack() as stack:
+        stack.callback(os.umask, os.umask(0o077))
+        try:
+            make_private(home)
+            stack.enter_context(locked(home / LOCK, wait=False))
+        except BlockingIOError as error:
+            raise ConfigurationError(
+                f"another process runs the node of {home}; stop it first, or choose another with --dir"
+            ) from error
+        yield
+
+
+def own_signer(home: Path) -> Signer:
+    """Return the member's key; it is made the first time, and never leaves the directory.
+
+    The key file is encrypted with a random password in a file beside it, which only its owner may read.
+    """
+    from ledgerfed.ledger.keys import read_keystore, write_keystore
+    from ledgerfed.store.lock import locked
+
+    key, password = home / KEY, home / PASSWORD
+    make_private(home)
+    with locked(home / "key.lock"):  # `invite` and `up` may both be the first
+        if not key.exists():
+            descriptor = os.open(password, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
+            with os.fdopen(descriptor, "w", encoding="ascii") as file:
+                file.write(secrets.token_hex(32) + "\n")
+            write_keystore(key, os.urandom(32), password.read_text("utf-8").strip())
+    return read_keystore(key, password.read_text("utf-8").strip())
+
+
+def founded(home: Path, rpc: str | None = None) -> FederationFile | None:
+    """Return the federation that the member belongs to, None before it is founded.
+
+    A directory of the first release gets its federation file now; that may take the chain at `rpc`.
+    ConfigurationError: the file is damaged.
+    """
+    from ledgerfed.membership.federation_file import FOUNDED, read_federation_file, write_federation_file
+    from ledgerfed.store.directory_version import require_known
+
+    require_known(home)
+    if (home / FOUNDED).exists():
+        return read_federation_file(home / FOUNDED)
+    if (home / EARLIER).exists():
+        from ledgerfed.runtime.first_directory import federation_file_of
+
+        file = federation_file_of(home / EARLIER, rpc)
+        write_federation_file(home / FOUNDED, file)
+        return file
+    return None
+
+
+def require_founded(home: Path, rpc: str | None = None) -> FederationFile:
+    """Return the federation of a member, or of a demonstration; NotFoundError: there is none yet."""
+    file = founded(home, rpc)
+    if file is None:
+        raise NotFoundError(
+            f"{home} holds no federation yet; name the directory of a node, a demonstration or a simulation "
+            "with --dir"
+        )
+    return file
+
+
+def remember(home: Path, startup: Startup) -> None:
+    """Keep what a partner's node is started with, so that `ledgerfed up` starts it again."""
+    write_whole(home / JOINED, json.dumps(asdict(startup), indent=1).encode())
+
+
+def remembered(home: Path) -> Startup | None:
+    """Return what a partner's node is started with, None in a founder's directory and in a new one."""
+    from ledgerfed.store.directory_version import from_fields, require_known
+    from ledgerfed.tables.member import Source
+
+    require_known(home)
+    path = home / JOINED
+    try:
+        document = json.loads(path.read_text("utf-8"))
+        contacts = tuple(document["links"]["contacts"])
+        links = from_fields(Links, document["links"] | {"contacts": contacts}, path)
+        source = from_fields(Source, document["source"], path)
+        return from_fields(Startup, document | {"source": source, "links": links}, path)
+    except FileNotFoundError:
+        return None
+    except (OSError, ValueError, TypeError, KeyError) as error:
+        raise ConfigurationError(f"{home / JOINED} is damaged; join again: {error}") from error
+
+
+def bound(host: str) -> str:
+    """Return the local address to listen on for others who reach this machine as `host`."""
+    if host == "localhost":
+        return "127.0.0.1"
+    try:
+        found = ip_address(host)
+    except ValueError:
+        return "0.0.0.0"
+    return host if found.is_loopback else "::" if found.version == 6 else "0.0.0.0"
+
+
+def listening(address: str) -> str:
+    """Return where to listen, as HOST:PORT, for others who reach this machine at `address`."""
+    host, _, port = address.rpartition(":")
+    local = bound(host.strip("[]"))
+    return f"[{local}]:{port}" if ":" in local else f"{local}:{port}"
+
+
+def free_ports(count: int, file: Path) -> int:
+    """Return the first of `count` neighbouring ports of this machine that nobody listens on.
+
+    Where it looks first follows from the founders' `file`: of two federations that are founded here at once,
+    neither may listen yet.
+    """
+    places = range(FIRST_PORT, LAST_PORT, 10)
+    start = crc32(str(file.resolve()).encode())
+    for step in range(len(places)):
+        first = places[(start + step) % len(places)]
+        try:
+            with ExitStack() as stack:
+                for port in range(first, first + count):
+                    stack.enter_context(socket.socket()).bind(("127.0.0.1", port))
+        except OSError:
+            continue
+        return first
+    raise ConfigurationError(f"no free ports from {FIRST_PORT} on; end some of what listens there")
+
+
+def require_home(home: Path) -> None:
+    """Raise NotFoundError unless a founder's or partner's node has a key there."""
+    from ledgerfed.store.directory_version import require_known
+
+    require_known(home)
+    if not (home / KEY).exists():
+        raise NotFoundError(f"no node has been started in {home}; name its directory with --dir")

@@ -1,0 +1,93 @@
+"""Renews a node's forecasts: after each round, and when its table has changed since.
+
+New rows do not always bring a round, and columns that are known ahead, such as weather forecasts, change
+between two rounds. A table that cannot be read stops no node: it says so, and tries again with the next
+change.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.cli.progress import round_in_words
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.forecasting.accuracy import LEVELS, is_kept, keep
+from ledgerfed.node import NodeAgent, Progress
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.runtime.member import Member, MemberData, remembered
+
+SETTLED_SECONDS: Final = 5.0
+"""After the first change of a table: a program may still be writing it."""
+REST: Final = 20
+"""A node rests so many times as long as its last forecasts took, however often its table changes."""
+
+
+@dataclass(eq=False)
+class Renewing:
+    """Renews the forecasts in a node's directory, and tells about them; each note is told once."""
+
+    _directory: Path
+    _data: MemberData
+    _names: Callable[[], Mapping[int, str]]
+    _tell: Callable[[Progress], None]
+    _told: set[str] = field(default_factory=set)
+    _due: float | None = None
+    _rested: float = 0.0
+
+    def __post_init__(self) -> None:
+        self._stamp = _stamp(self._data.source.place)
+
+    def after_round(self, manifest: Manifest) -> None:
+        """Say how a certified round went, and forecast with its model."""
+        for line in round_in_words(manifest, self._names()):
+            self._say(manifest, "round", line)
+        self._renew(manifest, again=False)
+
+    def look(self, agent: NodeAgent) -> None:
+        """Forecast again some seconds after the table has changed."""
+        now, stamp = time.monotonic(), _stamp(self._data.source.place)
+        if stamp != self._stamp:
+            self._stamp, self._due = stamp, self._due or now + SETTLED_SECONDS
+        if self._due is None or now < max(self._due, self._rested):
+            return
+        self._due = None
+        used = remembered(self._directory).round
+        done = next((done for done in agent.view.certified if done.round == used), None)
+        if done is not None:
+            self._renew(agent.node.archive.manifest(done.manifest), again=True)
+            ended = time.monotonic()
+            self._rested = ended + REST * (ended - now)
+
+    def _renew(self, manifest: Manifest, *, again: bool) -> None:
+        try:
+            data = replace(self._data, round=manifest.round, model=to_hex(manifest.model))
+            data.write(self._directory)
+            if is_kept(self._directory, manifest) and not again:
+                return
+            found, _ = Member(self._directory, data).forecasts(level=LEVELS)
+            keep(self._directory, manifest, found.found)
+        except LedgerFedError as error:
+            self._say(manifest, "no forecast", str(error))
+            return
+        notes = [note for note in found.notes if note not in self._told]
+        self._told.update(notes)
+        self._say(manifest, "forecast", f"{found.in_words()}; `ledgerfed forecast` has more")
+        for note in notes:
+            self._say(manifest, "note", note)
+
+    def _say(self, manifest: Manifest, step: str, detail: str) -> None:
+        self._tell(Progress(manifest.round, 0, step, detail))
+
+
+def _stamp(place: str) -> tuple[int, int] | None:
+    """Return what changes when a file is written; None if it is no file."""
+    try:
+        found = Path(place).stat()
+    except OSError:
+        return None
+    return found.st_mtime_ns, found.st_size

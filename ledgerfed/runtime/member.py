@@ -1,0 +1,199 @@
+"""What a node's directory holds for its member: where its data are, the last model, forecasts and rounds."""
+
+from __future__ import annotations
+
+import json
+import warnings
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import asdict, dataclass, replace
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.exchange import Basis
+from ledgerfed.files import write_whole
+from ledgerfed.forecasting.accuracy import accuracy, kept
+from ledgerfed.forecasting.frame import forecast_columns
+from ledgerfed.forecasting.plugins import added_models
+from ledgerfed.forecasting.predict import forecast_all
+from ledgerfed.forecasting.result import Forecasts
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.protocol.hashing import from_hex
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.model import adopt_model
+from ledgerfed.store import BlobStore
+from ledgerfed.store.directory_version import from_fields, require_known
+from ledgerfed.tables.member import MemberRows, Source, read_member
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+FILE: Final = "member.json"
+STATEMENT: Final = "statement.json"
+"""The file with the member's newest signed statement on purpose, data and people."""
+SHOWN: Final = 20
+"""The most series that an error message lists."""
+
+
+@dataclass(frozen=True, slots=True)
+class MemberData:
+    """Where a member's rows are, and what its node has made of them.
+
+    `round` and `model` are the last certified round and its model's hash, None before the first; `horizon` is
+    how many rows ahead the members forecast.
+    """
+
+    source: Source
+    round: int | None = None
+    model: str | None = None
+    horizon: int = 7
+
+    def write(self, directory: Path) -> None:
+        write_whole(directory / FILE, json.dumps(asdict(self), indent=1).encode())
+
+
+def remembered(directory: Path) -> MemberData:
+    """Return the record in a node's directory; NotFoundError: no node has run there."""
+    require_known(directory)
+    try:
+        document = json.loads((directory / FILE).read_text("utf-8"))
+        source = from_fields(Source, document["source"], directory / FILE)
+        return from_fields(MemberData, document | {"source": source}, directory / FILE)
+    except FileNotFoundError as error:
+        if not directory.exists():
+            raise NotFoundError(f"there is no directory {directory}; --dir names your node's") from error
+        raise NotFoundError(
+            f"{directory} has no forecasts yet: they come after the first round of a node that "
+            "`ledgerfed up` or `ledgerfed join` has started; --dir names another directory"
+        ) from error
+    except (OSError, ValueError, TypeError, KeyError) as error:
+        raise ConfigurationError(
+            f"{directory / FILE} is damaged; move it away and start the node again: {error}"
+        ) from error
+
+
+def continued(directory: Path, data: MemberData) -> MemberData:
+    """Write a starting node's record, with the last model that the directory already records, and return it.
+
+    The table's path is made absolute, so that later commands work from any directory.
+    """
+    data = replace(data, source=data.source.resolved())
+    if (directory / FILE).exists():
+        before = remembered(directory)
+        data = replace(data, round=before.round, model=before.model)
+    data.write(directory)
+    return data
+
+
+def signed_statement(directory: Path) -> bytes:
+    """Return the member's newest signed statement; empty if it has signed none."""
+    try:
+        return (directory / STATEMENT).read_bytes()
+    except FileNotFoundError:
+        return b""
+
+
+def open_node(directory: str | Path) -> Member:
+    """Open a node's directory, whether the node runs or not.
+
+    Raises:
+        NotFoundError: no node has run there.
+        ConfigurationError: the directory's record is damaged.
+    """
+    return Member(Path(directory), remembered(Path(directory)))
+
+
+def _refused(manifest: Manifest, names: Sequence[str]) -> Iterator[str]:
+    for verdict in manifest.verdicts:
+        if not verdict.admitted and verdict.index < len(names):
+            yield f"{names[verdict.index]} {verdict.reason.words}"
+
+
+@dataclass(frozen=True)
+class Member:
+    """A member's forecasts, their errors and the rounds behind them; made by `ledgerfed.open`.
+
+    `forecast` reads the member's table and the last certified model again on each call.
+    """
+
+    directory: Path
+    data: MemberData
+
+    @cached_property
+    def basis(self) -> Basis:
+        """The columns of the shared model."""
+        return Basis.from_bytes(read_federation_file(self.directory / FOUNDED).config.basis)
+
+    @property
+    def series(self) -> tuple[str, ...]:
+        """The names of the member's series."""
+        return tuple(panel.name for panel in self.rows().panels)
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Messages on what of the member's table is used, and what is not."""
+        return self.rows().notes
+
+    def rows(self, series: str | None = None) -> MemberRows:
+        """Read the member's rows, of one series or of all; NotFoundError: the member has no such series."""
+        rows = read_member(self.data.source, self.basis)
+        found = tuple(panel for panel in rows.panels if series in (None, panel.name))
+        if not found:
+            names = [panel.name for panel in rows.panels]
+            shown = ", ".join(names[:SHOWN]) + (", …" if len(names) > SHOWN else "")
+            raise NotFoundError(f"no series {series!r}; there are {shown}")
+        return replace(rows, panels=found)
+
+    def forecasts(
+        self, h: int | None = None, level: Iterable[float] = (), series: str | None = None
+    ) -> tuple[Forecasts, MemberRows]:
+        """Return forecasts of the next `h` rows with notes on missing data, and the rows they are made from.
+
+        By default `h` is the federation's horizon.
+        Raises:
+            NotFoundError: no round has been certified yet, or the member has no such series.
+            InvalidValueError: a level is no percentage, or no series can be forecast.
+        """
+        if self.data.model is None:
+            raise NotFoundError(
+                "no round has been certified yet; the first forecasts come with the first model"
+            )
+        digest, rows = from_hex("model", self.data.model, 32), self.rows(series)
+        model = adopt_model(BlobStore(self.directory / "blobs").get(digest), digest)
+        steps, added = h or self.data.horizon, added_models()
+        return forecast_all(rows.panels, self.basis, model, steps, level, rows.newest, added), rows
+
+    def forecast(
+        self, h: int | None = None, level: Iterable[float] | None = None, series: str | None = None
+    ) -> pd.DataFrame:
+        """Return a table of the next `h` rows: unique_id, ds, ledgerfed, and a band for each level.
+
+        Warns of each series that cannot be forecast; raises what `forecasts` raises.
+        """
+        import pandas as pd
+
+        found, _ = open_node(self.directory).forecasts(h, level or (), series)
+        for note in found.notes:
+            warnings.warn(note, stacklevel=2)
+        return pd.DataFrame(forecast_columns(found.found))
+
+    def accuracy(self, series: str | None = None) -> pd.DataFrame:
+        """Return the errors of earlier forecasts, by series and rows ahead (`kept_forecasts.accuracy`)."""
+        return accuracy(self.directory, self.rows(series))
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds since the node started: model, refused members and the reasons."""
+        import pandas as pd
+
+        blobs = BlobStore(self.directory / "blobs")
+        names = read_federation_file(self.directory / FOUNDED).names
+        rounds = kept(self.directory).drop_duplicates("round")[["round", "cutoff", "model", "manifest"]]
+        decided = [Manifest.from_bytes(blobs.get(from_hex("manifest", m, 32))) for m in rounds["manifest"]]
+        return pd.DataFrame(
+            {
+                **rounds.to_dict("list"),
+                "admitted": [sum(v.admitted for v in manifest.verdicts) for manifest in decided],
+                "refused": ["; ".join(_refused(manifest, names)) for manifest in decided],
+            }
+        )

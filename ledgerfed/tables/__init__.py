@@ -1,0 +1,1 @@
+"""Reads users' tables into series, and writes tables for them."""

@@ -1,0 +1,222 @@
+"""Reads a member's own rows, from a file or database, as panels that fit its federation's basis.
+
+Rules:
+- a channel of the basis is the column named `modality/channel`, or `channel` alone; it must exist. For
+  holidays, the one column whose name means holidays in some language will do;
+- channels that the basis uses at lag 0 are known ahead: their rows after the last value serve forecasts;
+- a series without any value is left out; `values_to_train` says how many are needed for training;
+- `MemberRows.notes` names everything that is not used.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.exchange.basis import Basis
+from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
+from ledgerfed.series.panel import Modality, Panel
+from ledgerfed.tables.holidays import tells_of_holidays
+from ledgerfed.tables.outliers import without_unusual
+from ledgerfed.tables.read import read_table
+from ledgerfed.tables.schema import Layout, lay_out, series_of
+from ledgerfed.tables.series_rows import SeriesRows, common_step, newest_time, open_days, step_in_words
+from ledgerfed.tables.table import Table
+
+ROWS_PER_COLUMN: Final = SAMPLES_PER_COLUMN + 1
+"""The rows that a series needs for each column of the shared model, of which a fifth is held out."""
+_SHOWN: Final = 8
+"""The most names of series in a note."""
+
+Channel = tuple[str, str]
+"""A modality and one of its channels."""
+
+
+@dataclass(frozen=True, slots=True)
+class Source:
+    """The location of a member's rows, and the roles of its columns.
+
+    `place` is the path of a table, or a database URL with a `query`. `target`, `time` and `series` name
+    columns of the table; those that are None are found. `series` = `columns` means that each column of
+    numbers is a series (`tables.schema`). With `keep_unusual`, values that look like typing errors are used
+    (`tables.outliers`).
+    """
+
+    place: str
+    target: str | None = None
+    time: str | None = None
+    series: str | None = None
+    query: str | None = None
+    keep_unusual: bool = False
+
+    def resolved(self) -> Source:
+        """Return the source with an absolute path, of a table or of a SQLite file."""
+        before, sqlite, path = self.place.rpartition("sqlite:///")
+        if "://" in self.place and not (sqlite and path):
+            return self
+        return replace(self, place=f"{before}{sqlite}{Path(path).resolve()}")
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class MemberRows:
+    """A member's series on its federation's grid; `notes` say what was used of the table.
+
+    `doubts` are the notes on values that were left out as probable errors; `newest` is the time of the
+    table's newest value, including such ones, None if it is in a panel. `series` and `time` are the table's
+    columns with the series' names and the times; None if there is no such column. `table` has each series as
+    it stands in the table, with the zeros on closed days, which `panels` lack.
+    """
+
+    panels: tuple[Panel, ...]
+    notes: tuple[str, ...]
+    series: str | None = None
+    time: str | None = None
+    doubts: tuple[str, ...] = ()
+    newest: np.datetime64 | None = None
+    table: Mapping[str, SeriesRows] = field(default_factory=dict)
+
+
+def read_member(source: Source, basis: Basis) -> MemberRows:
+    """Read a member's present rows, for a federation with this basis.
+
+    Raises:
+        NotFoundError: there is no such table or column.
+        InvalidValueError: the table cannot be used, or is being written; the message names the value and the
+            remedy.
+    """
+    table = read_table(source.place, source.query)
+    channels = _channels(table, basis)
+    used = sorted(set(channels.values()))
+    layout = lay_out(table, source.target, source.time, source.series, basis.target, used)
+    series = series_of(table, layout, used)
+    _require_step(table, series, basis.period)
+    found = tuple(rows for rows in series if rows.values)
+    if not found:
+        raise InvalidValueError(f"{table.place} has no value in {', '.join(layout.targets)}")
+    newest = newest_time(found)
+    found, doubts = (found, ()) if source.keep_unusual else without_unusual(found)
+    panels, shut = open_days(
+        found,
+        lambda rows: rows.panel(basis.period, basis.target, basis.unit, _modalities(rows, channels, basis)),
+    )
+    notes = (
+        usage(table, layout, used, series, "which the federation does not use"),
+        *_taken_for(table, layout, channels, basis),
+        *(f"{rows.name!r} is left out: it has no value" for rows in series if not rows.values),
+        *shut,
+        *doubts,
+        *_unknown_ahead(found, channels, basis, layout.targets[0]),
+        *table.notes,
+        *table.notes_on((*layout.columns, *used)),
+    )
+    by_name = {rows.name: rows for rows in found}
+    return MemberRows(panels, notes, layout.series, layout.time, doubts, newest, by_name)
+
+
+def values_to_train(basis: Basis) -> int:
+    """Return how many values a series needs for training."""
+    return basis.reach + ROWS_PER_COLUMN * basis.width
+
+
+def usage(table: Table, layout: Layout, others: Sequence[str], series: Sequence[SeriesRows], why: str) -> str:
+    """Return a line on how many rows and columns are used, and on the columns that are not, with `why`."""
+    used = {*layout.columns, *others}
+    ignored = [name for name in table.columns if name not in used]
+    values = sum(rows.values for rows in series)
+    rows = len(table) * (len(layout.targets) if layout.each_column else 1)
+    line = f"{values} of {rows} rows, {len(used)} of {len(table.columns)} columns"
+    line += f" (ignored: {', '.join(ignored)}, {why})" if ignored else ""
+    names = [rows.name for rows in series]
+    shown = ", ".join(names[:_SHOWN]) + (", …" if len(names) > _SHOWN else "")
+    return line + (f"; {len(names)} series: {shown}" if len(names) > 1 else "")
+
+
+def _channels(table: Table, basis: Basis) -> dict[Channel, str]:
+    """Return the column of each channel that the basis uses and the table has."""
+    wanted = {(term.modality, channel): term for term in basis.channels for channel in term.channels}
+    alone = [channel for _, channel in wanted]
+    one_of_holidays = sum(map(tells_of_holidays, alone)) == 1
+    found, missing = {}, []
+    for modality, channel in wanted:
+        column = table.find(f"{modality}/{channel}")
+        if column is None and alone.count(channel) == 1:
+            column = table.find(channel) or (_holidays(table, channel) if one_of_holidays else None)
+        if column is None:
+            missing.append(channel if alone.count(channel) == 1 else f"{modality}/{channel}")
+        else:
+            found[modality, channel] = column
+    if missing:
+        names = ", ".join(map(repr, missing))
+        raise NotFoundError(
+            f"{table.place} has no column {names}, which the federation uses, "
+            f"only {', '.join(table.columns)}; add or rename it"
+        )
+    return found
+
+
+def _holidays(table: Table, channel: str) -> str | None:
+    """Return the table's column of holidays, if `channel` holds them and there is no other such column."""
+    likely = [name for name in table.columns if tells_of_holidays(name)]
+    return likely[0] if tells_of_holidays(channel) and len(likely) == 1 else None
+
+
+def _require_step(table: Table, series: Sequence[SeriesRows], period: int) -> None:
+    """Raise InvalidValueError unless the rows are on the federation's grid, some of them adjacent."""
+    gaps = {int(gap) for rows in series for gap in np.diff(rows.times).astype(np.int64)}
+    if period in gaps and not any(gap % period for gap in gaps):
+        return
+    step = common_step(series)
+    remedy = "sum or average them" if step < period else "the federation needs finer data"
+    raise InvalidValueError(
+        f"{table.place} has a row every {step_in_words(step)}, the federation one every "
+        f"{step_in_words(period)}; {remedy}"
+    )
+
+
+def _modalities(rows: SeriesRows, channels: Mapping[Channel, str], basis: Basis) -> tuple[Modality, ...]:
+    known = {term.modality for term in basis.channels if term.lag == 0}
+    by_modality: dict[str, dict[str, str]] = {}
+    for (modality, channel), column in channels.items():
+        by_modality.setdefault(modality, {})[channel] = column
+    return tuple(
+        Modality(
+            name,
+            tuple(held),
+            rows.times,
+            np.column_stack([rows.columns[column] for column in held.values()]),
+            name in known,
+        )
+        for name, held in by_modality.items()
+    )
+
+
+def _taken_for(table: Table, layout: Layout, channels: Mapping[Channel, str], basis: Basis) -> Iterator[str]:
+    """Yield a note for the target and each channel that has another name here than in the federation."""
+    if not layout.each_column and table.find(basis.target) != layout.target:
+        yield f"{layout.target!r} is what the federation calls {basis.target!r}"
+    for (modality, channel), column in channels.items():
+        if column not in (table.find(f"{modality}/{channel}"), table.find(channel)):
+            yield f"{column!r} is what the federation calls {channel!r}"
+
+
+def _unknown_ahead(
+    series: Sequence[SeriesRows], channels: Mapping[Channel, str], basis: Basis, target: str
+) -> tuple[str, ...]:
+    """Return a note on columns that should have values for the rows to be forecast, and have none."""
+    wanted = {(t.modality, channel) for t in basis.channels if t.lag == 0 for channel in t.channels}
+    missing = {
+        channels[channel]
+        for channel in wanted & set(channels)
+        if any(np.isnan(rows.ahead(channels[channel])[1]).all() for rows in series)
+    }
+    if not missing:
+        return ()
+    return (
+        f"{', '.join(sorted(missing))}: no values for the rows to come, forecasts take the usual value; "
+        f"fill them in there, with an empty {target!r}",
+    )

@@ -1,0 +1,151 @@
+"""Reads numbers with decimal points or commas, as people write them: 1,234.5, 1.234,5, (12), 12-.
+
+A table has one decimal sign. A cell such as 1.234 fits both; then the other cells decide. If they do not, the
+column is in doubt, and using it is an error: nothing is guessed. A spreadsheet or a database knows its
+numbers (`Exact`).
+"""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Mapping, Sequence
+from math import isclose
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.series.arrays import Floats
+from ledgerfed.tables.table import Column, Kind
+
+MISSING: Final = frozenset({"", "na", "n/a", "nan", "null", "none", "<na>", "#n/a", "#na"})
+"""What people and programs write, in any letter case, where they have no number."""
+_ROUNDED: Final = 1e-4
+"""How far a sum in a table may be off, of what it is, since its numbers are rounded."""
+_NAMED: Final = 5
+"""The most malformed cells that a message names."""
+_WORDS: Final = {"true": 1.0, "false": 0.0, "yes": 1.0, "no": 0.0}
+
+
+class Exact(str):
+    """The text of a number that was stored as one, so that its point is a decimal sign."""
+
+    __slots__ = ()
+
+
+def _pattern(decimal: str, thousands: str) -> re.Pattern[str]:
+    grouped = rf"[1-9]\d{{0,2}}(?P<sign>[{thousands} '])\d{{3}}(?:(?P=sign)\d{{3}})*"
+    return re.compile(rf"[+-]?(?=[{decimal}]?\d)(?:{grouped}|\d*)(?:[{decimal}]\d*)?(?:[eE][+-]?\d+)?")
+
+
+_PATTERNS: Final = {".": _pattern(".", ","), ",": _pattern(",", ".")}
+_WHOLE: Final = re.compile(r"[1-9]\d{1,2}")
+
+
+def is_number(cell: str) -> bool:
+    """Return whether a cell is a number, with either decimal sign."""
+    return any(_value(cell, decimal) is not None for decimal in _PATTERNS)
+
+
+def is_sum(cell: str, cells: Sequence[str]) -> bool:
+    """Return whether a cell is the sum of two or more others, in some way of writing."""
+    for decimal in _PATTERNS:
+        total, values = _value(cell, decimal), [_value(other, decimal) for other in cells]
+        known = [value for value in values if value]
+        if total and len(known) > 1 and isclose(total, sum(known), rel_tol=_ROUNDED):
+            return True
+    return False
+
+
+def read_numbers(
+    columns: Mapping[str, Sequence[str]], where: Sequence[str], separator: str, *, year_first: bool
+) -> dict[str, Column]:
+    """Return the columns with mostly numbers; other cells in them are named in the column's doubt.
+
+    Args:
+        where: the position of each row, for messages.
+        separator: the character between cells, if there is one.
+        year_first: whether the table's dates begin with the year, such as 2026-01-31.
+    """
+    read = {name: _Cells(cells) for name, cells in columns.items()}
+    read = {name: cells for name, cells in read.items() if cells.mostly_numbers()}
+    proven = {sign for cells in read.values() if len(cells.proven) == 1 for sign in cells.proven}
+    if len(proven) != 1:  # who writes decimal commas separates with something else
+        proven = {"."} if separator == "," else set()
+    return {name: _column(cells, proven, where, year_first=year_first) for name, cells in read.items()}
+
+
+class _Cells:
+    """The cells of a column.
+
+    `read` maps each different one to its value with a decimal point and with a comma, None if it is no
+    number; `proven` are the decimal signs that some cell allows only.
+    """
+
+    def __init__(self, cells: Sequence[str]) -> None:
+        self.cells = cells
+        different = [cell for cell in dict.fromkeys(cells) if cell.lower() not in MISSING]
+        self.read = {cell: (_value(cell, "."), _value(cell, ",")) for cell in different}
+        self.proven = {"." for point, comma in self.read.values() if point is not None and comma is None}
+        self.proven |= {"," for point, comma in self.read.values() if comma is not None and point is None}
+
+    def mostly_numbers(self) -> bool:
+        good = sum(any(value is not None for value in values) for values in self.read.values())
+        return 2 * good > len(self.read) or not self.read
+
+    def decimal_sign(self, elsewhere: set[str], *, year_first: bool) -> str | None:
+        """Return the decimal sign, None if it is ambiguous; `elsewhere` is that of the other columns."""
+        if self.proven:
+            return next(iter(self.proven)) if len(self.proven) == 1 else None
+        signs = {"." if "." in cell else "," for cell, (point, comma) in self.read.items() if point != comma}
+        if not signs or elsewhere:
+            return next(iter(elsewhere), ".")
+        if len(signs) == 2:
+            return None
+        if any(map(_WHOLE.fullmatch, self.read)):  # 987 beside 1.234: decimals would have other lengths, too
+            return "," if signs == {"."} else "."
+        return "." if year_first and signs == {"."} else None
+
+
+def _column(cells: _Cells, elsewhere: set[str], where: Sequence[str], *, year_first: bool) -> Column:
+    sign, doubt, note = cells.decimal_sign(elsewhere, year_first=year_first), None, None
+    wrong = [cell for cell, values in cells.read.items() if values == (None, None)]
+    written = {cell: values for cell, values in cells.read.items() if not isinstance(cell, Exact)}
+    either = next((cell for cell, (point, comma) in written.items() if point != comma), None)
+    if wrong:
+        named = ", ".join(f"{where[cells.cells.index(cell)]}: {cell!r}" for cell in wrong[:_NAMED])
+        more = f" and {len(wrong) - _NAMED} more" if len(wrong) > _NAMED else ""
+        what = "is no number" if len(wrong) == 1 else "are no numbers"
+        doubt = f"{named}{more} {what}; leave a missing cell empty"
+    elif sign is None and either is not None:
+        doubt = (
+            f"{where[cells.cells.index(either)]}: {either!r} could have a decimal sign or one for thousands; "
+            "write numbers without signs for thousands, and decimals with a point"
+        )
+    elif either is not None and not cells.proven and not elsewhere:
+        note = f"numbers such as {either} were read as {cells.read[either][sign == ',']:g}"
+    values = {cell: read[sign == ","] for cell, read in cells.read.items()}
+    numbers: Floats = np.array([values.get(cell) for cell in cells.cells], dtype=np.float64)
+    shown = sign if either is not None or cells.proven else next(iter(elsewhere), None)
+    return Column(Kind.NUMBER, numbers, cells.cells, doubt, note, shown)
+
+
+def _value(cell: str, decimal: str) -> float | None:
+    """Return the value of a cell with this decimal sign, None if it is no number."""
+    if decimal == "," and isinstance(cell, Exact):
+        return None
+    if cell.lower() in _WORDS:
+        return _WORDS[cell.lower()]
+    if not cell.isascii():  # full-width digits, spaces that do not break, the typographic minus
+        cell = unicodedata.normalize("NFKC", cell).replace("\N{MINUS SIGN}", "-").replace("’", "'")
+    if cell.startswith("(") and cell.endswith(")"):
+        cell = f"-{cell[1:-1]}"
+    elif cell.endswith("-"):
+        cell = f"-{cell[:-1]}"
+    match = _PATTERNS[decimal].fullmatch(cell)
+    if match is None:
+        return None
+    if match["sign"]:
+        cell = cell.replace(match["sign"], "")
+    number = float(cell.replace(",", "."))
+    return number if np.isfinite(number) else None

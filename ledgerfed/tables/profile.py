@@ -1,0 +1,145 @@
+"""Summarises a founder's table, so that the federation's decisions can be proposed from it.
+
+A survey stays on the founder's machine. Partners get column names, the step, and `magnitude`: whether
+ordinary values are tens or thousands, so that nobody joins with riders where all others count thousands of
+them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.series.arrays import Floats, usual_size
+from ledgerfed.series.panel import Panel
+from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
+from ledgerfed.tables.member import MemberRows, Source, usage
+from ledgerfed.tables.outliers import without_unusual
+from ledgerfed.tables.read import read_table
+from ledgerfed.tables.schema import Layout, lay_out, series_of
+from ledgerfed.tables.series_rows import SeriesRows, common_step, step_in_words
+from ledgerfed.tables.table import Kind, Table
+
+_FAR: Final = 2.0
+"""Values that differ by so many powers of ten cannot be in the same unit."""
+
+
+@dataclass(frozen=True, slots=True)
+class Survey:
+    """The summary of a table.
+
+    `step` is in seconds, `rows` the usual number of values of a series, `series` their names. `known` are
+    columns with values for most rows after the target's last one, `flags` those of them with only 0 and 1.
+    `magnitude` is the power of ten of an ordinary value: 1 for values around 40.
+    `notes` say all this in sentences. `panels` are the series on their grid, with the target alone.
+    `named_in` is the column with the series' names, None if there is none.
+    """
+
+    target: str
+    step: int
+    rows: int
+    series: tuple[str, ...]
+    known: tuple[str, ...]
+    flags: tuple[str, ...]
+    magnitude: int
+    notes: tuple[str, ...]
+    panels: tuple[Panel, ...]
+    named_in: str | None = None
+
+
+def survey(source: Source) -> Survey:
+    """Summarise a table for a new federation.
+
+    Raises:
+        NotFoundError: there is no such table or column.
+        InvalidValueError: the source is no table, or the role of a column is ambiguous.
+    """
+    table = read_table(source.place, source.query)
+    layout = lay_out(table, source.target, source.time, source.series)
+    free = {name: column for name, column in table.columns.items() if name not in layout.columns}
+    others = [n for n in table.of(Kind.NUMBER) if n in free and not (free[n].doubt or free[n].empty)]
+    texts = [n for n in table.of(Kind.TEXT) if n in free]
+    others += [name for name in texts if are_marks(marks(table.columns[name].cells))]
+    series = tuple(rows for rows in series_of(table, layout, others) if rows.values)
+    if not series:
+        raise InvalidValueError(f"{table.place} has no value in {', '.join(layout.targets)}")
+    series, doubts = (series, ()) if source.keep_unusual else without_unusual(series)
+    step = common_step(series)
+    known = tuple(name for name in others if _is_known(name, series, name in texts))
+    return Survey(
+        layout.target,
+        step,
+        int(np.median([rows.values for rows in series])),
+        tuple(rows.name for rows in series),
+        known,
+        tuple(name for name in known if is_flag(np.concatenate([rows.columns[name] for rows in series]))),
+        int(np.floor(np.log10(_ordinary([rows.target for rows in series])))),
+        (*_notes(table, layout, series, step, known), *doubts),
+        tuple(rows.panel(step, layout.target, "", ()) for rows in series),
+        layout.series,
+    )
+
+
+def require_magnitude(rows: MemberRows, founders: int) -> None:
+    """Raise InvalidValueError if a member's values are about 100 times larger or smaller than the founder's.
+
+    `founders` is the founder's `Survey.magnitude`.
+    """
+    ordinary = _ordinary([panel.target for panel in rows.panels])
+    if abs(np.log10(ordinary) - (founders + 0.5)) < _FAR:
+        return
+    target, least, about = rows.panels[0].target_name, 10.0**founders, float(f"{ordinary:.1g}")
+    raise InvalidValueError(
+        f"ordinary values of {target!r} are around {about:,g} here, and from {least:,g} to {10 * least:,g} "
+        "at the founder; bring them to the same unit, or confirm that they are right"
+    )
+
+
+def _ordinary(targets: Sequence[Floats]) -> float:
+    """Return the median absolute value over all series, without zeros; 1 if all are zero."""
+    return usual_size(np.concatenate(list(targets))) or 1.0
+
+
+def _is_known(name: str, series: Sequence[SeriesRows], text: bool) -> bool:
+    """Return whether every series has rows after its last value, and the column a value in most of all rows.
+
+    One of text must also have an entry there, or a name that means holidays.
+    """
+    ahead = [rows.ahead(name)[1] for rows in series]
+    told = not text or tells_of_holidays(name) or any(values.any() for values in ahead)
+    return (
+        told
+        and all(rows.mostly_has(name) for rows in series)
+        and all(2 * np.isnan(values).sum() < len(values) for values in ahead)
+    )
+
+
+def _notes(
+    table: Table, layout: Layout, series: Sequence[SeriesRows], step: int, known: Sequence[str]
+) -> tuple[str, ...]:
+    target, used = layout.target, (*layout.columns, *known)
+    return (
+        f"{target!r}, one row every {step_in_words(step)}",
+        usage(table, layout, known, series, f"not known where {target!r} is still to come"),
+        *([f"known ahead: {', '.join(known)}"] if known else []),
+        *(counted(name) for name in known if name in table.of(Kind.TEXT)),
+        *_remedies(table, used, target),
+        *table.notes,
+        *table.notes_on(used),
+    )
+
+
+def _remedies(table: Table, used: Sequence[str], target: str) -> list[str]:
+    """Return sentences on how the other columns of numbers could be used."""
+    idle = [name for name in table.of(Kind.NUMBER) if name not in used]
+    doubts = {name: table.columns[name].doubt for name in idle}
+    notes = [f"{name!r} cannot be used: {doubt}" for name, doubt in doubts.items() if doubt]
+    if late := [name for name, doubt in doubts.items() if not doubt]:
+        notes.append(
+            f"to use {', '.join(late)}, fill them in for most rows, also to come, with an empty {target!r}"
+        )
+    return notes

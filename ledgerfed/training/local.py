@@ -1,0 +1,123 @@
+"""Prepares a series as regression rows, and fits the member's local model to them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.exchange import Basis, Design, design
+from ledgerfed.exchange.future_covariates import completed
+from ledgerfed.models import Family, Fitted
+from ledgerfed.models.ar import AR, ARX
+from ledgerfed.series import Panel, Split, Standardisation, Window, align, standardisation
+from ledgerfed.series.arrays import Floats
+from ledgerfed.series.closed_days import without_breaks
+
+MOST_HELD_OUT: Final = 60
+"""The most rows that a member holds out to score other members' updates on; at most a fifth of its rows."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class PreparedSeries:
+    """One series of a member as regression rows: everything that its private data is used for.
+
+    `train` are the rows to fit on, including filled-in closed days (`series.closed_days`), `holdout` those to
+    score other members' updates on, `whole` all rows.
+    """
+
+    whole: Design
+    train: Design
+    holdout: Design
+    scale: Standardisation
+    name: str = ""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class LocalModel:
+    """A fitted native model and its one-step predictions on the training rows, float64 [n]."""
+
+    family: Family
+    fitted: Fitted
+    predictions: Floats
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Reading:
+    """A member's rows at one read, with prepared regression rows of each series that can be trained on.
+
+    `left_out` has a message for each other series; `notes` say what of the member's data was used.
+    """
+
+    series: tuple[PreparedSeries, ...]
+    left_out: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
+
+
+def prepare(panel: Panel, windows: Split, basis: Basis) -> PreparedSeries:
+    """Return the panel as regression rows on the shared basis, in the node's own standardised units.
+
+    InvalidValueError: the panel does not fit the basis, or a window holds no complete row.
+    """
+    aligned = align(panel)
+    scale = standardisation(aligned, windows.train, logarithm=basis.logarithm)
+    whole = design(aligned, basis, scale)
+    lived = without_breaks(panel, windows.train.stop)
+    rows = whole if lived is panel else design(align(lived), basis, scale)
+    train, holdout = rows.within(windows.train), whole.within(windows.holdout)
+    return PreparedSeries(whole, train, holdout, scale, panel.name)
+
+
+def fit_local(prepared: PreparedSeries, family: Family) -> LocalModel:
+    """Return the node's own model, fitted on its training rows; FitError: none fits."""
+    fitted = family.fit(prepared.train)
+    return LocalModel(family, fitted, prepared.train.weighted(fitted.one_step(prepared.train)))
+
+
+def until(panel: Panel, steps: int) -> Panel:
+    """Return the panel with a grid that ends `steps` rows after its last value.
+
+    InvalidValueError: the panel has no value.
+    """
+    present = np.flatnonzero(~np.isnan(panel.target))
+    if not present.size:
+        raise InvalidValueError(f"{panel.name!r} has no value of {panel.target_name!r}")
+    known = int(present[-1]) + 1
+    times = panel.times[0] + panel.period * np.arange(known + steps)
+    target = np.concatenate([panel.target[:known], np.full(steps, np.nan)])
+    modalities = tuple(completed(modality, times[known:]) for modality in panel.modalities)
+    return replace(panel, times=times, target=target, modalities=modalities)
+
+
+def windows(panel: Panel, basis: Basis, ahead: int) -> Split:
+    """Return the row windows for holdout, training and test; the last `ahead` rows are the test.
+
+    The oldest fifth of the rows with a complete past, 60 at most, is held out; the newer ones are trained on.
+    InvalidValueError: there are too few rows.
+    """
+    seen, first = len(panel) - ahead, basis.reach
+    held_out = first + min(MOST_HELD_OUT, (seen - first) // 5)
+    return Split(Window(0, held_out), Window(held_out, seen), Window(seen, len(panel)))
+
+
+def own_family(basis: Basis) -> AR | ARX:
+    """Return the default family: an autoregression, with the columns that are known ahead."""
+    return ARX() if basis.channels else AR()
+
+
+def prepare_and_fit(panel: Panel, basis: Basis, ahead: int) -> tuple[PreparedSeries, LocalModel]:
+    """Return a member's series as regression rows without the last `ahead`, and its own model fitted to them.
+
+    InvalidValueError: the panel does not fit the basis, or has too few rows.
+    """
+    seen = len(panel) - ahead
+    try:
+        prepared = prepare(panel, windows(panel, basis, ahead), basis)
+        return prepared, fit_local(prepared, own_family(basis))
+    except (InvalidValueError, FitError) as error:
+        raise InvalidValueError(
+            f"{panel.name!r} cannot take part with {max(seen, 0)} rows: {error}. "
+            "Leave it out, or give more rows"
+        ) from error

@@ -1,0 +1,79 @@
+"""Scores other members' updates on a validator's own hold-out rows."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.consensus import RoundInput, pass_gates
+from ledgerfed.consensus.weights import information_caps
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.exchange import dequantise, model_to_precision, model_to_theta
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.payload import Update
+from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, clip_score
+from ledgerfed.series.arrays import Floats
+from ledgerfed.training.local import PreparedSeries
+
+MOST_OFF: Final = 1.5
+"""When a validator scores an update, errors are cut at so many standard deviations of the series. Otherwise a
+few days decide, and members with different weekly patterns refuse each other's updates (ADR 43)."""
+
+
+def give_verdicts(
+    series: Sequence[PreparedSeries], index: int, given: RoundInput, held: frozenset[int]
+) -> tuple[int, ...]:
+    """Return validator `index`'s score for every registry position, in Q16.
+
+    An update that fails a gate is GATED, one whose opening never came is NOT_HELD. Any other is scored by how
+    much it improves the base model on the hold-out rows of all the validator's series: relative reduction of
+    the error when the update's capped information joins the base model, weighted like one contributor of the
+    round so that a single update has a measurable effect. The validator's own update gets 0 if it passes the
+    gates.
+    """
+    candidates = pass_gates(given, held)
+    survivors = [c for c in candidates if c.reason is None and c.update and c.information]
+    caps = information_caps(given, survivors)
+    rows = held_out(series)
+    scores = [NOT_HELD] * given.config.capacity
+    for candidate in candidates:
+        if candidate.opening is not None and candidate.reason is not None:
+            scores[candidate.index] = GATED
+    for candidate in survivors:
+        scores[candidate.index] = (
+            0
+            if candidate.index == index
+            else _improvement(rows, given.base, candidate.update, caps[candidate.index])
+        )
+    return tuple(scores)
+
+
+def held_out(series: Sequence[PreparedSeries]) -> tuple[Floats, Floats]:
+    """Return X [n, d] and y [n] of the hold-out rows of several series, each standardised on its own."""
+    samples = [prepared.holdout.sample() for prepared in series]
+    return np.concatenate([X for X, _ in samples]), np.concatenate([y for _, y in samples])
+
+
+def mean_square(errors: Floats) -> float:
+    """Return the mean squared error by which updates are scored; single errors are cut at MOST_OFF."""
+    return float(np.mean(np.minimum(errors * errors, MOST_OFF * MOST_OFF)))
+
+
+def _improvement(rows: tuple[Floats, Floats], base: GlobalModel, update: object, cap: int) -> int:
+    if not isinstance(update, Update):
+        raise InvalidValueError("a candidate that passed the gates has no information")
+    X, y = rows
+    theta, precision = model_to_theta(base), model_to_precision(base) / max(1, base.contributors)
+    before = mean_square(y - X @ theta)
+    own, weight = dequantise(update), cap / ONE
+    try:
+        joined = np.linalg.solve(precision + weight * own.precision(), precision @ theta + weight * own.eta())
+    except np.linalg.LinAlgError:  # what it claims drowns everything else in rounding
+        return -ONE
+    with np.errstate(over="ignore", invalid="ignore"):
+        after = mean_square(y - X @ joined)
+    if not np.isfinite(after) or before <= 0:
+        return -ONE
+    return clip_score(round(ONE * max(-2.0, (before - after) / before)))

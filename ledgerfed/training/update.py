@@ -1,0 +1,121 @@
+"""Makes a member's update from a prepared series and its local model, without side effects."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.consensus import PastUpdate
+from ledgerfed.exchange import (
+    Information,
+    family_tag,
+    information,
+    model_to_theta,
+    noise_about,
+    quantise,
+)
+from ledgerfed.exchange.random_effects import age_weights, claimed
+from ledgerfed.models.state_space import restarts
+from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.payload import Update
+from ledgerfed.series.drift import errors_grew
+from ledgerfed.series.frequency import DAY
+from ledgerfed.training.local import LocalModel, PreparedSeries
+
+FORGET: Final = 0.99
+"""The factor by which a row's weight falls per day of age, once a drift is known (ADR 15)."""
+MOST_FOREIGN: Final = 4.0
+"""The stated noise of a series that the base model fits badly is at most so many times its own. That is half
+of what gate V5 allows, so that a series unlike the others gets little weight instead of a refusal."""
+
+
+def notices_drift(prepared: PreparedSeries, base: GlobalModel) -> bool:
+    """Return whether the base model's one-step errors grew on the node's rows, from the holdout on (ADR 15).
+
+    Always false with the genesis model. In data of separate stays or batches only the last one is tested: a
+    different patient is no drift.
+    """
+    if not base.contributors:
+        return False
+    stop, gap = len(prepared.train.rows), prepared.whole.basis.reach
+    first = int(np.flatnonzero(restarts(prepared.whole.y[:stop], gap))[-1])
+    start = max(first, int(np.argmax(prepared.holdout.rows)))
+    rows = prepared.whole.rows[start:stop]
+    X, y = prepared.whole.X[start:stop][rows], prepared.whole.y[start:stop][rows]
+    return errors_grew(y - X @ model_to_theta(base))
+
+
+def inform(
+    prepared: PreparedSeries, local: LocalModel, base: GlobalModel, *, forgets: bool = False
+) -> Information:
+    """Return the information about the shared coefficients in the training rows and the local model.
+
+    With `forgets`, rows weigh FORGET^(age in days), unless too little weight would remain for gate V5.
+
+    Once there is a base model, families with exact statistics measure their noise about it (feasible
+    generalised least squares), up to MOST_FOREIGN times their own. A projected native model keeps the noise
+    about its own fit, which is its real error.
+    """
+    X, y = prepared.train.sample()
+    weight = local.family.exchange_weight
+    s2 = None
+    if base.contributors and weight == 1:
+        most = MOST_FOREIGN * information(X, y, local.predictions, weight).s2
+        s2 = min(noise_about(X, y, model_to_theta(base)), most)
+    weights = age_weights(prepared.train.rows, FORGET ** (prepared.train.basis.period / DAY))
+    forgets = forgets and weights.sum() >= SAMPLES_PER_COLUMN * X.shape[1]
+    return information(X, y, local.predictions, weight, s2, weights=weights if forgets else None)
+
+
+def make_update(
+    prepared: PreparedSeries,
+    local: LocalModel,
+    base: GlobalModel,
+    drift: bool = False,
+    *,
+    forgets: bool = False,
+) -> Update:
+    """Return the update of one series in integers, relative to the base model.
+
+    It is information on the basis, scaled to what concerns the shared coefficients
+    (`exchange.random_effects`). A member sends the sum over its series. `drift`: the node's detector fired;
+    for `forgets` see `inform`. InvalidValueError: a value does not fit its integers.
+    """
+    return quantise(
+        claimed(inform(prepared, local, base, forgets=forgets), model_to_theta(base)),
+        schema=prepared.train.basis.basis_id,
+        base_model=base.hash(),
+        family=family_tag(local.family.name),
+        drift=drift,
+    )
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class TrainingContext:
+    """Everything that the update of one series may be made from; the node sends the sum over its series.
+
+    `history` holds the updates that nodes published in earlier rounds. `drift`: the node's detectors fired;
+    `forgets`: because of this or the federation's drift, old rows count for less.
+    """
+
+    prepared: PreparedSeries
+    local: LocalModel
+    base: GlobalModel
+    round: int
+    index: int
+    history: tuple[PastUpdate, ...]
+    drift: bool = False
+    forgets: bool = False
+
+
+UpdateMaker = Callable[[TrainingContext], Update]
+"""How a node turns a series and its local model into an update; an honest node uses `honest_update`."""
+
+
+def honest_update(context: TrainingContext) -> Update:
+    """Return the update of an honest node."""
+    return make_update(context.prepared, context.local, context.base, context.drift, forgets=context.forgets)

@@ -1,0 +1,103 @@
+"""Writes docs/reference.md: every command, setting and resource, from the program itself.
+
+`PYTHONPATH=tests python scripts/reference_page.py` writes the page; a test compares it.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Final
+
+from support.founding_settings import DECISIONS
+from typer.main import get_command
+
+from ledgerfed.cli.app import EPILOG, app
+from ledgerfed.membership.settings_file import Founder, write_founder
+from ledgerfed.tables.member import Source
+
+ROOT: Final = Path(__file__).resolve().parents[1]
+PAGE: Final = ROOT / "docs" / "reference.md"
+HEAD: Final = """\
+# Reference
+
+Made from the program: `python scripts/reference_page.py` writes it. For Python see [python.md](python.md).
+
+Every command has `--json` for programs. An error is one line. EPILOG
+
+## Commands
+"""
+ENVIRONMENT: Final = """
+## Environment
+
+| variable | what it does |
+|---|---|
+| `LEDGERFED_DATABASE_URL` | where `ledgerfed serve` keeps its index, such as `postgresql://user@host/name` |
+| `LEDGERFED_FEDERATION` | serve this federation only: chain id, a colon, the contract's address |
+| `LEDGERFED_FINALITY` | which blocks count as final: a number of blocks, `safe` or `finalized` |
+| `LEDGERFED_MODEL` | a file with a model of your own that takes part in forecasts ([how](tasks.md)) |
+| `LEDGERFED_ORIGINS` | sites whose scripts may read the API in a browser, with commas between them |
+| `LEDGERFED_PRETRAINED` | the weights of the pretrained model; empty: forecast without it |
+"""
+
+
+def page() -> str:
+    """Return the whole page."""
+    commands = "".join(_commands(get_command(app), "ledgerfed"))
+    return HEAD.replace("EPILOG", EPILOG) + commands + _decisions() + ENVIRONMENT + _resources()
+
+
+def _commands(command: Any, name: str) -> Iterator[str]:
+    """Yield a section for a command, or for each of a group."""
+    if command.hidden:
+        return
+    if hasattr(command, "commands"):
+        for word, below in command.commands.items():
+            yield from _commands(below, f"{name} {word}")
+        return
+    shown = [p for p in command.params if not p.hidden]
+    arguments = [p for p in shown if p.param_type_name == "argument"]
+    usage = " ".join([name, *map(_spelled, arguments), "[options]"])
+    yield f"\n### {name}\n\n`{usage}`\n\n{command.help}\n\n| | |\n|---|---|\n"
+    for parameter in shown:
+        if parameter.name != "as_json":
+            yield f"| `{_spelled(parameter)}` | {parameter.help}{_default(parameter.default)} |\n"
+
+
+def _spelled(parameter: Any) -> str:
+    if parameter.param_type_name == "option":
+        return ", ".join(parameter.opts)
+    word = parameter.name.upper() + (" …" if parameter.nargs < 0 else "")
+    return str(word if parameter.required else f"[{word}]")
+
+
+def _default(value: object) -> str:
+    """Return what an option is unless somebody says otherwise, where that is a plain value."""
+    is_plain = isinstance(value, str | int | float | Path) and not isinstance(value, bool)
+    return f" Default: `{value}`." if is_plain and str(value) else ""
+
+
+def _decisions() -> str:
+    with TemporaryDirectory() as directory:
+        path = Path(directory) / "federation.toml"
+        data = Source("north.csv", DECISIONS.target)
+        write_founder(path, Founder(DECISIONS, "north", data, "localhost", 9100))
+        text = path.read_text("utf-8")
+    about = "`ledgerfed init` writes this, and founders may change it before the founding."
+    return f"\n## federation.toml\n\n{about}\n\n```toml\n{text}```\n"
+
+
+def _resources() -> str:
+    described = json.loads((ROOT / "api" / "ledgerfed_api" / "openapi.json").read_text("utf-8"))
+    rows = (f"| `{path}` | {found['get']['summary']} |\n" for path, found in described["paths"].items())
+    about = (
+        "All are read with GET. A running node and `ledgerfed serve` describe them with examples at `/docs`, "
+        "and for programs at `/openapi.json`."
+    )
+    return f"\n## REST\n\n{about}\n\n| resource | what it has |\n|---|---|\n{''.join(rows)}"
+
+
+if __name__ == "__main__":
+    PAGE.write_text(page(), "utf-8")

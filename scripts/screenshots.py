@@ -1,0 +1,33 @@
+"""The picture of the page in the README: `make screenshots`."""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+from pathlib import Path
+
+from support.browser import browsing
+from support.command_line import PROGRAM
+from support.node_processes import Running, called
+
+WIDTH, HEIGHT = 900, 1_040
+
+
+def main(target: Path) -> None:
+    """Write what the page shows after `ledgerfed demo`."""
+    with tempfile.TemporaryDirectory() as home:
+        workspace = str(Path(home) / "demo")
+        assert called("demo", "--dir", workspace, "--json").code == 0
+        served = Running(*PROGRAM, "serve", "--dir", workspace, "--port", "0", "--json")
+        try:
+            url = str(served.expect(lambda line: "url" in line)["url"])
+            with browsing(Path(home)) as browser:
+                browser.set_window_size(WIDTH, HEIGHT)
+                browser.get(url)
+                browser.save_screenshot(str(target))
+        finally:
+            served.end()
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))

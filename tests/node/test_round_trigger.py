@@ -1,0 +1,128 @@
+"""Rounds begin when there is something to learn; nobody pays for a round that nobody needs (ADR 24)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+import pytest
+from node.conftest import BASIS, NODES, OWNER, panel
+
+from ledgerfed.series import split
+from ledgerfed.training.local import Reading, prepare
+
+IDLE = 50
+"""Blocks over which a federation without new rows sends nothing."""
+
+
+class Growing:
+    """A member's table, to which its test adds rows."""
+
+    def __init__(self, index: int) -> None:
+        self.index = index
+        self.rows = 160
+
+    def __call__(self) -> Reading:
+        found = panel(self.index, self.rows)
+        windows = split(found, holdout=40, train=self.rows - 80, test=30)
+        return Reading((prepare(found, windows, BASIS),))
+
+
+@pytest.fixture
+def growing(new_world: Callable[..., Any]) -> Any:
+    """A federation whose members have learnt from all their rows."""
+    return resting(new_world(news_rows=1))
+
+
+def resting(world: Any) -> Any:
+    """Let the members learn from all their rows."""
+    world.tables = {index: Growing(index) for index in range(NODES)}
+    world.start()
+    world.run(1)
+    world.seen.clear()
+    return world
+
+
+def pass_blocks(world: Any, blocks: int) -> None:
+    """Let the nodes live through as many blocks."""
+    last = world.gateway().block_number() + blocks
+    world.run(99, until=lambda: world.gateway().block_number() >= last)
+
+
+def run_to_certificate(world: Any, number: int) -> None:
+    """Let the nodes go on until all have seen so many certified rounds."""
+    world.run(99, until=lambda: all(len(a.view.certified) == number for a in world.agents.values()))
+
+
+def transactions(world: Any, blocks: int) -> int:
+    """How many transactions the last blocks hold."""
+    head = world.gateway().block_number()
+    found = [
+        world.rpc.call("eth_getBlockByNumber", hex(n), False) for n in range(head - blocks + 1, head + 1)
+    ]
+    return sum(len(block["transactions"]) for block in found)
+
+
+def test_without_new_rows_nobody_sends_anything_and_new_rows_bring_the_next_round(growing: Any) -> None:
+    pass_blocks(growing, IDLE)
+    assert transactions(growing, IDLE) == 0
+    assert growing.seen == []
+    for index in (0, 1, 2):
+        growing.tables[index].rows += 1
+    run_to_certificate(growing, 2)
+    assert growing.reasons(growing.view().certified[-1].round) == ["admitted"] * NODES
+    assert growing.steps().count("abort") == 1
+    told = [p for p in growing.seen if p.step == "no news"]
+    assert [p.index for p in told] == [3], "the member whose data stopped is told so, once"
+    assert told[0].detail.startswith("no new rows since 2020-01-11T")
+    pass_blocks(growing, IDLE)
+    assert transactions(growing, IDLE) == 0
+
+
+def test_a_member_that_alone_has_news_asks_once_and_is_heard_when_others_have_some(growing: Any) -> None:
+    pass_blocks(growing, 15)
+    growing.tables[2].rows += 1
+    pass_blocks(growing, IDLE)
+    assert growing.steps() == ["abort", "fit", "commit"]
+    assert len(growing.view().certified) == 1
+    growing.tables[0].rows += 1
+    run_to_certificate(growing, 2)
+    assert growing.reasons(growing.view().certified[-1].round) == ["admitted"] * NODES
+    assert growing.steps().count("abort") == 2
+
+
+def test_news_late_in_an_open_window_leave_the_others_time_to_join(growing: Any) -> None:
+    pass_blocks(growing, 6)
+    for index in (0, 1, 2):
+        growing.tables[index].rows += 1
+    run_to_certificate(growing, 2)
+    assert growing.reasons(2) == ["admitted"] * NODES
+    assert not {"abort", "force"} & set(growing.steps())
+
+
+def test_a_round_that_failed_for_another_reason_is_tried_again_ever_more_seldom(
+    new_world: Callable[..., Any],
+) -> None:
+    world = resting(new_world(news_rows=1, config={"min_updates": 3}))
+    for table in world.tables.values():
+        table.rows += 1
+    last = world.gateway().block_number() + 100
+    world.run(99, asleep={1, 2}, until=lambda: world.gateway().block_number() >= last)
+    assert world.steps().count("abort") == 3, "after 0, 1 and 2 further windows of 12 blocks"
+    run_to_certificate(world, 2)
+    assert world.reasons(world.view().certified[-1].round) == ["admitted"] * NODES
+
+
+def test_an_announced_epoch_begins_although_nobody_has_news(new_world: Callable[..., Any]) -> None:
+    world = resting(new_world(news_rows=1, owner=OWNER.address))
+    pass_blocks(world, 15)
+    world.announce(replace(world.config, min_updates=3), {})
+    world.run(99, until=lambda: world.view().epoch.number == 1)
+    assert world.steps() == ["abort", "open epoch"]
+
+
+def test_a_node_remembers_after_a_restart_what_the_federation_has_learnt_from_it(growing: Any) -> None:
+    growing.start()
+    pass_blocks(growing, IDLE)
+    assert transactions(growing, IDLE) == 0

@@ -1,0 +1,113 @@
+"""Whoever asks whether to join is told by how much, beside the best that a member can have alone."""
+
+import json
+import sys
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from support.daily_series import NAMES, daily
+
+from ledgerfed.cli.simulate import compare
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.series.frequency import DAY
+from ledgerfed.simulation import baselines as rivals
+from ledgerfed.simulation.baselines import Rows, choose, own_models
+from ledgerfed.simulation.comparison import (
+    ALONE,
+    NAIVE,
+    OWN,
+    POOLED,
+    TOGETHER,
+    Worth,
+    details,
+    places,
+    verdict,
+)
+
+
+def worth(own, alone, together, name="AutoETS"):
+    errors = {NAIVE: 2.0, OWN: own, ALONE: alone, TOGETHER: together, POOLED: 1.0}
+    return Worth("north", name, errors)
+
+
+@pytest.mark.parametrize(
+    ("found", "said"),
+    [
+        (worth(1.0, 0.95, 0.9), "join: 10 % smaller errors than your own AutoETS, and 5 % smaller"),
+        (worth(1.0, 0.9, 0.9), "no need to join: ledgerfed makes 10 % smaller errors than your own AutoETS"),
+        (worth(1.0, 1.1, 0.99), "no gain: your own AutoETS is as good"),
+        (worth(0.9, 1.1, 1.0), "do not join: your own AutoETS makes 10 % smaller errors"),
+    ],
+)
+def test_the_verdict_is_join_only_if_the_others_make_the_difference(found, said):
+    assert verdict([found]).startswith(said)
+
+
+def test_without_one_best_model_for_all_none_is_named():
+    both = [worth(1.0, 1.0, 1.0), worth(1.0, 1.0, 1.0, "MSTL")]
+    assert verdict(both) == "no gain: the best of your own models is as good"
+
+
+def test_series_that_the_others_help_are_named_whatever_the_verdict_for_all():
+    """A newcomer gains where most do not."""
+    alike, new = worth(1.0, 1.1, 1.1), worth(1.0, 1.0, 0.8)
+    assert "the others help north (20 %): so much smaller are errors than by ledgerfed alone" in details(
+        [alike, new]
+    )
+    assert not any("the others help" in line for line in details([alike]))
+
+
+def test_forecasts_begin_at_other_days_of_the_week_and_stay_in_the_tested_rows():
+    assert places(30, 7) == [23, 15, 7]
+    assert places(3, 7) == [7]
+    assert len({back % 7 for back in places(60, 7)}) == 6
+
+
+def test_own_models_compete_on_rows_before_those_that_are_forecast():
+    days = np.datetime64("2026-01-01", "s") + np.timedelta64(DAY, "s") * np.arange(107)
+    rows = Rows(np.arange(100.0), days, np.empty((107, 0)), DAY)
+    asked = []
+
+    def line(known, steps):
+        asked.append(len(known.values))
+        return known.values[-1] + np.arange(1.0, steps + 1)
+
+    models = {
+        "same": lambda known, steps: np.full(steps, known.values[-1]),
+        "line": line,
+        "none": lambda _, steps: np.full(steps, np.nan),
+    }
+    assert choose(models, rows, 7) == "line"
+    assert asked == [72, 79, 86, 93]
+    assert choose(models, replace(rows, values=np.ones(100)), 7) == "same"
+
+
+def test_without_the_extra_the_remedy_is_one_line(monkeypatch):
+    monkeypatch.setitem(sys.modules, "lightgbm", None)
+    with pytest.raises(ConfigurationError, match="needs lightgbm: pip install statsforecast lightgbm"):
+        own_models()
+
+
+def test_own_models_know_the_holidays_that_the_federation_knows():
+    days = np.datetime64("2026-01-01", "s") + np.timedelta64(DAY, "s") * np.arange(77)
+    holiday = (np.arange(77) % 12 == 0).astype(float)
+    noise = np.random.default_rng(5).normal(size=77)
+    rows = Rows((noise - 50 * holiday)[:70], days, holiday[:, None], DAY)
+    assert own_models()["AutoARIMA"](rows, 7)[72 - 70] < -40
+
+
+def test_a_table_gets_its_verdict_and_a_picture(tmp_path, capsys, monkeypatch):
+    monkeypatch.setattr(rivals, "TRIALS", 1)  # takes a third of the time
+    daily(90, NAMES[:4]).to_csv(tmp_path / "shops.csv", index=False)
+    picture = tmp_path / "worth.png"
+    compare([tmp_path / "shops.csv"], picture=picture, as_json=True)
+    document = json.loads(capsys.readouterr().out)
+    assert {row["own"] for row in document["errors"]} <= {
+        *("AutoETS", "AutoARIMA", "AutoTheta", "MSTL", "LightGBM", "the last season again")
+    }
+    for row in document["errors"]:
+        assert row["gain"] == pytest.approx(100 * (1 - row["together"] / row["best own"]))
+        assert max(row["best own"], row["together"], row["pooled"]) < 1.5 * row["naive"]
+    assert "join" in document["verdict"] or "no gain" in document["verdict"]
+    assert picture.stat().st_size > 10_000

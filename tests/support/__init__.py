@@ -1,0 +1,1 @@
+"""What tests share: chains, processes, generated data, and doubles of other members."""

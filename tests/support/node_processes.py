@@ -1,0 +1,210 @@
+"""Chains, nodes and servers as a person starts them: processes of their own that print JSON."""
+
+from __future__ import annotations
+
+import io
+import json
+import os
+import shutil
+import signal
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, redirect_stderr, redirect_stdout
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from ledgerfed.cli.app import run
+from ledgerfed.cli.init import decide
+from ledgerfed.cli.progress import Teller
+from ledgerfed.membership.federation_file import FOUNDED
+from ledgerfed.membership.settings_file import Founder, write_founder
+from ledgerfed.network import Links, Peer
+from ledgerfed.network.peer import peer_url
+from ledgerfed.network.tls import TlsKey
+from ledgerfed.runtime.directory import Startup, own_signer, remember
+from ledgerfed.runtime.founder import NODE_PORT, found
+from ledgerfed.tables.member import Source
+from ledgerfed.tables.profile import survey
+from support.command_line import PROGRAM, Ended
+from support.daily_series import NAMES, daily
+from support.ports import reserved_port
+
+START_SECONDS = 30.0
+FAMILIES = ("ar", "arx")
+
+
+def called(*arguments: str, **environment: str) -> Ended:
+    """Run a command line that ends by itself in this process, which saves its imports."""
+    out, err, before = io.StringIO(), io.StringIO(), dict(os.environ)
+    os.environ.update(environment)
+    try:
+        with redirect_stdout(out), redirect_stderr(err):
+            code = run(arguments)
+    finally:
+        os.environ.clear()
+        os.environ.update(before)
+    return Ended(code, out.getvalue(), err.getvalue())
+
+
+class Running:
+    """A process that prints JSON, one object a line."""
+
+    def __init__(self, *command: str, **environment: str) -> None:
+        self.said: list[dict[str, Any]] = []
+        self.errors: list[str] = []
+        self._news = threading.Condition()
+        self.process = subprocess.Popen(
+            command,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+            env={**os.environ, **environment},
+        )
+        self._readers = [
+            threading.Thread(target=self._read_out, daemon=True),
+            threading.Thread(target=self._read_err, daemon=True),
+        ]
+        for reader in self._readers:
+            reader.start()
+
+    def expect(
+        self, wanted: Callable[[dict[str, Any]], bool], seconds: float = START_SECONDS, after: int = 0
+    ) -> dict[str, Any]:
+        """Wait for a line."""
+        deadline = time.monotonic() + seconds
+        with self._news:
+            while True:
+                found = next((line for line in self.said[after:] if wanted(line)), None)
+                if found is not None:
+                    return found
+                left = deadline - time.monotonic()
+                ended = self.process.poll()
+                assert left > 0, f"waited {seconds} s in vain; last: {self.said[-3:]} {self.errors[-5:]}"
+                assert ended is None, f"ended with {ended}: {self.said[-3:]} {self.errors[-5:]}"
+                self._news.wait(min(left, 0.5))
+
+    def end(self, how: signal.Signals = signal.SIGINT) -> int:
+        """Send a signal and return the exit code; negative when the signal killed it."""
+        if self.process.poll() is None:
+            self.process.send_signal(how)
+        code = self.process.wait(timeout=30)
+        for reader in self._readers:
+            reader.join(10)
+        return code
+
+    def kill(self) -> None:
+        assert self.end(signal.SIGKILL) == -signal.SIGKILL
+
+    def _read_out(self) -> None:
+        assert self.process.stdout is not None
+        for line in self.process.stdout:
+            with self._news:
+                self.said.append(json.loads(line))
+                self._news.notify_all()
+
+    def _read_err(self) -> None:
+        assert self.process.stderr is not None
+        self.errors.extend(self.process.stderr)
+
+
+@contextmanager
+def running_devnet(block_time: float, *options: str) -> Iterator[str]:
+    command = (*PROGRAM, "devnet", "--in-memory", "--port", "0", "--json")
+    chain = Running(*command, "--block-time", str(block_time), *options)
+    try:
+        yield str(chain.expect(lambda line: "url" in line)["url"])
+    finally:
+        chain.end(signal.SIGKILL)
+
+
+class Federation:
+    """A founded federation whose members run as processes, each from a directory as `join` leaves it.
+
+    A round begins without new rows, too.
+    """
+
+    def __init__(self, url: str, directory: Path, names: Sequence[str] = NAMES[:4]) -> None:
+        self.url, self.directory, self.names = url, directory, names
+        self.nodes: dict[int, Running] = {}
+
+    def found(self, block_seconds: float = 0.2, **decided: Any) -> None:
+        """Found it as `up` does for approved partners; with few seconds between blocks, windows are long."""
+        directories = [self.home(index) for index in range(len(self.names))]
+        ports = [reserved_port() for _ in directories]
+        write_tables(self.directory, self.names)
+        source = Source(str(self.table(0)), "riders")
+        decisions = replace(decide(survey(source), None, len(self.names)), **decided)
+        founder = Founder(decisions, self.names[0], source, "127.0.0.1", ports[0] - NODE_PORT)
+        guests = [
+            Peer(signer.address, peer_url(f"127.0.0.1:{port}"), name, TlsKey(signer).vouched)
+            for signer, port, name in zip(map(own_signer, directories), ports, self.names, strict=True)
+        ]
+        write_founder(self.decisions, founder)
+        found(directories[0], founder, self.url, block_seconds, guests[1:], Teller(as_json=True))
+        for index, (home, port) in enumerate(zip(directories, ports, strict=True)):
+            if index:
+                shutil.copy(self.file, home)
+            place, family = Source(str(self.table(index)), "riders"), FAMILIES[index % len(FAMILIES)]
+            startup = Startup(self.url, f"127.0.0.1:{port}", place, 0, decisions.horizon, Links())
+            remember(home, replace(startup, family=family))
+
+    @property
+    def decisions(self) -> Path:
+        """What the founder has decided."""
+        return self.directory / "federation.toml"
+
+    @property
+    def file(self) -> Path:
+        """The federation file."""
+        return self.home(0) / FOUNDED
+
+    @property
+    def contract(self) -> str:
+        """The contract's address."""
+        return str(json.loads(self.file.read_text())["contract"])
+
+    def start(self, index: int, *options: str) -> Running:
+        """Run a member's node."""
+        command = (*PROGRAM, "up", "--dir", str(self.home(index)), "--poll", "0.3", "--json", *options)
+        self.nodes[index] = Running(*command)
+        return self.nodes[index]
+
+    def home(self, index: int) -> Path:
+        """Return a member's directory."""
+        return self.directory / self.names[index]
+
+    def table(self, index: int) -> Path:
+        """Return a member's table."""
+        return self.directory / f"{self.names[index]}.csv"
+
+    def certified(self, index: int, first: int, seconds: float = 120) -> dict[str, Any]:
+        """Wait until a node holds all of a certified round, `first` or later: a slow machine aborts some."""
+        return self.nodes[index].expect(
+            lambda line: line["event"] == "certified" and line["round"] >= first, seconds
+        )
+
+    def close(self) -> None:
+        """Kill what still runs."""
+        for node in self.nodes.values():
+            node.end(signal.SIGKILL)
+
+
+def write_tables(directory: Path, names: Sequence[str], days: int = 120) -> None:
+    """Write a table of daily riders for each name; with more days, the earlier ones are the same."""
+    whole = daily(400, NAMES).rename(columns={"ds": "time", "y": "riders"})
+    whole["time"] = whole["time"].dt.strftime("%Y-%m-%d")
+    for name in names:
+        rows = whole[whole["unique_id"] == name].head(days)[["time", "riders"]]
+        rows.to_csv(directory / f"{name}.csv", index=False)
+
+
+@contextmanager
+def federation(url: str, directory: Path, names: Sequence[str] = NAMES[:4]) -> Iterator[Federation]:
+    """Yield a federation that is to be founded on a chain, and kill its nodes at the end."""
+    with ExitStack() as stack:
+        made = Federation(url, directory, names)
+        stack.callback(made.close)
+        yield made
