@@ -22,7 +22,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.datasets.episodes import episodes
-from ledgerfed.datasets.health import HOUR, load_health_wards
+from ledgerfed.datasets.health import load_health_wards
 from ledgerfed.datasets.industry import NOMINAL_PERIOD, UNSTATED, load_industry
 from ledgerfed.datasets.transit import TRANSIT_BASIS, load_transit
 from ledgerfed.errors import NotFoundError
@@ -37,6 +37,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel, Split, Window, split
+from ledgerfed.series.frequency import HOUR
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.simulation.backtest import MODELS, backtest
 from ledgerfed.simulation.federation import Member

@@ -22,7 +22,6 @@ from ledgerfed.series.arrays import Floats
 
 PRIOR: Final = PRIOR >> PRECISION_SCALE
 """The precision of the zero model in all, where nothing else is said (`studies.personal.prior`)."""
-THETA_SCALE: Final = THETA_SCALE
 _NOBODY: Final = bytes(32)
 
 

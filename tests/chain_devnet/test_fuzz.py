@@ -13,10 +13,10 @@ from urllib.parse import urlsplit
 
 import httpx
 import pytest
-import rpc_schema as schema
 from eth_account import Account
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
+from support import rpc_schema as schema
 from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
 

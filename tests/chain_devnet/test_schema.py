@@ -10,9 +10,9 @@ from typing import Any
 
 import httpx
 import pytest
-import rpc_schema as schema
 from eth_account import Account
 from eth_utils import to_checksum_address
+from support import rpc_schema as schema
 from websockets.asyncio.client import connect
 
 from chain_devnet import DevnetServer
