@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from ledgerfed.datasets.transit import DAY
 from ledgerfed.evaluation.demo import HEART_RATE
 from ledgerfed.exchange.basis import HELD, MICRO, OBSERVED, WEEKDAYS, Basis, ChannelTerm
+from ledgerfed.series.frequency import DAY
 
 # fmt: off
 _CLINICAL: Final[Mapping[str, Mapping[str, float]]] = {

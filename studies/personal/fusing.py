@@ -15,13 +15,15 @@ import numpy as np
 from ledgerfed.aggregation.information import ExactInformation, pool, ratio_cap, solve
 from ledgerfed.aggregation.whitened import dampings, robust_centre
 from ledgerfed.exchange import Information, dequantise, quantise
-from ledgerfed.membership.defaults import GATES, PRECISION_SCALE, PRIOR, THETA_SCALE
+from ledgerfed.membership import defaults
+from ledgerfed.membership.defaults import GATES
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ONE, lower_median
 from ledgerfed.series.arrays import Floats
 
-PRIOR: Final = PRIOR >> PRECISION_SCALE
+PRIOR: Final = defaults.PRIOR >> defaults.PRECISION_SCALE
 """The precision of the zero model in all, where nothing else is said (`studies.personal.prior`)."""
+THETA_SCALE: Final = defaults.THETA_SCALE
 _NOBODY: Final = bytes(32)
 
 
