@@ -19,11 +19,11 @@ from ledgerfed.forecasting.zero_shot import place
 from ledgerfed.simulation.comparison import ALONE, NAIVE, OWN, POOLED, PRETRAINED, TOGETHER
 
 RIVALS: Final = {
-    OWN: "best own model",
-    ALONE: "ledgerfed alone",
-    POOLED: "LightGBM on all rows",
-    NAIVE: "last season again",
-    PRETRAINED: "pretrained model",
+    OWN: "best local model",
+    ALONE: "local ensemble",
+    POOLED: "centralized LightGBM",
+    NAIVE: "seasonal naive",
+    PRETRAINED: "Chronos-2",
 }
 """What the federation's errors are divided by, and its name in tables; the last where the machine has it."""
 NO_WORSE: Final = 1.01
@@ -141,13 +141,13 @@ def tables(series: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     """Yield two tables in Markdown: errors beside each rival's, and who gains and who loses."""
     lines = beside_all(series)
     yield from _markdown(
-        ["errors over those of", *(RIVALS[rival] for rival in next(iter(lines.values())))],
+        ["federated RMSE relative to", *(RIVALS[rival] for rival in next(iter(lines.values())))],
         [[line, *map(_shown, found.values())] for line, found in lines.items()],
     )
     yield ""
-    fair = {OWN: "their own", POOLED: RIVALS[POOLED]} if OWN in series[0] else {ALONE: RIVALS[ALONE]}
+    fair = (OWN, POOLED) if OWN in series[0] else (ALONE,)
     yield from _markdown(
-        ["series", *(cell for name in fair.values() for cell in (f"no worse than {name}", "worst"))],
+        ["series", *(cell for rival in fair for cell in (f"no worse than {RIVALS[rival]}", "worst"))],
         [
             [f"{len(by_line(series)[line])} {line}"]
             + [cell for rival in fair for cell in _fairness(found[rival])]
@@ -197,7 +197,7 @@ def draw(series: Sequence[Mapping[str, Any]]) -> Figure:
         chart.set_xticks([0.25, 0.5, 1, 2, 4], ["¼", "½", "1", "2", "4"])
         chart.set_xticks([], minor=True)
         chart.set_xlim(0.12, 8.5)
-        chart.set_title(f"error over that of\n{RIVALS[rival]}", fontsize=9)
+        chart.set_title(f"RMSE relative to\n{RIVALS[rival]}", fontsize=9)
         chart.spines[["top", "right"]].set_visible(False)
     charts[0].set_yticks(rows, lines, fontsize=8)
     charts[0].invert_yaxis()
