@@ -16,7 +16,7 @@ from ledgerfed.files import require_spared
 if TYPE_CHECKING:
     from ledgerfed.simulation.simulated import Simulation
     from ledgerfed.tables.dialect import Writing
-    from ledgerfed.tables.files import Found
+    from ledgerfed.tables.simulation_files import Found
 
 _PRETRAINED = ", and without the pretrained one, which makes half of the forecasts above"
 
@@ -154,9 +154,10 @@ def _trained(
     `columns` are the names of the target, the times and the series; `options` go to `lf.simulate`.
     """
     from ledgerfed.simulation import simulated
+    from ledgerfed.simulation.example import example
     from ledgerfed.tables.dialect import PLAIN
-    from ledgerfed.tables.files import example, read_files
     from ledgerfed.tables.read import written_like
+    from ledgerfed.tables.simulation_files import read_files
 
     found = read_files(files, *columns) if files else example()
     names = found.names

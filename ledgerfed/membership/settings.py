@@ -19,7 +19,7 @@ from ledgerfed.network.links import DEGREE, FULL, Links
 from ledgerfed.protocol.configuration import MAX_SERIES, FederationConfig, Windows
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.hashing import require_range
-from ledgerfed.tables.frame import KNOWN
+from ledgerfed.tables.dataframe import KNOWN
 
 FEWEST_MEMBERS: Final = 4
 """A committee of four tolerates one faulty member; a smaller one tolerates none."""

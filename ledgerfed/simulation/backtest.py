@@ -18,7 +18,7 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import season
-from ledgerfed.tables.frame import Columns
+from ledgerfed.tables.dataframe import Columns
 
 LEAST_TESTED: Final = 60
 MODELS: Final = ("naive", "alone", "together")

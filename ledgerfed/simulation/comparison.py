@@ -23,7 +23,7 @@ from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import season
 from ledgerfed.simulation.backtest import forecasts_at, truth
 from ledgerfed.simulation.baselines import Rows, choose, own_models, pooled
-from ledgerfed.tables.frame import KNOWN
+from ledgerfed.tables.dataframe import KNOWN
 
 NO_DIFFERENCE: Final = 2.0
 """Differences below this, in per cent of the error, count as chance."""

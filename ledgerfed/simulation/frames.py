@@ -8,7 +8,7 @@ from typing import Any
 
 import narwhals as nw
 
-from ledgerfed.tables.frame import Columns, opened
+from ledgerfed.tables.dataframe import Columns, opened
 
 
 @dataclass(frozen=True, slots=True)

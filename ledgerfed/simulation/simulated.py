@@ -38,7 +38,7 @@ from ledgerfed.simulation.comparison import NO_DIFFERENCE, Worth, against_rivals
 from ledgerfed.simulation.frames import Frames
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.rounds import Played, play
-from ledgerfed.tables.frame import KNOWN, Columns, SeriesTable, joined, read_series
+from ledgerfed.tables.dataframe import KNOWN, Columns, SeriesTable, joined, read_series
 from ledgerfed.training.update import UpdateMaker
 
 if TYPE_CHECKING:
@@ -69,7 +69,7 @@ def simulate(
 
     With fewer than four series, which make no federation, each is forecast by a model of its own.
     Args:
-        df: a pandas, polars or pyarrow frame with one row per series and time (`tables.frame` has the
+        df: a pandas, polars or pyarrow frame with one row per series and time (`tables.dataframe` has the
             rules).
         h: how many rows ahead to forecast.
         hostile: members that attack, by name, and how: "sign flip" or "free rider".

@@ -15,7 +15,7 @@ from ledgerfed.forecasting.predict import forecast, forecast_all
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.closed_days import ClosedDays, closed_weekdays
 from ledgerfed.series.frequency import DAY
-from ledgerfed.tables.frame import read_series
+from ledgerfed.tables.dataframe import read_series
 
 MONDAY, SUNDAY = 0, 6
 BASIS = shared_columns("y", "", DAY, 300, logarithm=True)

@@ -14,7 +14,7 @@ from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.rounds import play
-from ledgerfed.tables.frame import KNOWN, read_series
+from ledgerfed.tables.dataframe import KNOWN, read_series
 from ledgerfed.training.local import until
 
 DAYS = 200

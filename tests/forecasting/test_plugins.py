@@ -15,7 +15,7 @@ from ledgerfed.forecasting.plugins import NONE, VARIABLE, AddedModels, added_mod
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
-from ledgerfed.tables.frame import read_series
+from ledgerfed.tables.dataframe import read_series
 
 BASIS = shared_columns("y", "", DAY, 100)
 GENESIS = configuration("test", BASIS, 4).genesis_model()

@@ -26,7 +26,7 @@ from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.series.frequency import DAY
-from ledgerfed.tables.frame import KNOWN, read_series
+from ledgerfed.tables.dataframe import KNOWN, read_series
 from ledgerfed.tables.member import MemberRows, Source, read_member
 from ledgerfed.tables.series_rows import SeriesRows
 

@@ -17,7 +17,7 @@ from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.models.chronos import MEDIAN, QUANTILES, Chronos
 from ledgerfed.series.frequency import DAY
-from ledgerfed.tables.frame import read_series
+from ledgerfed.tables.dataframe import read_series
 
 WEIGHTS = Path(__file__).parent.parent / "models/chronos/model.safetensors"
 BASIS = shared_columns("y", "", DAY, 100)

@@ -18,7 +18,7 @@ from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.log_transform import suits_logarithm
 from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.rounds import play
-from ledgerfed.tables.frame import read_series
+from ledgerfed.tables.dataframe import read_series
 
 DAYS = 300
 LEVELS = (80, 95)

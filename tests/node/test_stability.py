@@ -9,7 +9,7 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.ensemble import trained, without_explosion
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
-from ledgerfed.tables.frame import read_series
+from ledgerfed.tables.dataframe import read_series
 from ledgerfed.training.local import until
 
 DAYS, AHEAD = 200, 28

@@ -2,6 +2,7 @@
 
 import numpy as np
 from support.daily_series import NAMES, daily
+from support.dry_runs import dry_rounds
 
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.evaluation.demo import TRANSIT, demo_config
@@ -12,10 +13,9 @@ from ledgerfed.membership.defaults import configuration
 from ledgerfed.models import load_family
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series.frequency import DAY
-from ledgerfed.tables.frame import read_series
+from ledgerfed.tables.dataframe import read_series
 from ledgerfed.training.local import fit_local, prepare, prepare_and_fit
 from ledgerfed.training.update import inform
-from studies.hostile import dry_rounds
 
 
 def test_only_the_committee_scores():

@@ -16,7 +16,7 @@ from ledgerfed.datasets.industry import TAGS, load_industry
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.series.frequency import DAY
-from ledgerfed.tables.frame import read_series
+from ledgerfed.tables.dataframe import read_series
 from ledgerfed.tables.member import Source, read_member
 from ledgerfed.tables.outliers import unusual
 from ledgerfed.tables.profile import survey

@@ -9,7 +9,7 @@ import pytest
 from support.daily_series import daily
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tables.frame import Columns, joined, read_series
+from ledgerfed.tables.dataframe import Columns, joined, read_series
 from ledgerfed.tables.holidays import marks
 
 

@@ -7,8 +7,8 @@ from support.daily_series import daily
 from support.written_tables import DAYS, VALUES, daily_rows, written
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.tables.files import read_files
 from ledgerfed.tables.read import read_table
+from ledgerfed.tables.simulation_files import read_files
 from ledgerfed.tables.table import Kind
 
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tables.frame import Columns
+from ledgerfed.tables.dataframe import Columns
 from ledgerfed.tables.holidays import is_flag
 from ledgerfed.tables.read import read_table
 from ledgerfed.tables.schema import EACH_COLUMN, Layout, holds_several, lay_out, time_column
@@ -126,19 +126,3 @@ def _named(frame: pd.DataFrame, name: str) -> pd.DataFrame:
 
 def _notes(table: Table, layout: Layout) -> tuple[str, ...]:
     return (*table.notes, *table.notes_on(layout.columns))
-
-
-def example(stations: int = 8, days: int = 90) -> Found:
-    """Return the last days of some stations of the shipped railway, as example data."""
-    import pandas as pd
-
-    from ledgerfed.datasets.transit import load_transit
-
-    parts = [
-        pd.DataFrame({"station": panel.name, "day": panel.times[-days:], "riders": panel.target[-days:]})
-        for panel in load_transit()[:stations]
-    ]
-    what = (
-        f"no file was named: thousand riders a day at {stations} stations of Chicago's railway, {days} days"
-    )
-    return Found(pd.concat(parts, ignore_index=True), Columns("station", "day", "riders"), (what,))
