@@ -27,6 +27,7 @@ from ledgerfed.cli.members import approve, invite, remove
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.peers import peers
 from ledgerfed.cli.pretrained import pretrained
+from ledgerfed.cli.process import INTERRUPTED
 from ledgerfed.cli.relay import relay
 from ledgerfed.cli.serve import serve
 from ledgerfed.cli.simulate import compare, simulate
@@ -62,7 +63,6 @@ for command in (
 ):
     app.command()(command)
 DEFAULT_DEVNET = Path(".ledgerfed/devnet")
-INTERRUPTED = 130
 
 
 @app.command()

@@ -14,9 +14,9 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import aligned, emit
-from ledgerfed.cli.progress import round_in_words
 from ledgerfed.errors import ConfigurationError, VerificationError
 from ledgerfed.runtime.directory import EARLIER, founded
+from ledgerfed.runtime.progress import round_in_words
 from ledgerfed.simulation.progress import progress_bar
 
 if TYPE_CHECKING:

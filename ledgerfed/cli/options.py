@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 from ledgerfed.protocol.hashing import from_hex
+from ledgerfed.runtime import directory
 
 TargetColumn = Annotated[str | None, typer.Option(help="The column to forecast; found if it is clear.")]
 TimeColumn = Annotated[str | None, typer.Option(help="The column of times; found if it is clear.")]
@@ -19,7 +20,7 @@ KeepUnusual = Annotated[
     bool, typer.Option("--keep-unusual", help="Values many times as large as usual are right.")
 ]
 AsJson = Annotated[bool, typer.Option("--json", help="Print JSON, one object a line.")]
-DEFAULT_NODE = Path("ledgerfed-node")
+DEFAULT_NODE = directory.DEFAULT_NODE
 NodeDirectory = Annotated[Path, typer.Option("--dir", help="Your node's directory.", file_okay=False)]
 OneSeries = Annotated[str | None, typer.Option("--series", help="Only the series of this name.")]
 Tables = Annotated[
@@ -55,7 +56,7 @@ OpenPage = Annotated[bool, typer.Option("--open", help="Open this member's page 
 Decided = Annotated[
     Path, typer.Option("--file", help="The founders' decisions, as `init` writes them.", dir_okay=False)
 ]
-DEFAULT_FILE = Path("federation.toml")
+DEFAULT_FILE = directory.DEFAULT_FILE
 
 
 def addresses_in(members: str) -> tuple[bytes, ...]:

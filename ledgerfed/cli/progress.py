@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import logging
 import sys
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
@@ -15,8 +15,6 @@ from ledgerfed.errors import without_secrets
 
 if TYPE_CHECKING:
     from ledgerfed.node import Progress
-    from ledgerfed.protocol.manifest import Manifest
-    from ledgerfed.tables.member import MemberRows
 
 PLAIN: Final = frozenset(
     {
@@ -48,6 +46,12 @@ class Teller:
             self._said.add(text)
             self(event, text, **fields)
 
+    def steps(
+        self, heard: Callable[[], Collection[int]], names: Callable[[], Mapping[int, str]]
+    ) -> Callable[[Progress], None]:
+        """Return what shows the steps of rounds (`step_teller`)."""
+        return step_teller(self, heard, names)
+
 
 class _JsonLines(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
@@ -60,16 +64,6 @@ def log_as_json() -> None:
     handler = logging.StreamHandler()
     handler.setFormatter(_JsonLines())
     logging.basicConfig(handlers=[handler], level=logging.WARNING)
-
-
-def tell_table(tell: Teller, rows: MemberRows, min_series: int) -> None:
-    """Say what of a member's table is used, and whether it has series enough to send anything."""
-    from ledgerfed.node.min_cohort import shortage
-
-    for note in rows.notes:
-        tell("table", note)
-    if short := shortage(len(rows.panels), min_series):
-        tell("table", short)
 
 
 def step_teller(
@@ -103,12 +97,3 @@ def given_up(heard: Collection[int], names: Mapping[int, str]) -> str:
     silent = ", ".join(name for index, name in names.items() if index not in heard)
     from_whom = f" (nothing came from {silent})" if silent else ""
     return f"too few members were ready in time{from_whom}; the round begins anew"
-
-
-def round_in_words(manifest: Manifest, names: Mapping[int, str]) -> Iterator[str]:
-    """Yield how many members trained together in a round, and who did not and why."""
-    admitted = [verdict for verdict in manifest.verdicts if verdict.admitted]
-    yield f"{len(admitted)} members trained together"
-    for verdict in manifest.verdicts:
-        if not verdict.admitted and verdict.index in names:
-            yield f"without {names[verdict.index]}: it {verdict.reason.words}"

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from ledgerfed.cli import options
+from ledgerfed.cli.process import run_in_terminal
+from ledgerfed.cli.progress import Teller
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.runtime.directory import held, remember, remembered
-from ledgerfed.runtime.inputs import require_table_spared
 
 SIMULATED = Path("ledgerfed-simulated")
 
@@ -64,32 +64,18 @@ def up(
         raise typer.Exit(run_simulated(source, home, rounds, poll, as_json=as_json))
     if (target, time, series) != (None, None, None):
         raise ConfigurationError(f"--target, --time and --series belong to --simulate; otherwise edit {file}")
-    from ledgerfed.ledger.endpoint import require_endpoint
-    from ledgerfed.runtime.node import Run, run_node
+    from ledgerfed.runtime.node import Run
+    from ledgerfed.runtime.start import start_node
 
-    for url in (rpc, anchor_chain):
-        if url is not None:
-            require_endpoint(url)
     run = Run(rounds, poll, page, tuple(following or ()))
-    with held(directory):
-        startup = remembered(directory)
-        if startup is None:
-            from ledgerfed.runtime.founder import run_founder
-
-            if anchor_chain is not None:
-                raise ConfigurationError(f"--anchor-chain is for partners; set anchor_chain in {file}")
-            code = run_founder(
-                directory, file, rpc, run, keep_unusual=keep_unusual, as_json=as_json, public_rpc=public_rpc
-            )
-            raise typer.Exit(code)
-        if public_rpc is not None:
-            raise ConfigurationError(f"--public-rpc is for the founder, and {directory} is a partner's node")
-        require_table_spared(directory, startup.source.place)
-        if rpc or anchor_chain:
-            startup = replace(
-                startup, rpc=rpc or startup.rpc, anchor_chain=anchor_chain or startup.anchor_chain
-            )
-            remember(directory, startup)
-        if keep_unusual:
-            startup = replace(startup, source=replace(startup.source, keep_unusual=True))
-        raise typer.Exit(run_node(directory, startup, run, as_json=as_json))
+    node = partial(
+        start_node,
+        directory,
+        file,
+        run,
+        rpc=rpc,
+        public_rpc=public_rpc,
+        anchor_chain=anchor_chain,
+        keep_unusual=keep_unusual,
+    )
+    raise typer.Exit(run_in_terminal(node, Teller(as_json=as_json), browser=page))

@@ -22,6 +22,7 @@ import pandas as pd
 
 from ledgerfed.cli.init import decide
 from ledgerfed.cli.members import invited
+from ledgerfed.cli.process import until_told
 from ledgerfed.cli.progress import PLAIN
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.files import require_spared, write_whole
@@ -29,7 +30,6 @@ from ledgerfed.membership.invitees import GuestBook
 from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
 from ledgerfed.runtime.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
 from ledgerfed.runtime.inputs import require_table_spared
-from ledgerfed.runtime.node import until_told
 from ledgerfed.store.directory_version import require_known
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import Survey, survey

@@ -11,6 +11,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
+from ledgerfed.cli.process import private_files
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.hashing import to_hex
@@ -62,6 +63,7 @@ def upgrade(
     path, given = _given(federation, old, directory)
     later = [read_federation_file(name) for name in following or ()]
     with ExitStack() as stack:
+        stack.enter_context(private_files())
         stack.enter_context(held(directory))
         if (directory / FIRST_LOCK).exists():
             stack.enter_context(first_lock(directory))
@@ -115,8 +117,8 @@ def _given(path: Path | None, old: FederationFile, directory: Path) -> tuple[Pat
 
 def _payer(directory: Path, keystore: Path | None, password_file: Path | None) -> Signer:
     """Return who pays for the new contract; a demonstration has keys of its own."""
+    from ledgerfed.cli.signing import open_signer
     from ledgerfed.ledger.keys import demo_key
-    from ledgerfed.runtime.signing import open_signer
 
     seed = _demo_seed(directory)
     return (

@@ -13,6 +13,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.config import mined_keys
 from ledgerfed.cli.output import emit
+from ledgerfed.cli.signing import open_signer
 from ledgerfed.compat.federation_options import (
     DEFAULT_FEDERATION,
     FederationPath,
@@ -24,7 +25,6 @@ from ledgerfed.compat.notes import note
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.network.peer import Peer, link_url
 from ledgerfed.protocol.hashing import from_hex, to_hex
-from ledgerfed.runtime.signing import open_signer
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.keys import Signer

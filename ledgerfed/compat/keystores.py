@@ -11,10 +11,10 @@ from typer.core import TyperCommand
 
 from ledgerfed.cli import key, options
 from ledgerfed.cli.output import emit
+from ledgerfed.cli.signing import KEY_VARIABLE, open_signer, read_password
 from ledgerfed.compat.federation_options import HiddenPath, PasswordFile, names_directory
 from ledgerfed.compat.notes import note
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.runtime.signing import KEY_VARIABLE, open_signer, read_password
 
 
 class WithoutArguments(TyperCommand):

@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 from ledgerfed.cli import options
+from ledgerfed.cli.signing import open_signer
 from ledgerfed.compat.federation_options import (
     DEFAULT_FEDERATION,
     FederationPath,
@@ -16,7 +17,6 @@ from ledgerfed.compat.federation_options import (
     Rpc,
 )
 from ledgerfed.compat.notes import note
-from ledgerfed.runtime.signing import open_signer
 
 
 def node(

@@ -8,14 +8,16 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Final
 
 import typer
 
 from ledgerfed.cli.output import emit
+from ledgerfed.cli.process import private_files, run_in_terminal
 from ledgerfed.cli.progress import Teller
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import require_spared
@@ -87,8 +89,7 @@ def run_in(directory: Path, own: Equipment, run: Run, inputs: Sequence[Path | No
     require_spared([own.path], written, remedy)  # if it is the directory's own file, that is not written
     require_spared([*run.following, *inputs], [*written, directory / FOUNDED], remedy)
     with claimed_directory(directory, own):
-        say, show = _StartOnStdout(as_json), None if as_json else _show
-        return run_node(directory, own, run, as_json=as_json, say=say, show=show)
+        return run_in_terminal(partial(run_node, directory, own, run), _StartOnStdout(as_json))
 
 
 @contextmanager
@@ -98,7 +99,7 @@ def claimed_directory(directory: Path, own: Equipment) -> Iterator[None]:
     The directory of its predecessor follows it to the new contract.
     ConfigurationError: another process runs the node, or the directory is another federation's.
     """
-    with held(directory), first_lock(directory):
+    with private_files(), held(directory), first_lock(directory):
         path, file, link = directory / FOUNDED, own.file, own.file.config.predecessor
         if link is not None and (old := founded(directory, own.rpc)) and moving.continues(file, old):
             with open_store(directory) as store:
@@ -131,13 +132,18 @@ def _recorded(directory: Path) -> Federation | None:
 
 
 class _StartOnStdout(Teller):
-    """Prints the line of the start on stdout, where scripts wait for it."""
+    """Prints the line of the start on stdout, where scripts wait for it, and shows every step."""
 
     def __call__(self, event: str, text: str, **fields: object) -> None:
         if event == "started" and not self.as_json:
             emit({}, as_json=False, lines=[text])
         else:
             super().__call__(event, text, **fields)
+
+    def steps(
+        self, heard: Callable[[], Collection[int]], names: Callable[[], Mapping[int, str]]
+    ) -> Callable[[Progress], None]:
+        return super().steps(heard, names) if self.as_json else _show
 
 
 def _show(progress: Progress) -> None:

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any
 import typer
 
 from ledgerfed.cli import config
+from ledgerfed.cli.signing import KEY_VARIABLE, open_signer
 from ledgerfed.compat.federation_options import DEFAULT_FEDERATION, DEFAULT_OWNER, HiddenPath, names_directory
 from ledgerfed.compat.notes import note
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.runtime.directory import KEY
-from ledgerfed.runtime.signing import KEY_VARIABLE, open_signer
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway

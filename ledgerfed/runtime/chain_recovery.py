@@ -19,7 +19,6 @@ from typing import Final
 from chain_devnet import CHAIN_ID, ChainConfig, open_chain
 from chain_devnet.pyevm import PyEvmBackend
 from chain_devnet.store import FILE_NAME, LogFilter
-from ledgerfed.cli.progress import Teller
 from ledgerfed.errors import InvalidValueError, StoreError, WaitTimeoutError
 from ledgerfed.files import sync_directory
 from ledgerfed.ledger.events import certificate_topic
@@ -30,7 +29,9 @@ from ledgerfed.network.peer import peer_url
 from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.runtime.chain_replica import BLOCKS, Ask, Part, best_history, question, still_missing
+from ledgerfed.runtime.control import Pause
 from ledgerfed.runtime.directory import founded, listening
+from ledgerfed.runtime.progress import Reporter
 from ledgerfed.store.chain_place import BEHIND, OWN_CHAIN
 
 LOOK_SECONDS: Final = 1.0
@@ -68,7 +69,9 @@ class History:
         self._chain.cut(count - 1)
 
 
-def bring_back(home: Path, address: str, links: Links, signer: Signer, tell: Teller) -> None:
+def bring_back(
+    home: Path, address: str, links: Links, signer: Signer, tell: Reporter, pause: Pause = time.sleep
+) -> None:
     """Give the chain in a founder's directory the blocks that it lacks, if it may lack any."""
     file, mark = founded(home), home / BEHIND
     if file is None:  # nobody has a copy yet
@@ -82,16 +85,16 @@ def bring_back(home: Path, address: str, links: Links, signer: Signer, tell: Tel
     tell("catching up", "this chain may lack its newest blocks; asking the members for them")
     who = file.federation, own, signer, file.members, os.urandom(32), peer_url(address)
     with ZenohTransport(*who, bind=listening(address), links=links) as network:
-        copies = _copies(network, own, file.config, mark, tell)
+        copies = _copies(network, own, file.config, mark, tell, pause)
         network.require_sound()
-        ask = partial(_ask, network, own)
+        ask = partial(_ask, network, own, pause)
         blocks, rounds = catch_up(home / OWN_CHAIN, file, copies, ask)
     mark.unlink(missing_ok=True)
     tell("caught up", f"blocks that the members gave back: {blocks:,}; certified rounds in them: {rounds}")
 
 
 def _copies(
-    network: ZenohTransport, own: int, config: FederationConfig, mark: Path, tell: Teller
+    network: ZenohTransport, own: int, config: FederationConfig, mark: Path, tell: Reporter, pause: Pause
 ) -> dict[int, Part]:
     """Return what each member has, once enough have answered or somebody has deleted the `mark`."""
     found: dict[int, Part] = {}
@@ -108,16 +111,16 @@ def _copies(
             break
         if now - began > TELL_SECONDS:
             tell.once("waiting", WAITING.format(missing=missing, mark=mark))
-        time.sleep(LOOK_SECONDS)
+        pause(LOOK_SECONDS)
     return found
 
 
-def _ask(network: ZenohTransport, own: int, member: int, first: int) -> Part:
+def _ask(network: ZenohTransport, own: int, pause: Pause, member: int, first: int) -> Part:
     """Return blocks of a member's copy; WaitTimeoutError: it does not answer, however often it is asked."""
     for _ in range(ATTEMPTS - 1):
         with suppress(WaitTimeoutError):
             return Part.from_bytes(network.request(member, BLOCKS, question(first), own))
-        time.sleep(LOOK_SECONDS)
+        pause(LOOK_SECONDS)
     return Part.from_bytes(network.request(member, BLOCKS, question(first), own))
 
 

@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.tables.member import Source
 
+DEFAULT_NODE: Final = Path("ledgerfed-node")
+DEFAULT_FILE: Final = Path("federation.toml")
 KEY, PASSWORD, JOINED = "key.json", "key.password", "joined.json"
 EARLIER: Final = "federation.json"
 """Where the first release named the federation of a directory, instead of `FOUNDED`."""
@@ -88,11 +90,10 @@ def make_private(home: Path) -> None:
 
 @contextmanager
 def held(home: Path) -> Iterator[None]:
-    """Lock a node's directory against other processes; only their owner can read files written meanwhile."""
+    """Lock a node's directory against other processes and threads, and close it to other users."""
     from ledgerfed.store.lock import locked
 
     with ExitStack() as stack:
-        stack.callback(os.umask, os.umask(0o077))
         try:
             make_private(home)
             stack.enter_context(locked(home / LOCK, wait=False))
@@ -156,7 +157,7 @@ def require_founded(home: Path, rpc: str | None = None) -> FederationFile:
 
 def remember(home: Path, startup: Startup) -> None:
     """Keep what a partner's node is started with, so that `ledgerfed up` starts it again."""
-    write_whole(home / JOINED, json.dumps(asdict(startup), indent=1).encode())
+    write_whole(home / JOINED, json.dumps(asdict(startup), indent=1).encode(), private=True)
 
 
 def remembered(home: Path) -> Startup | None:

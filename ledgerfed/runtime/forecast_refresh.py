@@ -13,13 +13,13 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.cli.progress import round_in_words
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.forecasting.accuracy import LEVELS, is_kept, keep
 from ledgerfed.node import NodeAgent, Progress
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.runtime.member import Member, MemberData, remembered
+from ledgerfed.runtime.progress import round_in_words
 
 SETTLED_SECONDS: Final = 5.0
 """After the first change of a table: a program may still be writing it."""

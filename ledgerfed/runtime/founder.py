@@ -10,7 +10,6 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.cli.progress import Teller, tell_table
 from ledgerfed.errors import WaitTimeoutError, shown_url
 from ledgerfed.ledger.anchors import found_anchors
 from ledgerfed.ledger.chain import block_number, read_header
@@ -39,9 +38,11 @@ from ledgerfed.network.tls import TlsKey
 from ledgerfed.network.web_server import listen
 from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.reputation import reputation_tree
+from ledgerfed.runtime.control import Control, Pause
 from ledgerfed.runtime.directory import BLOCK_SECONDS, Startup, bound, founded, own_signer
 from ledgerfed.runtime.inputs import require_table_spared
 from ledgerfed.runtime.node import Run, await_chain, run_node
+from ledgerfed.runtime.progress import Reporter, tell_table
 from ledgerfed.store.chain_place import OWN_CHAIN
 from ledgerfed.tables.member import read_member
 
@@ -60,16 +61,18 @@ def run_founder(
     decided: Path,
     by_url: str | None,
     run: Run,
+    control: Control,
     *,
     keep_unusual: bool,
-    as_json: bool,
     public_rpc: str | None = None,
-) -> int:
+) -> None:
     """Run the chain, found the federation with the partners that are approved, and run the own node.
 
     `by_url` is the founder's own endpoint; `public_rpc` replaces the setting of that name.
+    Raises:
+        Stopped: `control.stop` ended it before its last round.
     """
-    founder, tell = read_founder(decided), Teller(as_json=as_json)
+    founder, tell, pause = read_founder(decided), control.tell, control.pause
     public = founder.public_rpc if public_rpc is None else public_url("--public-rpc", public_rpc)
     require_table_spared(home, founder.source.place)
     load_family(founder.family)  # before anybody joins, say if there is none of that name
@@ -79,17 +82,19 @@ def run_founder(
     if file is not None:  # before a copy of the chain runs beside the chain
         require_silent(founder.url, file.federation, signer.address)
     with ExitStack() as stack:
-        chain = _own_chain(home, founder, signer, tell) if by_url is None else nullcontext((by_url, by_url))
+        chain = (
+            _own_chain(home, founder, signer, control) if by_url is None else nullcontext((by_url, by_url))
+        )
         rpc, reached = stack.enter_context(chain)
         told = for_partners(reached, public) if by_url is not None or public is not None else reached
         host = Host(signer, book, decisions, told, partial(founded, home), founder.public_anchor_chain)
         _tell_withheld(host, rpc, tell)
         stack.enter_context(reception(host, bound(founder.host), founder.port))
         if file is None:
-            await_chain(rpc, tell)
-            guests = _await_partners(book, decisions.members - 1, tell)
-            pace = BLOCK_SECONDS if by_url is None else _block_seconds(JsonRpc(rpc))
-            found(home, founder, rpc, pace, guests, tell)
+            await_chain(rpc, tell, pause=pause)
+            guests = _await_partners(book, decisions.members - 1, tell, pause)
+            pace = BLOCK_SECONDS if by_url is None else _block_seconds(JsonRpc(rpc), pause)
+            found(home, founder, rpc, pace, guests, tell, pause)
         startup = Startup(
             rpc,
             founder.at(NODE_PORT),
@@ -101,10 +106,10 @@ def run_founder(
             founder.family,
         )
         duties = partial(_let_in, home, book, rpc)
-        return run_node(home, startup, run, as_json=as_json, duties=duties)
+        run_node(home, startup, run, control, duties)
 
 
-def _tell_withheld(host: Host, rpc: str, tell: Teller) -> None:
+def _tell_withheld(host: Host, rpc: str, tell: Reporter) -> None:
     """Say of which chains partners are told no URL, and what they need then."""
     for own, told, flag, setting in (
         (rpc, host.chain_url, "--rpc", "--public-rpc"),
@@ -119,7 +124,7 @@ def _tell_withheld(host: Host, rpc: str, tell: Teller) -> None:
 
 
 @contextmanager
-def _own_chain(home: Path, founder: Founder, signer: Signer, tell: Teller) -> Iterator[tuple[str, str]]:
+def _own_chain(home: Path, founder: Founder, signer: Signer, control: Control) -> Iterator[tuple[str, str]]:
     """Run the chain; yield its URL for this node, and for partners.
 
     If it has lost blocks, the members give them back before it makes a new one.
@@ -129,7 +134,7 @@ def _own_chain(home: Path, founder: Founder, signer: Signer, tell: Teller) -> It
 
     port = founder.port + CHAIN_PORT
     listen(bound(founder.host), port, "change `address` in the founders' file").close()  # the chain says less
-    bring_back(home, founder.at(NODE_PORT), founder.links, signer, tell)
+    bring_back(home, founder.at(NODE_PORT), founder.links, signer, control.tell, control.pause)
     chain = DevnetServer(
         home / OWN_CHAIN,
         bound(founder.host),
@@ -156,7 +161,7 @@ def _let_in(
     return Seating(book, ledger, signer, file, keep, pay).look
 
 
-def _await_partners(book: GuestBook, wanted: int, tell: Teller) -> list[Peer]:
+def _await_partners(book: GuestBook, wanted: int, tell: Reporter, pause: Pause) -> list[Peer]:
     """Return the first `wanted` approved partners, as they were invited, once there are so many."""
     while True:
         guests = book.read()
@@ -169,10 +174,18 @@ def _await_partners(book: GuestBook, wanted: int, tell: Teller) -> list[Peer]:
                 tell.once("partners", f"{name} asks to join, its key is {key}; {remedy}")
         if len(approved) >= wanted:
             return approved[:wanted]
-        time.sleep(LOOK_SECONDS)
+        pause(LOOK_SECONDS)
 
 
-def found(home: Path, founder: Founder, rpc: str, pace: float, guests: Sequence[Peer], tell: Teller) -> None:
+def found(
+    home: Path,
+    founder: Founder,
+    rpc: str,
+    pace: float,
+    guests: Sequence[Peer],
+    tell: Reporter,
+    pause: Pause = time.sleep,
+) -> None:
     """Deploy the contract, and write the federation file into the founder's directory.
 
     `pace` is the chain's time between blocks in seconds.
@@ -184,8 +197,8 @@ def found(home: Path, founder: Founder, rpc: str, pace: float, guests: Sequence[
     addresses = tuple(peer.address for peer in members)
     if is_development(chain):
         fund(chain, addresses)
-    _await_money(chain, members, tell)
-    config = replace(config, anchors=_found_anchors(decisions, signer, members, tell))
+    _await_money(chain, members, tell, pause)
+    config = replace(config, anchors=_found_anchors(decisions, signer, members, tell, pause))
     reputations = reputation_tree((config.genesis_reputation,) * len(members), config.depth)
     model, owner = config.genesis_model().hash(), None if decisions.closed else signer.address
     made = deploy(rpc, signer, config, addresses, model, reputations.root, owner=owner)
@@ -199,7 +212,7 @@ def found(home: Path, founder: Founder, rpc: str, pace: float, guests: Sequence[
 
 
 def _found_anchors(
-    decisions: Decisions, signer: Signer, members: Sequence[Peer], tell: Teller
+    decisions: Decisions, signer: Signer, members: Sequence[Peer], tell: Reporter, pause: Pause
 ) -> AnchorPlace | None:
     """Create the contract for the anchors if there are to be any; the founder must be able to pay there."""
     if not decisions.anchor_every:
@@ -207,20 +220,20 @@ def _found_anchors(
     chain = JsonRpc(decisions.anchor_chain)
     if is_development(chain):
         fund(chain, [peer.address for peer in members])
-    _await_money(chain, members[:1], tell)
+    _await_money(chain, members[:1], tell, pause)
     return found_anchors(decisions.anchor_chain, signer, decisions.anchor_every)
 
 
-def _await_money(chain: JsonRpc, members: Sequence[Peer], tell: Teller) -> None:
+def _await_money(chain: JsonRpc, members: Sequence[Peer], tell: Reporter, pause: Pause) -> None:
     """Return once every member owns something to pay its transactions with."""
     names = {peer.address: peer.name for peer in members}
     while poor := unpaid(chain, [peer.address for peer in members]):
         who = ", ".join(f"{names[address]} (0x{address.hex()})" for address in poor)
         tell.once("unpaid", f"waiting until these accounts can pay for transactions on {chain.shown}: {who}")
-        time.sleep(LOOK_SECONDS)
+        pause(LOOK_SECONDS)
 
 
-def _block_seconds(chain: JsonRpc) -> float:
+def _block_seconds(chain: JsonRpc, pause: Pause) -> float:
     """Return the usual time between the newest blocks of a chain."""
     deadline = time.monotonic() + STILL_SECONDS
     while (newest := block_number(chain)) < TIMED_BLOCKS:
@@ -228,7 +241,7 @@ def _block_seconds(chain: JsonRpc) -> float:
             raise WaitTimeoutError(
                 f"{chain.shown} made no block for {STILL_SECONDS:g} s; a development chain needs a block time"
             )
-        time.sleep(LOOK_SECONDS)
+        pause(LOOK_SECONDS)
     first = max(1, newest - 50)
     spent = read_header(chain, newest).timestamp - read_header(chain, first).timestamp
     return max(spent / (newest - first), 0.05)

@@ -8,9 +8,9 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from ledgerfed.cli import options
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml, require_spared
+from ledgerfed.runtime.directory import DEFAULT_FILE
 
 _FILES: Final = (
     *("key.json", "key.password", "cursor.key", "readers.json", "guests.json", "statement.json"),
@@ -23,7 +23,7 @@ _FOLDERS: Final = ("devnet", "founders-chain", "blobs", "locks", "owner", "nodes
 """All in them is the node's. Elsewhere in its directory people may keep backups, bundles and reports."""
 
 
-def node_inputs(directory: Path, decided: Path = options.DEFAULT_FILE) -> list[Path]:
+def node_inputs(directory: Path, decided: Path = DEFAULT_FILE) -> list[Path]:
     """Return a node's own files and folders, the founders' decisions, the member's table and its models.
 
     `decided` is where the command looks for the decisions; they are also looked for in and beside the
@@ -32,7 +32,7 @@ def node_inputs(directory: Path, decided: Path = options.DEFAULT_FILE) -> list[P
     from ledgerfed.forecasting.plugins import model_files
     from ledgerfed.tables.read import files_of
 
-    name = options.DEFAULT_FILE
+    name = DEFAULT_FILE
     decisions = (decided, directory / name, Path(os.path.realpath(directory)).parent / name)
     places = [*_tables(directory, decisions), os.environ.get("LEDGERFED_DATABASE_URL", "")]
     return [

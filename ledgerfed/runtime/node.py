@@ -1,10 +1,8 @@
-"""A member's node as a long-running process; `up` and `join` start it."""
+"""Runs a member's node; `up` and `join` start it."""
 
 from __future__ import annotations
 
 import os
-import signal
-import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext, suppress
@@ -12,8 +10,6 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from ledgerfed.cli.progress import Teller, log_as_json, step_teller
-from ledgerfed.cli.serve import page_of_node
 from ledgerfed.errors import ChainAwayError, ConfigurationError
 from ledgerfed.exchange.basis import Basis
 from ledgerfed.ledger.anchors import AnchorChain
@@ -33,15 +29,17 @@ from ledgerfed.models import Family, load_family
 from ledgerfed.network import Links
 from ledgerfed.network.peers_note import PeersNote
 from ledgerfed.network.zenoh_transport import ZenohTransport
-from ledgerfed.node import NodeAgent, NodeService, Ports, Progress
+from ledgerfed.node import NodeAgent, NodeService, Ports
 from ledgerfed.node.anchoring import Anchoring
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import NEWEST_CONTRACT
 from ledgerfed.runtime.chain_replica import BLOCKS, ChainCopy
+from ledgerfed.runtime.control import Control, Pause, Stopped
 from ledgerfed.runtime.directory import Startup, own_signer
 from ledgerfed.runtime.forecast_refresh import Renewing
 from ledgerfed.runtime.member import MemberData, continued, signed_statement
+from ledgerfed.runtime.progress import Reporter
 from ledgerfed.store import open_store
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
@@ -54,7 +52,6 @@ ANSWER_SECONDS = 5.0
 LOOK_SECONDS = 0.5
 MEET_SECONDS = 0.4
 """A node waits so long at its start until another one answers: it may tell that its key speaks elsewhere."""
-INTERRUPTED = 130
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,20 +114,16 @@ def run_node(
     home: Path,
     startup: Startup | Equipment,
     run: Run,
-    *,
-    as_json: bool,
+    control: Control,
     duties: Callable[[LedgerGateway, Signer], Callable[[], None]] = lambda *_: lambda: None,
-    say: Teller | None = None,
-    show: Callable[[Progress], None] | None = None,
-) -> int:
-    """Run the node of a directory until it is interrupted, or its rounds are over; return the exit code.
+) -> None:
+    """Run the node of a directory until its rounds are over.
 
-    `duties` returns what its owner does on the chain besides, after each look at it. `say` and `show` replace
-    the usual ways to tell of the process and of its steps.
+    `duties` returns what its owner does on the chain besides, after each look at it.
+    Raises:
+        Stopped: `control.stop` ended it before.
     """
-    say = say or Teller(as_json=as_json)
-    if as_json:
-        log_as_json()
+    say, stop = control.tell, control.stop
     own = startup if isinstance(startup, Equipment) else Equipment.of(home, startup)
     file, signer = own.file, own.signer
     following = following_files(run, file)
@@ -145,9 +138,9 @@ def run_node(
             )
         contract, chain_id = file.federation.contract, file.federation.chain_id
         copy = stack.enter_context(_copy(home, own.rpc, chain_id))
-        await_chain(own.rpc, say, partial(_answering, own, copy))
-        stop = stack.enter_context(until_told())
-        looks = {"poll_interval": run.poll, "sleep": _sleeper(stop)}
+        await_chain(own.rpc, say, partial(_answering, own, copy), control.pause)
+        stack.enter_context(control.running(stop))
+        looks = {"poll_interval": run.poll, "sleep": control.pause}
         ledger = LedgerGateway.connect(own.rpc, contract, store.outbox, chain_id=chain_id, **looks)
         if ledger.contract != NEWEST_CONTRACT:
             flawed = f"contract version {ledger.contract.version} has known flaws (docs/upgrading.md)"
@@ -169,7 +162,7 @@ def run_node(
         def awaited() -> dict[int, str]:
             return {index: name for index, name in names().items() if index in agent.awaited()}
 
-        tell = show or step_teller(say, lambda: agent.last_heard(), awaited)
+        tell = say.steps(lambda: agent.last_heard(), awaited)
         agent = NodeAgent(
             file.config,
             index,
@@ -210,13 +203,12 @@ def run_node(
         say("started", said, **about, listening=transport.url)
         if renewing is not None:
             service.on_certified = renewing.after_round
-            stack.enter_context(page_of_node(home, own.rpc, say, browser=run.page))
+            stack.enter_context(control.dashboard(home, own.rpc))
         service.run(run.rounds)
         transport.require_sound()
-        if not stop.is_set():
-            stop.wait(LINGER_SECONDS)
-            return 0
-    return INTERRUPTED
+        if stop.is_set():
+            raise Stopped
+        stop.wait(LINGER_SECONDS)
 
 
 def checked_members(ledger: LedgerGateway, file: FederationFile, path: Path) -> tuple[bytes, ...]:
@@ -232,9 +224,12 @@ def checked_members(ledger: LedgerGateway, file: FederationFile, path: Path) -> 
 
 
 def await_chain(
-    url: str, tell: Teller, meanwhile: Callable[[], AbstractContextManager[None]] = nullcontext
+    url: str,
+    tell: Reporter,
+    meanwhile: Callable[[], AbstractContextManager[None]] = nullcontext,
+    pause: Pause = time.sleep,
 ) -> None:
-    """Return once the chain answers, and say once that it does not; Ctrl-C ends the waiting.
+    """Return once the chain answers, and say once that it does not.
 
     It may run on a machine that starts later, such as the founder's. Then `meanwhile` is entered.
     """
@@ -246,7 +241,7 @@ def await_chain(
         tell("waiting", f"{error} Trying again until it answers")
     with meanwhile():
         while True:
-            time.sleep(LOOK_SECONDS)
+            pause(LOOK_SECONDS)
             with suppress(ChainAwayError):
                 connected_chain_id(chain, None)
                 return
@@ -283,34 +278,6 @@ def following_files(run: Run, file: FederationFile) -> tuple[FederationFile, ...
         if later.federation != file.federation:
             raise ConfigurationError(f"{path} is for another federation than this node's")
     return files
-
-
-@contextmanager
-def until_told() -> Iterator[threading.Event]:
-    """Yield an event that SIGINT and SIGTERM set; a second one interrupts."""
-    stop = threading.Event()
-
-    def told(*_: object) -> None:
-        if stop.is_set():
-            raise KeyboardInterrupt
-        stop.set()
-
-    before = {number: signal.signal(number, told) for number in (signal.SIGINT, signal.SIGTERM)}
-    try:
-        yield stop
-    finally:
-        for number, handler in before.items():
-            signal.signal(number, handler)
-
-
-def _sleeper(stop: threading.Event) -> Callable[[float], None]:
-    """Return what waits for a transaction, and no longer than the node is to run: nothing is lost by that."""
-
-    def sleep(seconds: float) -> None:
-        if stop.wait(seconds):
-            raise KeyboardInterrupt
-
-    return sleep
 
 
 def present_names(names: Sequence[str], members: Sequence[bytes]) -> dict[int, str]:

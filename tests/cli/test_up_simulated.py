@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
+from ledgerfed.cli.process import until_told
 from ledgerfed.cli.up_simulated import Tables, _watch
 from ledgerfed.membership.invitees import GuestBook
-from ledgerfed.runtime.node import until_told
 from ledgerfed.tables.member import Source
 
 

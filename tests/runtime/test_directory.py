@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from ledgerfed.cli.process import private_files
 from ledgerfed.runtime.directory import JOINED, KEY, PASSWORD, held, own_signer
 from ledgerfed.store import open_store
 from ledgerfed.store.workspace import DATABASE_FILE
@@ -45,7 +46,7 @@ def test_s2_the_directory_of_a_node_is_its_owners_only_though_it_was_open_before
 @pytest.mark.threat("S2")
 def test_s2_what_a_node_writes_is_its_owners_only(tmp_path: Path) -> None:
     home = tmp_path / "node"
-    with held(home), open_store(home) as store:
+    with private_files(), held(home), open_store(home) as store:
         store.blobs.put(b"a document")
         wide = {path for path in home.rglob("*") if rights(path) & 0o077}
     assert not wide

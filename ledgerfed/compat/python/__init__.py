@@ -25,6 +25,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
             "AuditReport Certificate DisputeSummary FederationHistory read_bundle verify_bundle"
         ),
     },
+    "cli.join": {"runtime.partner": "ASK_SECONDS"},
     "datasets": {
         "compat.python.datasets": "TRANSIT_EVENTS_BASIS load_transit",
         "datasets.health": "load_health_patients load_health_wards",
@@ -51,6 +52,11 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "models": {"models.family": "Iterated family_names"},
     "network": {"compat.python.network": "Fault deliver"},
+    "node.context": {
+        "node.fetching": "MAX_FETCHED_BYTES",
+        "node.reporting": "EVER",
+        "node.signing": "SilentError",
+    },
     "observer": {"observer.finality": "parse_finality=Finality.from_text"},
     "series": {
         "series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",

@@ -1,0 +1,161 @@
+"""A partner's way in: from an invitation and a table to a running node."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError, WaitTimeoutError
+from ledgerfed.ledger.endpoint import require_endpoint
+from ledgerfed.membership import join_client
+from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
+from ledgerfed.membership.invitation import Invitation, fingerprint, node_document
+from ledgerfed.membership.join_client import Welcome
+from ledgerfed.membership.join_server import APPROVED
+from ledgerfed.membership.settings import Decisions
+from ledgerfed.models import load_family
+from ledgerfed.network import Links, Peer
+from ledgerfed.network.links import contact
+from ledgerfed.network.peer import peer_url
+from ledgerfed.network.tls import TlsKey
+from ledgerfed.runtime.control import Control
+from ledgerfed.runtime.directory import KEY, Startup, founded, held, own_signer, remember, remembered
+from ledgerfed.runtime.inputs import require_table_spared
+from ledgerfed.runtime.node import Run, run_node
+from ledgerfed.runtime.progress import Reporter, tell_table
+from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.profile import require_magnitude
+from ledgerfed.training.reading import usable
+
+ASK_SECONDS: Final = 1.0
+
+
+@dataclass(frozen=True, slots=True)
+class Partner:
+    """What a partner joins with; the fields are the options of `ledgerfed join`.
+
+    None, or no `peers`, keeps what the directory remembers or the founder names.
+    """
+
+    invitation: Invitation
+    source: Source
+    family: str | None
+    listen: str | None
+    peers: tuple[str, ...]
+    rpc: str | None
+    anchor_chain: str | None
+    other_size: bool
+
+
+def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> None:
+    """Join the federation, unless the directory has already, and run the node until its rounds are over.
+
+    Raises:
+        ConfigurationError: the node runs already, or the directory is another member's.
+        InvalidValueError: the table does not fit the federation.
+        Stopped: `control.stop` ended it before its last round.
+    """
+    if partner.family is not None:
+        load_family(partner.family)  # before anybody is asked for anything, say if there is none of that name
+    for url in filter(None, (partner.rpc, partner.anchor_chain)):
+        require_endpoint(url)
+    require_table_spared(home, partner.source.place)
+    with held(home):
+        _require_partners(home, partner.invitation)
+        startup = remembered(home) or _admitted(home, partner, control)
+        contacts = tuple(map(contact, partner.peers)) or startup.links.contacts
+        startup = replace(
+            startup,
+            rpc=partner.rpc or startup.rpc,
+            anchor_chain=partner.anchor_chain or startup.anchor_chain,
+            address=partner.listen or startup.address,
+            source=partner.source.resolved(),
+            links=replace(startup.links, contacts=contacts),
+            family=partner.family or startup.family,
+        )
+        remember(home, startup)
+        run_node(home, startup, run, control)
+
+
+def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
+    """Check the table, make a key, and ask until the founder has let it in; return what the node needs."""
+    invitation, listen, tell = partner.invitation, partner.listen, control.tell
+    welcome = _patiently(partial(join_client.ask, invitation), control)
+    rpc, anchor_chain = _endpoints(welcome, partner.rpc, partner.anchor_chain)
+    _check_table(partner.source, welcome.decisions, tell, other_size=partner.other_size)
+    signer = own_signer(home)
+    url = None if listen is None else peer_url(listen)
+    node = Peer(signer.address, url, tls=TlsKey(signer).vouched)
+    ask_to_join = partial(join_client.ask, invitation, node_document(node))
+    decisions = _patiently(ask_to_join, control).decisions
+    shown = fingerprint(signer.address)
+    tell("asked", f"asked to join {decisions.name!r} as {invitation.name!r}", name=invitation.name)
+    tell("key", f"tell the founder that your key is {shown}", key=shown)
+    _await_seat(ask_to_join, home, control)
+    links, news, ahead = Links(decisions.topology, decisions.degree), decisions.news_rows, decisions.horizon
+    return Startup(rpc, listen, partner.source, news, ahead, links, anchor_chain)
+
+
+def _require_partners(home: Path, invitation: Invitation) -> None:
+    """Raise ConfigurationError if the directory is the founder's, or was joined with as another member."""
+    if not (home / KEY).exists():
+        return
+    address, file = own_signer(home).address, founded(home)
+    names = {} if file is None else {peer.address: peer.name for peer in file.members}
+    if address == invitation.founder:
+        whose = "the founder"
+    elif file is not None and (invitation.founder not in names or names.get(address) != invitation.name):
+        whose = f"{names.get(address) or 'another member'!r} in {file.config.name!r}"
+    else:
+        return
+    raise ConfigurationError(
+        f"{home} is the node of {whose}; choose a directory for {invitation.name!r} with --dir"
+    )
+
+
+def _endpoints(welcome: Welcome, rpc: str | None, anchor_chain: str | None) -> tuple[str, str]:
+    """Return the URLs of the chain and of the anchors' chain: the partner's own, else the founder's."""
+    rpc, anchor_chain = rpc or welcome.chain_url, anchor_chain or welcome.anchor_url
+    lacking = {} if rpc else {"the chain": "--rpc URL"}
+    if welcome.decisions.anchor_every and not anchor_chain:
+        lacking["the anchors' chain"] = "--anchor-chain URL"
+    if lacking:
+        raise ConfigurationError(
+            f"the founder names no endpoint of {' or '.join(lacking)}; give your own with "
+            f"{' '.join(lacking.values())}, or ask the founder to name a public one"
+        )
+    return rpc, anchor_chain
+
+
+def _patiently(ask: Callable[[], Welcome], control: Control) -> Welcome:
+    """Return the founder's answer, however long its node is away."""
+    while True:
+        try:
+            return ask()
+        except WaitTimeoutError as error:
+            control.tell.once("waiting", f"{error}; asking again until it does")
+            control.pause(ASK_SECONDS)
+
+
+def _check_table(source: Source, decisions: Decisions, tell: Reporter, *, other_size: bool) -> None:
+    """Hold the partner's table against what was decided, before anybody is asked for anything."""
+    rows = read_member(source, decisions.basis())
+    tell_table(tell, rows, decisions.min_series)
+    usable(rows, decisions.basis())  # a node that cannot read its rows would end after the founding
+    if decisions.magnitude is not None and not other_size:
+        try:
+            require_magnitude(rows, decisions.magnitude)
+        except InvalidValueError as error:
+            raise InvalidValueError(f"{error} with --other-size") from error
+
+
+def _await_seat(ask: Callable[[], Welcome], home: Path, control: Control) -> None:
+    """Wait until the founder has approved the key and the chain lists it; keep the federation file."""
+    while (welcome := _patiently(ask, control)).federation is None:
+        waits = "others to join" if welcome.state == APPROVED else "the founder's approval"
+        control.tell.once("waiting", f"waiting for {waits}", state=welcome.state)
+        control.pause(ASK_SECONDS)
+    write_federation_file(home / FOUNDED, welcome.federation)

@@ -1,0 +1,48 @@
+"""How a running node reports progress. It prints nothing: whoever starts it hands it a `Reporter`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping
+from typing import TYPE_CHECKING, Protocol
+
+if TYPE_CHECKING:
+    from ledgerfed.node import Progress
+    from ledgerfed.protocol.manifest import Manifest
+    from ledgerfed.tables.member import MemberRows
+
+
+class Reporter(Protocol):
+    """Takes a node's progress: `event` names it for programs, `text` is a sentence for people."""
+
+    def __call__(self, event: str, text: str, **fields: object) -> None: ...
+
+    def once(self, event: str, text: str, **fields: object) -> None:
+        """Report something, unless the same text was reported before: for loops that wait."""
+
+    def steps(
+        self, heard: Callable[[], Collection[int]], names: Callable[[], Mapping[int, str]]
+    ) -> Callable[[Progress], None]:
+        """Return what takes the steps of rounds.
+
+        `heard` returns the members from whom something came last in the round under way; `names` the names of
+        those who have a part in its current phase, by registry index.
+        """
+
+
+def tell_table(tell: Reporter, rows: MemberRows, min_series: int) -> None:
+    """Say what of a member's table is used, and whether it has series enough to send anything."""
+    from ledgerfed.node.min_cohort import shortage
+
+    for note in rows.notes:
+        tell("table", note)
+    if short := shortage(len(rows.panels), min_series):
+        tell("table", short)
+
+
+def round_in_words(manifest: Manifest, names: Mapping[int, str]) -> Iterator[str]:
+    """Yield how many members trained together in a round, and who did not and why."""
+    admitted = [verdict for verdict in manifest.verdicts if verdict.admitted]
+    yield f"{len(admitted)} members trained together"
+    for verdict in manifest.verdicts:
+        if not verdict.admitted and verdict.index in names:
+            yield f"without {names[verdict.index]}: it {verdict.reason.words}"
