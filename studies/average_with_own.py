@@ -28,7 +28,7 @@ import numpy as np
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange import model_to_theta
 from ledgerfed.exchange.features import shared_columns
-from ledgerfed.forecasting.ensemble import Forecaster
+from ledgerfed.forecasting.forecaster import Forecaster
 from ledgerfed.forecasting.multistep import paths
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats

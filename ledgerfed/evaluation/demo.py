@@ -28,7 +28,7 @@ from ledgerfed.datasets.transit import TRANSIT_BASIS, load_transit
 from ledgerfed.errors import NotFoundError
 from ledgerfed.evaluation.one_step import ONE_STEP_MODELS, one_step_errors
 from ledgerfed.exchange.basis import HELD, MICRO, STANDARD, Basis, ChannelTerm
-from ledgerfed.forecasting.ensemble import trained
+from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.forecasting.predict import forecast
 from ledgerfed.forecasting.result import Forecast
 from ledgerfed.ledger.keys import demo_key

@@ -1,215 +1,114 @@
-"""A member's forecasts of its own series, made from its own rows and the shared model.
+"""Combines the models' forecasts into one: the weight of each model, and all arithmetic on the weights.
 
-Nothing here leaves the member's machine. A forecast is the average of three models: the shared model adapted
-to the member's rows, the member's own autoregression, and exponential smoothing. Each counts a third, unless
-the shared model forecasts hours directly (`_DIRECTLY`), and less where it has just failed (ADR 51).
+Rules:
+1. the built-in models (`forecasting.forecaster`) are averaged row by row, and one that has just failed counts
+   less (`forecasting.residuals`). The prediction intervals are measured on that average;
+2. Chronos-2 is added where it is installed (`forecasting.zero_shot`), in standardised units;
+3. the member's own model is added where there is one (`forecasting.plugins`), in the target's unit.
+
+An added model gives a `ModelForecast`, has a line in `ADDED_WEIGHTS`, and joins through `add`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from typing import Final, cast
+from enum import Enum, auto
+from typing import Final
 
 import numpy as np
 
-from ledgerfed.consensus.stability import stabilise
-from ledgerfed.errors import FitError
-from ledgerfed.exchange import Basis, design, information
-from ledgerfed.exchange.design import Design, forecast_in_unit, target_in_unit
-from ledgerfed.exchange.features import lagged_columns
-from ledgerfed.forecasting.multistep import paths, response
-from ledgerfed.forecasting.personalisation import personalise
-from ledgerfed.forecasting.residuals import corrected, reliability
-from ledgerfed.models import Fitted
-from ledgerfed.models.least_squares import Linear, Staying, stay
-from ledgerfed.models.smoothing import Smoothing, fit_smoothing
-from ledgerfed.protocol.fixedpoint import FixedVector
-from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.series import Panel, align
-from ledgerfed.series.arrays import Booleans, Floats
-from ledgerfed.series.closed_days import still_closed
-from ledgerfed.series.frequency import cycles
-from ledgerfed.training.local import (
-    LocalModel,
-    PreparedSeries,
-    own_family,
-    prepare_and_fit,
-    windows,
-)
+from ledgerfed.exchange.design import Design
+from ledgerfed.forecasting.plugins import AddedModels, own_forecast
+from ledgerfed.forecasting.residuals import reliability
+from ledgerfed.forecasting.result import Bands, Forecast, ModelForecast
+from ledgerfed.series import Panel
+from ledgerfed.series.arrays import Floats, Integers
 
-_DIRECTLY: Final = (2.0, 2.0, 1.0)
-"""The weights of the three models where the shared one forecasts all horizons directly. The second is divided
-by the horizon, since errors of an autoregression add up (ADR 58)."""
-_LAG_SCALE: Final = 40
-_LARGEST_ROOT: Final = 1 << 16
-"""As large as a root can be without growth, in units of 2^-16."""
+
+class Model(Enum):
+    """The models that can take part in a forecast."""
+
+    GLOBAL = auto()
+    AUTOREGRESSION = auto()
+    SMOOTHING = auto()
+    PRETRAINED = auto()
+    OWN = auto()
+
+
+RECURSIVE_WEIGHTS: Final = {Model.GLOBAL: 1.0, Model.AUTOREGRESSION: 1.0, Model.SMOOTHING: 1.0}
+"""The weights of the built-in models where the global model forecasts step by step."""
+DIRECT_WEIGHTS: Final = {Model.GLOBAL: 2.0, Model.AUTOREGRESSION: 2.0, Model.SMOOTHING: 1.0}
+"""Their weights where it forecasts all horizons directly, as it does hours. The autoregression's is then
+divided by the horizon, since its errors add up."""
+BUILT_IN_WEIGHT: Final = 1.0
+"""The weight of the built-in models' average beside the added models."""
+ADDED_WEIGHTS: Final = {Model.PRETRAINED: 1.0, Model.OWN: 1.0}
+"""One added model makes half of a forecast; two make a third each."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Forecaster:
-    """A member's models for one series after a round.
+class Ensemble:
+    """The combined forecast of the models so far, whose weights add up to `weight`.
 
-    `shared` are the member's coefficients with the shared model as prior, float64 [d]; `unaided` are those
-    that its rows alone give on the same columns. `alone` are the coefficients of its own autoregression on
-    the rows `lagged`, `staying` are those of the same with a unit root, `smoothing` is its exponential
-    smoothing. `trained` counts the grid rows trained on,
-    from the first. `closed` marks the rows that never get a value, bool [T]; None if there are none
-    (`still_closed`).
+    `mean` is made with the global model and `alone` without it, float64 [h] each; `bands` are around `mean`.
     """
 
-    name: str
-    prepared: PreparedSeries
-    shared: Floats
-    unaided: Floats
-    lagged: Design
+    mean: Floats
     alone: Floats
-    staying: Staying
-    smoothing: Smoothing
-    trained: int
-    closed: Booleans | None = None
-
-    @property
-    def values(self) -> Floats:
-        """The target in its own unit, float64 [T]; NaN where it is missing or still to come."""
-        return target_in_unit(self.prepared.whole.y, self.prepared.whole.basis, self.prepared.scale)
-
-    def standard_paths(self, steps: int) -> tuple[Floats, Floats]:
-        """Return forecasts made 1 to `steps` rows before each row: with the shared model, and without it.
-
-        Both are float64 [steps, T], in the design's standardised units (`in_unit`).
-        """
-        whole, own = self.prepared.whole, [self._by_lags(steps), self._smoothed(steps)]
-        if whole.basis.ahead:
-            shared, unaided = (paths(whole, theta, steps) for theta in (self.shared, self.unaided))
-            weights = np.tile(np.array(_DIRECTLY)[:, None, None], (1, steps, 1))
-            weights[1, :, 0] /= np.arange(1, steps + 1)
-            return self._average(shared, *own, weights=weights), self._average(unaided, *own, weights=weights)
-        return self._average(self._iterated(whole, self.shared, steps), *own), self._average(*own)
-
-    def _average(self, *models: Floats, weights: Floats | float = 1.0) -> Floats:
-        """Return the weighted average of models, in which one that has just failed counts less."""
-        counts = weights * reliability(models, self.prepared.whole.y)
-        return np.asarray((counts * np.array(models)).sum(axis=0) / counts.sum(axis=0))
-
-    def _iterated(self, rows: Design, theta: Floats, steps: int) -> Floats:
-        """Return an autoregression's forecasts, with its newest errors corrected."""
-        found = paths(rows, theta, steps, self.closed)
-        return corrected(found, rows.y, response(rows.basis, theta, steps), self.trained)
-
-    def after_training(self, paths: Floats) -> Floats:
-        """Return the forecasts of the first rows after the training rows, float64 [steps]."""
-        rows = np.arange(len(paths))
-        return np.asarray(paths[rows, self.trained + rows])
-
-    @property
-    def fitted(self) -> float:
-        """The number of fitted parameters per row, averaged over the models."""
-        linear = len(self.shared) + int(np.count_nonzero(self.alone))
-        return (linear / int(self.prepared.train.rows.sum()) + self.smoothing.fitted) / 3
-
-    def _smoothed(self, steps: int) -> Floats:
-        known = known_effect((self.prepared.whole, self.shared), (self.lagged, self.alone))
-        return self.smoothing.paths(self.prepared.whole.y - known, steps) + known
-
-    def _by_lags(self, steps: int) -> Floats:
-        share, staying = self.staying.share, paths(self.lagged, self.staying.theta, steps, self.closed)
-        return (1 - share) * self._iterated(self.lagged, self.alone, steps) + share * staying
-
-    def tried_alone(self, steps: int, level: float) -> Iterator[tuple[Floats, float]]:
-        """Yield the own autoregression's forecasts of every row, made 1 to `steps` rows before, float64 [T].
-
-        With each comes the error that a share `level` of the training rows stays within. Both are in the
-        design's standardised units.
-        """
-        for found in paths(self.lagged, self.alone, steps, self.closed):
-            missed = np.abs(self.prepared.whole.y - found)[: self.trained]
-            yield found, float(np.nanquantile(missed, level))
-
-    def in_unit(self, values: Floats) -> Floats:
-        """Convert forecasts from standardised units to the target's unit."""
-        return forecast_in_unit(values, self.prepared.whole.basis, self.prepared.scale)
+    bands: Bands
+    weight: float = BUILT_IN_WEIGHT
 
 
-def trained(panel: Panel, basis: Basis, ahead: int, model: GlobalModel) -> Forecaster:
-    """Return a member's models, trained on all but the last `ahead` rows of its panel, and the shared model.
+def average_built_in(paths: Mapping[Model, Floats], rows: Design) -> Floats:
+    """Return the weighted average of built-in models' forecasts of `rows`, float64 [steps, T] like each."""
+    forecasts = list(paths.values())
+    horizons = np.arange(1, len(forecasts[0]) + 1)
+    weights = np.array([_by_horizon(model, horizons, direct=bool(rows.basis.ahead)) for model in paths])
+    counts = weights[:, :, None] * reliability(forecasts, rows.y)
+    return np.asarray((counts * np.array(forecasts)).sum(axis=0) / counts.sum(axis=0))
 
-    InvalidValueError: the panel does not fit the basis, or has too few rows.
+
+def _by_horizon(model: Model, horizons: Integers, *, direct: bool) -> Floats:
+    weights = np.full(len(horizons), (DIRECT_WEIGHTS if direct else RECURSIVE_WEIGHTS)[model])
+    return weights / horizons if direct and model is Model.AUTOREGRESSION else weights
+
+
+def add(ensemble: Ensemble, model: Model, forecast: ModelForecast) -> Ensemble:
+    """Return the weighted average of an ensemble and one more model's forecast of the same rows.
+
+    Both are in the same unit. If the model has prediction intervals, their ends are averaged too. Otherwise
+    the ensemble's intervals move with its forecast, and keep their width.
     """
-    return forecaster(panel, *prepare_and_fit(panel, basis, ahead), ahead, model)
+    weight = ADDED_WEIGHTS[model]
+    total = ensemble.weight + weight
+    if forecast.bands is None:
+        moved, moved_alone = (weight / total * (forecast.point - x) for x in (ensemble.mean, ensemble.alone))
+        bands = {level: (lower + moved, upper + moved) for level, (lower, upper) in ensemble.bands.items()}
+        return Ensemble(ensemble.mean + moved, ensemble.alone + moved_alone, bands, total)
+
+    def average(so_far: Floats, added: Floats) -> Floats:
+        return (ensemble.weight * so_far + weight * added) / total
+
+    bands = {
+        level: (average(lower, forecast.bands[level][0]), average(upper, forecast.bands[level][1]))
+        for level, (lower, upper) in ensemble.bands.items()
+    }
+    mean, alone = average(ensemble.mean, forecast.point), average(ensemble.alone, forecast.point)
+    return Ensemble(mean, alone, bands, total)
 
 
-def forecaster(
-    panel: Panel, prepared: PreparedSeries, local: LocalModel, ahead: int, model: GlobalModel
-) -> Forecaster:
-    """Return a member's models; before the first certified round, `shared` comes from its own rows."""
-    unaided = information(*prepared.train.sample(), local.predictions, 1.0).theta()
-    shared = personalise(prepared, local, model) if model.contributors else unaided
-    lagged, own = prepared.whole, local.fitted
-    if lagged.basis.ahead:
-        lagged, own = on_lags(panel, prepared, ahead)
-    own = cast(Linear, own)  # which AR and ARX fit
-    alone = np.zeros(lagged.basis.width)
-    alone[list(own.columns)] = own.parameters
-    seen = len(panel) - ahead
-    staying = stay(lagged, alone, seen)
-    staying = replace(staying, theta=without_explosion(lagged, staying.theta, seen))
-    alone = without_explosion(lagged, alone, seen)
-    if not prepared.whole.basis.ahead:
-        shared = without_explosion(prepared.whole, shared, seen)
-    known = known_effect((prepared.whole, shared), (lagged, alone))
-    smoothing = fit_smoothing((lagged.y - known)[:seen], cycles(panel.period))
-    return Forecaster(
-        panel.name, prepared, shared, unaided, lagged, alone, staying, smoothing, seen, still_closed(panel)
-    )
+def with_own_model(found: Forecast, panel: Panel, added: AddedModels) -> Forecast:
+    """Return a finished forecast with the member's own model added, if it has one.
 
+    An installed Chronos-2 counts as part of `found`, even for a constant series, in which it took no part.
 
-def on_lags(panel: Panel, prepared: PreparedSeries, ahead: int) -> tuple[Design, Fitted]:
-    """Return a member's rows as lags of the target, and its own autoregression without the last `ahead` rows.
-
-    For a federation whose shared model uses other columns than lags; both use the same standardised units.
+    Raises:
+        InvalidValueError: the model failed, or did not return a plausible number for each row.
     """
-    train = windows(panel, prepared.whole.basis, ahead).train
-    basis = lagged_columns(prepared.whole.basis, train.stop - train.start)
-    rows = design(align(panel), basis, prepared.scale)
-    try:
-        return rows, own_family(basis).fit(rows.within(train))
-    except FitError:  # its values repeat exactly, as in a timetable: there is no error to weigh rows by
-        X, y = rows.within(train).sample()
-        found, _, rank, _ = np.linalg.lstsq(X, y, rcond=None)
-        if len(y) <= rank:  # too few rows, which any columns would repeat
-            raise
-        return rows, Linear(tuple(range(basis.width)), tuple(found.tolist()))
-
-
-def known_effect(*models: tuple[Design, Floats]) -> Floats:
-    """Return what columns that are known ahead, such as holidays, add to each row, float64 [T].
-
-    It is the average over the linear models, given as (rows, coefficients). Smoothing uses no columns, so it
-    gets the series with this effect subtracted.
-    """
-    effects = []
-    for rows, theta in models:
-        first, terms = rows.basis.past, rows.basis.channels
-        known = [first + place for place, term in enumerate(terms) if not term.lag]
-        effects.append(rows.X[:, known] @ theta[known])
-    return np.asarray(np.mean(effects, axis=0))
-
-
-def without_explosion(rows: Design, theta: Floats, trained: int) -> Floats:
-    """Return the coefficients, changed if their forecasts of `rows` would explode.
-
-    Fitted to a series that has just risen, an autoregression may expect each value to exceed the last, so
-    that its forecasts grow without end. Its lags are contracted until that stops, as those of the shared
-    model are (`consensus.stability`), and its other columns explain what is left of the first `trained` rows.
-    """
-    lags = rows.basis.lags
-    own = FixedVector(tuple(round(float(value) * 2**_LAG_SCALE) for value in theta[: len(lags)]), _LAG_SCALE)
-    contracted, factor = stabilise(own, lags, _LARGEST_ROOT)
-    if factor is None:
-        return theta
-    X = rows.X[:trained][rows.rows[:trained]]
-    past, rest = X[:, : len(lags)], X[:, len(lags) :]
-    found = np.array(contracted.values) * 2.0**-_LAG_SCALE
-    left = past @ (theta[: len(lags)] - found)
-    return np.concatenate([found, theta[len(lags) :] + np.linalg.lstsq(rest, left, rcond=None)[0]])
+    if added.own is None:
+        return found
+    weight = BUILT_IN_WEIGHT + (0.0 if added.pretrained is None else ADDED_WEIGHTS[Model.PRETRAINED])
+    so_far = Ensemble(found.mean, found.alone, found.bands, weight)
+    combined = add(so_far, Model.OWN, own_forecast(added.own, panel, found.times))
+    return replace(found, mean=combined.mean, alone=combined.alone, bands=combined.bands)

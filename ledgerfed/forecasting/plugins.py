@@ -1,4 +1,4 @@
-"""The models that a member adds to its forecasts: a pretrained one, and one that it has written itself.
+"""Loads the models that a member adds, Chronos-2 and one of its own, and forecasts with the latter.
 
 Its own model is a Python file with one function, named by the environment variable `LEDGERFED_MODEL`:
 
@@ -8,9 +8,8 @@ Its own model is a Python file with one function, named by the environment varia
 
 Rules:
 - it forecasts on the member's machine; nothing of it is sent, so members need not agree on it;
-- ledgerfed's own forecast, the pretrained model and the member's model have the same weight;
-- a band is moved with its forecast, and keeps its width;
-- where the model fails, the forecast is made without it, and a note says why.
+- it must return a finite number for each row, not `FAR` outside the values so far;
+- its share of a forecast is set in `forecasting.ensemble`.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from __future__ import annotations
 import importlib.util
 import os
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -26,17 +25,16 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.forecasting.result import ModelForecast
 from ledgerfed.forecasting.zero_shot import installed
 from ledgerfed.forecasting.zero_shot import place as pretrained_place
 from ledgerfed.models.chronos import Chronos
 from ledgerfed.series import Panel, align
-from ledgerfed.series.arrays import Floats
+from ledgerfed.series.arrays import Times
 from ledgerfed.training.local import until
 
 if TYPE_CHECKING:
     import pandas as pd
-
-    from ledgerfed.forecasting.result import Forecast
 
 VARIABLE: Final = "LEDGERFED_MODEL"
 FUNCTION: Final = "forecast"
@@ -86,29 +84,15 @@ def _read(place: str) -> OwnModel:
     return found
 
 
-def with_own_model(found: Forecast, panel: Panel, added: AddedModels) -> Forecast:
-    """Return a forecast in which the member's own model takes part.
+def own_forecast(own: OwnModel, panel: Panel, times: Times) -> ModelForecast:
+    """Return the forecasts of the member's own model for `times` [h], in the target's unit.
 
-    InvalidValueError: the model failed, or did not return a number for each row.
+    Raises:
+        InvalidValueError: the model failed, or did not return a plausible number for each row.
     """
-    if added.own is None:
-        return found
-    share = 1 / 3 if added.pretrained is not None else 1 / 2
-    made = _ahead(added.own, panel, found)
-    moved = share * (made - found.mean)
-    return replace(
-        found,
-        mean=found.mean + moved,
-        alone=found.alone + share * (made - found.alone),
-        bands={level: (lower + moved, upper + moved) for level, (lower, upper) in found.bands.items()},
-    )
-
-
-def _ahead(own: OwnModel, panel: Panel, found: Forecast) -> Floats:
-    """Return the own model's forecasts of the same rows, float64 [h]."""
     known = 1 + int(np.flatnonzero(~np.isnan(panel.target))[-1])
     last, period = panel.times[known - 1], np.timedelta64(panel.period, "s")
-    places = ((found.times - last) // period).astype(int) - 1
+    places = ((times - last) // period).astype(int) - 1
     steps = int(places[-1]) + 1
     past, to_come = _tables(panel, known, steps)
     try:
@@ -124,7 +108,7 @@ def _ahead(own: OwnModel, panel: Panel, found: Forecast) -> Floats:
             f"it forecast values from {made.min():g} to {made.max():g}, and all so far are from "
             f"{lowest:g} to {highest:g}"
         )
-    return np.asarray(made[places])
+    return ModelForecast(made[places])
 
 
 def _tables(panel: Panel, known: int, steps: int) -> tuple[pd.DataFrame, pd.DataFrame]:

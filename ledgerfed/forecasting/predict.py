@@ -1,11 +1,12 @@
-"""Forecasts of a member's next rows with bands, beside those that the member's own models make alone.
+"""Forecasts a member's next rows with prediction intervals, with and without the global model.
 
 Rules:
 - the forecasts of one table are for the same rows: they begin after its newest value, whichever series has
   it. A series that reports late is forecast from its older values;
 - a series without a value as far back as the shared model looks has ended: it gets a note, no forecast;
 - weekdays on which a series never has a value are left out (`series.closed_days`);
-- a pretrained model and one of the member's own take part if there are any (`forecasting.plugins`).
+- Chronos-2 and a model of the member's own take part if there are any (`forecasting.ensemble`);
+- where the member's own model fails, the forecast is made without it, and a note says why.
 """
 
 from __future__ import annotations
@@ -23,11 +24,12 @@ from ledgerfed.exchange.design import forecast_in_unit
 from ledgerfed.exchange.imputation import bridged, last_season, missing_rows
 from ledgerfed.forecasting.cold_start import FEWEST_VALUES, Outlook, outlook
 from ledgerfed.forecasting.diagnostics import reservations, rows_late
-from ledgerfed.forecasting.ensemble import Forecaster, trained
+from ledgerfed.forecasting.ensemble import Ensemble, Model, add, with_own_model
+from ledgerfed.forecasting.forecaster import Forecaster, trained
 from ledgerfed.forecasting.intervals import as_if_unseen, half_widths
-from ledgerfed.forecasting.plugins import NONE, AddedModels, with_own_model
+from ledgerfed.forecasting.plugins import NONE, AddedModels
 from ledgerfed.forecasting.result import Forecast, Forecasts, in_words
-from ledgerfed.forecasting.zero_shot import quantile, quantiles_ahead
+from ledgerfed.forecasting.zero_shot import pretrained_forecast
 from ledgerfed.models.chronos import Chronos
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, align
@@ -144,23 +146,19 @@ def forecast(
         for level in levels
         for half in [_padded(half_widths(missed, level / 100), steps)]
     }
-    mean, alone, rests = found.mean, found.alone, found.rests
+    combined, rests = Ensemble(found.mean, found.alone, ends), found.rests
     if pretrained is not None:
-        said = quantiles_ahead(pretrained, asked, basis, found.scale, steps)
-        mean, alone = ((own + quantile(said, 0.5)) / 2 for own in (mean, alone))
-        for level, own in ends.items():
-            sides = (quantile(said, 0.5 + sign * level / 200) for sign in (-1, 1))
-            lower, upper = ((mine + theirs) / 2 for mine, theirs in zip(own, sides, strict=True))
-            ends[level] = lower, upper
+        zero_shot = pretrained_forecast(pretrained, asked, basis, found.scale, steps, ends.keys())
+        combined = add(combined, Model.PRETRAINED, zero_shot)
         rests += "; half of it is the pretrained model's" * bool(rests)
     return Forecast(
         panel.name,
         asked.times[known + late - 1],
         asked.times[known + rows],
-        in_unit(mean[rows]),
-        in_unit(alone[rows]),
+        in_unit(combined.mean[rows]),
+        in_unit(combined.alone[rows]),
         last_season(asked, known, steps)[rows],
-        {level: (in_unit(lower[rows]), in_unit(upper[rows])) for level, (lower, upper) in ends.items()},
+        {level: (in_unit(low[rows]), in_unit(high[rows])) for level, (low, high) in combined.bands.items()},
         max(1, len(missed) - late),
         rests,
         asked.times[known + late :][shut],

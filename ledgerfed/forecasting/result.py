@@ -9,6 +9,20 @@ import numpy as np
 
 from ledgerfed.series.arrays import Floats, Times
 
+Bands = Mapping[float, tuple[Floats, Floats]]
+"""Prediction intervals: for each level in per cent the lower and the upper ends, float64 [h] each."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ModelForecast:
+    """What an added model gives to the ensemble: its `point` forecasts, float64 [h], and its `bands`.
+
+    `bands` is None if the model makes no prediction intervals.
+    """
+
+    point: Floats
+    bands: Bands | None = None
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Forecast:
@@ -28,7 +42,7 @@ class Forecast:
     mean: Floats
     alone: Floats
     naive: Floats
-    bands: Mapping[float, tuple[Floats, Floats]]
+    bands: Bands
     measured: int
     rests: str = ""
     closed: Times = field(default_factory=lambda: np.array([], "datetime64[s]"))

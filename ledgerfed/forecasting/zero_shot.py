@@ -1,8 +1,8 @@
-"""The pretrained model, where its weights are installed: it makes half of each forecast.
+"""Installs the weights of Chronos-2, a zero-shot foundation model, and forecasts with it.
 
 Others trained it on many public series (`models.chronos`). It reads only the member's own rows, on the
-member's machine, so members need not agree on using it and rounds do not depend on it. docs/adr/0048 says
-what it gains.
+member's machine, so members need not agree on using it and rounds do not depend on it. Its share of a
+forecast is set in `forecasting.ensemble`.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 import hashlib
 import os
 import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import cache
 from pathlib import Path
 from typing import Final
@@ -21,6 +21,7 @@ from ledgerfed.errors import ConfigurationError, shown_url
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.design import standardised_target
 from ledgerfed.files import is_same_file, require_spared
+from ledgerfed.forecasting.result import ModelForecast
 from ledgerfed.models.chronos import QUANTILES, Chronos
 from ledgerfed.series import Panel, Standardisation, align
 from ledgerfed.series.arrays import Floats
@@ -125,6 +126,17 @@ def _require_known(weights: Path) -> None:
             f"this is not model.safetensors of {NAME}, revision {REVISION[:12]}: its SHA-256 is {found}, not "
             f"{SHA256}. Download it again"
         )
+
+
+def pretrained_forecast(
+    model: Chronos, panel: Panel, basis: Basis, scale: Standardisation, steps: int, levels: Iterable[float]
+) -> ModelForecast:
+    """Return the model's median of a panel's last `steps` rows and its intervals, in standardised units."""
+    said = quantiles_ahead(model, panel, basis, scale, steps)
+    bands = {
+        level: (quantile(said, 0.5 - level / 200), quantile(said, 0.5 + level / 200)) for level in levels
+    }
+    return ModelForecast(quantile(said, 0.5), bands)
 
 
 def quantiles_ahead(model: Chronos, panel: Panel, basis: Basis, scale: Standardisation, steps: int) -> Floats:

@@ -12,7 +12,7 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.features import lagged_columns
-from ledgerfed.forecasting.ensemble import trained
+from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.series import Panel

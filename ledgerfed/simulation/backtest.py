@@ -8,7 +8,7 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.ensemble import Forecaster
+from ledgerfed.forecasting.forecaster import Forecaster
 from ledgerfed.forecasting.frame import forecast_columns
 from ledgerfed.forecasting.plugins import added_models
 from ledgerfed.forecasting.predict import forecast_all, newest

@@ -14,7 +14,7 @@ import numpy as np
 from ledgerfed.errors import ConfigurationError, InvalidValueError, RoundAbortedError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.cold_start import fewest_values
-from ledgerfed.forecasting.ensemble import Forecaster, forecaster
+from ledgerfed.forecasting.forecaster import Forecaster, forecaster
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, FederationConfig

@@ -10,7 +10,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.exchange.features import shared_columns
-from ledgerfed.forecasting.ensemble import forecaster
+from ledgerfed.forecasting.forecaster import forecaster
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Outcome

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from ledgerfed.exchange.features import shared_columns
-from ledgerfed.forecasting.ensemble import trained
+from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series import Panel

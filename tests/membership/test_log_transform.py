@@ -12,7 +12,7 @@ import ledgerfed as lf
 from ledgerfed.datasets.industry import load_industry
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange.features import shared_columns
-from ledgerfed.forecasting.ensemble import trained
+from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.forecasting.predict import forecast
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.log_transform import suits_logarithm

@@ -1,0 +1,201 @@
+"""Fits the three built-in models to one series of a member, and forecasts with each.
+
+They are the global model adapted to the member's rows, the member's own autoregression, and exponential
+smoothing. `forecasting.ensemble` weighs them. Nothing here leaves the member's machine.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import Final, cast
+
+import numpy as np
+
+from ledgerfed.consensus.stability import stabilise
+from ledgerfed.errors import FitError
+from ledgerfed.exchange import Basis, design, information
+from ledgerfed.exchange.design import Design, forecast_in_unit, target_in_unit
+from ledgerfed.exchange.features import lagged_columns
+from ledgerfed.forecasting.ensemble import Model, average_built_in
+from ledgerfed.forecasting.multistep import paths, response
+from ledgerfed.forecasting.personalisation import personalise
+from ledgerfed.forecasting.residuals import corrected
+from ledgerfed.models import Fitted
+from ledgerfed.models.least_squares import Linear, Staying, stay
+from ledgerfed.models.smoothing import Smoothing, fit_smoothing
+from ledgerfed.protocol.fixedpoint import FixedVector
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.series import Panel, align
+from ledgerfed.series.arrays import Booleans, Floats
+from ledgerfed.series.closed_days import still_closed
+from ledgerfed.series.frequency import cycles
+from ledgerfed.training.local import LocalModel, PreparedSeries, own_family, prepare_and_fit, windows
+
+_LAG_SCALE: Final = 40
+_LARGEST_ROOT: Final = 1 << 16
+"""As large as a root can be without growth, in units of 2^-16."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Forecaster:
+    """A member's models for one series after a round.
+
+    `shared` are the member's coefficients with the shared model as prior, float64 [d]; `unaided` are those
+    that its rows alone give on the same columns. `alone` are the coefficients of its own autoregression on
+    the rows `lagged`, `staying` are those of the same with a unit root, `smoothing` is its exponential
+    smoothing. `trained` counts the grid rows trained on, from the first. `closed` marks the rows that never
+    get a value, bool [T]; None if there are none (`still_closed`).
+    """
+
+    name: str
+    prepared: PreparedSeries
+    shared: Floats
+    unaided: Floats
+    lagged: Design
+    alone: Floats
+    staying: Staying
+    smoothing: Smoothing
+    trained: int
+    closed: Booleans | None = None
+
+    @property
+    def values(self) -> Floats:
+        """The target in its own unit, float64 [T]; NaN where it is missing or still to come."""
+        return target_in_unit(self.prepared.whole.y, self.prepared.whole.basis, self.prepared.scale)
+
+    def standard_paths(self, steps: int) -> tuple[Floats, Floats]:
+        """Return forecasts made 1 to `steps` rows before each row: with the shared model, and without it.
+
+        Both are float64 [steps, T], in the design's standardised units (`in_unit`).
+        """
+        whole = self.prepared.whole
+        own = {Model.AUTOREGRESSION: self._by_lags(steps), Model.SMOOTHING: self._smoothed(steps)}
+        if whole.basis.ahead:
+            together = {Model.GLOBAL: paths(whole, self.shared, steps), **own}
+            alone = {Model.GLOBAL: paths(whole, self.unaided, steps), **own}
+        else:
+            together, alone = {Model.GLOBAL: self._iterated(whole, self.shared, steps), **own}, own
+        return average_built_in(together, whole), average_built_in(alone, whole)
+
+    def _iterated(self, rows: Design, theta: Floats, steps: int) -> Floats:
+        """Return an autoregression's forecasts, with its newest errors corrected."""
+        found = paths(rows, theta, steps, self.closed)
+        return corrected(found, rows.y, response(rows.basis, theta, steps), self.trained)
+
+    def after_training(self, paths: Floats) -> Floats:
+        """Return the forecasts of the first rows after the training rows, float64 [steps]."""
+        rows = np.arange(len(paths))
+        return np.asarray(paths[rows, self.trained + rows])
+
+    @property
+    def fitted(self) -> float:
+        """The number of fitted parameters per row, averaged over the models."""
+        linear = len(self.shared) + int(np.count_nonzero(self.alone))
+        return (linear / int(self.prepared.train.rows.sum()) + self.smoothing.fitted) / 3
+
+    def _smoothed(self, steps: int) -> Floats:
+        known = known_effect((self.prepared.whole, self.shared), (self.lagged, self.alone))
+        return self.smoothing.paths(self.prepared.whole.y - known, steps) + known
+
+    def _by_lags(self, steps: int) -> Floats:
+        share, staying = self.staying.share, paths(self.lagged, self.staying.theta, steps, self.closed)
+        return (1 - share) * self._iterated(self.lagged, self.alone, steps) + share * staying
+
+    def tried_alone(self, steps: int, level: float) -> Iterator[tuple[Floats, float]]:
+        """Yield the own autoregression's forecasts of every row, made 1 to `steps` rows before, float64 [T].
+
+        With each comes the error that a share `level` of the training rows stays within. Both are in the
+        design's standardised units.
+        """
+        for found in paths(self.lagged, self.alone, steps, self.closed):
+            missed = np.abs(self.prepared.whole.y - found)[: self.trained]
+            yield found, float(np.nanquantile(missed, level))
+
+    def in_unit(self, values: Floats) -> Floats:
+        """Convert forecasts from standardised units to the target's unit."""
+        return forecast_in_unit(values, self.prepared.whole.basis, self.prepared.scale)
+
+
+def trained(panel: Panel, basis: Basis, ahead: int, model: GlobalModel) -> Forecaster:
+    """Return a member's models, trained on all but the last `ahead` rows of its panel, and the shared model.
+
+    InvalidValueError: the panel does not fit the basis, or has too few rows.
+    """
+    return forecaster(panel, *prepare_and_fit(panel, basis, ahead), ahead, model)
+
+
+def forecaster(
+    panel: Panel, prepared: PreparedSeries, local: LocalModel, ahead: int, model: GlobalModel
+) -> Forecaster:
+    """Return a member's models; before the first certified round, `shared` comes from its own rows."""
+    unaided = information(*prepared.train.sample(), local.predictions, 1.0).theta()
+    shared = personalise(prepared, local, model) if model.contributors else unaided
+    lagged, own = prepared.whole, local.fitted
+    if lagged.basis.ahead:
+        lagged, own = on_lags(panel, prepared, ahead)
+    own = cast(Linear, own)  # which AR and ARX fit
+    alone = np.zeros(lagged.basis.width)
+    alone[list(own.columns)] = own.parameters
+    seen = len(panel) - ahead
+    staying = stay(lagged, alone, seen)
+    staying = replace(staying, theta=without_explosion(lagged, staying.theta, seen))
+    alone = without_explosion(lagged, alone, seen)
+    if not prepared.whole.basis.ahead:
+        shared = without_explosion(prepared.whole, shared, seen)
+    known = known_effect((prepared.whole, shared), (lagged, alone))
+    smoothing = fit_smoothing((lagged.y - known)[:seen], cycles(panel.period))
+    return Forecaster(
+        panel.name, prepared, shared, unaided, lagged, alone, staying, smoothing, seen, still_closed(panel)
+    )
+
+
+def on_lags(panel: Panel, prepared: PreparedSeries, ahead: int) -> tuple[Design, Fitted]:
+    """Return a member's rows as lags of the target, and its own autoregression without the last `ahead` rows.
+
+    For a federation whose shared model uses other columns than lags; both use the same standardised units.
+    """
+    train = windows(panel, prepared.whole.basis, ahead).train
+    basis = lagged_columns(prepared.whole.basis, train.stop - train.start)
+    rows = design(align(panel), basis, prepared.scale)
+    try:
+        return rows, own_family(basis).fit(rows.within(train))
+    except FitError:  # its values repeat exactly, as in a timetable: there is no error to weigh rows by
+        X, y = rows.within(train).sample()
+        found, _, rank, _ = np.linalg.lstsq(X, y, rcond=None)
+        if len(y) <= rank:  # too few rows, which any columns would repeat
+            raise
+        return rows, Linear(tuple(range(basis.width)), tuple(found.tolist()))
+
+
+def known_effect(*models: tuple[Design, Floats]) -> Floats:
+    """Return what columns that are known ahead, such as holidays, add to each row, float64 [T].
+
+    It is the average over the linear models, given as (rows, coefficients). Smoothing uses no columns, so it
+    gets the series with this effect subtracted.
+    """
+    effects = []
+    for rows, theta in models:
+        first, terms = rows.basis.past, rows.basis.channels
+        known = [first + place for place, term in enumerate(terms) if not term.lag]
+        effects.append(rows.X[:, known] @ theta[known])
+    return np.asarray(np.mean(effects, axis=0))
+
+
+def without_explosion(rows: Design, theta: Floats, trained: int) -> Floats:
+    """Return the coefficients, changed if their forecasts of `rows` would explode.
+
+    Fitted to a series that has just risen, an autoregression may expect each value to exceed the last, so
+    that its forecasts grow without end. Its lags are contracted until that stops, as those of the shared
+    model are (`consensus.stability`), and its other columns explain what is left of the first `trained` rows.
+    """
+    lags = rows.basis.lags
+    own = FixedVector(tuple(round(float(value) * 2**_LAG_SCALE) for value in theta[: len(lags)]), _LAG_SCALE)
+    contracted, factor = stabilise(own, lags, _LARGEST_ROOT)
+    if factor is None:
+        return theta
+    X = rows.X[:trained][rows.rows[:trained]]
+    past, rest = X[:, : len(lags)], X[:, len(lags) :]
+    found = np.array(contracted.values) * 2.0**-_LAG_SCALE
+    left = past @ (theta[: len(lags)] - found)
+    return np.concatenate([found, theta[len(lags) :] + np.linalg.lstsq(rest, left, rcond=None)[0]])
