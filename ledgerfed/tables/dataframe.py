@@ -1,11 +1,12 @@
-"""Series from a data frame as people have it: one row a series and time, in pandas, polars or pyarrow.
+"""Reads a simulation's panels from a pandas, polars or pyarrow frame with one row per series and time.
 
     unique_id  ds          y     holiday
     north      2026-01-01  41.5  1
     north      2026-01-02        0         <- to be forecast: the holiday is known, the target is not
 
 Rules:
-- `tables.series_rows` has those for times and missing values;
+- the grid and the covariates are derived from the rows, and `tables.panels` makes the panels with them;
+- `tables.series_rows` has the rules for times and missing values;
 - another column of numbers is used if a series has it for most of the rows to be forecast, and each beside
   most of its values; one of text that is mostly empty, such as the names of holidays, if it says something
   there: it counts as 1 where it does. The others are left out, and `SeriesTable.notes` says so;
@@ -17,6 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import narwhals as nw
@@ -24,15 +26,13 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Floats, Times
-from ledgerfed.series.panel import Modality, Panel
+from ledgerfed.series.panel import Panel
 from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
-from ledgerfed.tables.outliers import without_unusual
+from ledgerfed.tables.panels import Covariate, Grid, to_panels
 from ledgerfed.tables.series_rows import (
+    LongRows,
     SeriesRows,
-    by_series,
     common_step,
-    newest_time,
-    open_days,
     require_one_step,
     step_in_words,
     two_values,
@@ -100,27 +100,21 @@ def read_series(
     kinds = (nw.String, nw.Object, nw.Categorical)
     texts = {name: marks(table[name].to_list()) for name in others if table[name].dtype in kinds}
     numbers |= {name: said for name, said in texts.items() if name in (known or ()) or are_marks(said)}
-    series = by_series(ids, _times(table, names.time), _numbers(table, names.target), numbers)
-    empty = next((rows.name for rows in series if not rows.values), None)
-    if empty is not None:
-        raise InvalidValueError(f"{empty!r} has no value at all; leave it out")
-    newest = newest_time(series)
-    series, doubts = (series, ()) if keep_unusual else without_unusual(series)
-    step = common_step(series)
-    require_one_step(series, step)
-    if known is None:
-        ahead = newest + step * np.arange(1, horizon + 1)
-        known = [name for name in numbers if _is_known(series, name, ahead, newest, name in texts)]
-    used = tuple(name for name in numbers if name in known)
-    panels, shut = open_days(series, lambda rows: _panel(rows, used, step, names.target, horizon))
+    found = to_panels(
+        LongRows(ids, _times(table, names.time), _numbers(table, names.target), numbers),
+        partial(_derived_grid, names.target, horizon),
+        partial(_future_covariates, known, texts),
+        keep_unusual=keep_unusual,
+    )
+    step, used = found.grid.step, tuple(covariate.column for covariate in found.covariates)
     flags = frozenset(name for name in used if is_flag(numbers[name]))
-    notes = [
-        *_notes(series, len(ids), step, used, [name for name in others if name not in used], names.target),
+    notes = (
+        *_notes(found.series, len(ids), step, used, [n for n in others if n not in used], names.target),
         *(counted(name) for name in used if name in texts),
-        *shut,
-        *doubts,
-    ]
-    return SeriesTable(panels, step, used, flags, tuple(notes), newest, doubts)
+        *found.closed,
+        *found.doubts,
+    )
+    return SeriesTable(found.panels, step, used, flags, notes, found.newest, found.doubts)
 
 
 def joined(names: Columns, *frames: Any) -> pd.DataFrame:
@@ -151,6 +145,31 @@ def joined(names: Columns, *frames: Any) -> pd.DataFrame:
     return pd.concat(parts).groupby(key, as_index=False).last()
 
 
+def _derived_grid(target: str, horizon: int, series: Sequence[SeriesRows]) -> Grid:
+    """Return the grid with the commonest step. Each series is a member: it needs a value, and that step."""
+    empty = next((rows.name for rows in series if not rows.values), None)
+    if empty is not None:
+        raise InvalidValueError(f"{empty!r} has no value at all; leave it out")
+    step = common_step(series)
+    require_one_step(series, step)
+    return Grid(step, target, horizon=horizon)
+
+
+def _future_covariates(
+    known: Collection[str] | None,
+    texts: Collection[str],
+    series: Sequence[SeriesRows],
+    grid: Grid,
+    newest: np.datetime64,
+) -> list[Covariate]:
+    """Return the columns named in `known`, by default those that can be used; `texts` were read from text."""
+    columns = series[0].columns
+    if known is None:
+        ahead = newest + grid.step * np.arange(1, grid.horizon + 1)
+        known = [name for name in columns if _is_known(series, name, ahead, newest, name in texts)]
+    return [Covariate(name, KNOWN, name, known_ahead=True) for name in columns if name in known]
+
+
 def _is_known(
     series: Sequence[SeriesRows], name: str, ahead: Times, newest: np.datetime64, text: bool
 ) -> bool:
@@ -173,14 +192,6 @@ def _mostly_tells(rows: SeriesRows, name: str, ahead: Times) -> bool:
     times, values = rows.ahead(name)
     wanted = ahead[rows.open_on(ahead)]
     return 2 * int(np.isin(wanted, times[~np.isnan(values)]).sum()) > len(wanted)
-
-
-def _panel(rows: SeriesRows, known: tuple[str, ...], step: int, target: str, horizon: int) -> Panel:
-    modalities: tuple[Modality, ...] = ()
-    if known:
-        values = np.column_stack([rows.columns[name] for name in known])
-        modalities = (Modality(KNOWN, known, rows.times, values, known_ahead=True),)
-    return rows.panel(step, target, "", modalities, horizon)
 
 
 def opened(frame: Any) -> nw.DataFrame[Any]:

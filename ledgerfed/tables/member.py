@@ -1,6 +1,7 @@
 """Reads a member's own rows, from a file or database, as panels that fit its federation's basis.
 
 Rules:
+- the basis fixes the grid and the covariates, with which `tables.panels` makes the panels;
 - a channel of the basis is the column named `modality/channel`, or `channel` alone; it must exist. For
   holidays, the one column whose name means holidays in some language will do;
 - channels that the basis uses at lag 0 are known ahead: their rows after the last value serve forecasts;
@@ -12,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -20,12 +22,12 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.exchange.basis import Basis
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
-from ledgerfed.series.panel import Modality, Panel
+from ledgerfed.series.panel import Panel
 from ledgerfed.tables.holidays import tells_of_holidays
-from ledgerfed.tables.outliers import without_unusual
+from ledgerfed.tables.panels import Covariate, Grid, to_panels
 from ledgerfed.tables.read import read_table
-from ledgerfed.tables.schema import Layout, lay_out, series_of
-from ledgerfed.tables.series_rows import SeriesRows, common_step, newest_time, open_days, step_in_words
+from ledgerfed.tables.schema import Layout, lay_out, long_rows
+from ledgerfed.tables.series_rows import SeriesRows, common_step, step_in_words
 from ledgerfed.tables.table import Table
 
 ROWS_PER_COLUMN: Final = SAMPLES_PER_COLUMN + 1
@@ -93,29 +95,29 @@ def read_member(source: Source, basis: Basis) -> MemberRows:
     channels = _channels(table, basis)
     used = sorted(set(channels.values()))
     layout = lay_out(table, source.target, source.time, source.series, basis.target, used)
-    series = series_of(table, layout, used)
-    _require_step(table, series, basis.period)
-    found = tuple(rows for rows in series if rows.values)
-    if not found:
-        raise InvalidValueError(f"{table.place} has no value in {', '.join(layout.targets)}")
-    newest = newest_time(found)
-    found, doubts = (found, ()) if source.keep_unusual else without_unusual(found)
-    panels, shut = open_days(
-        found,
-        lambda rows: rows.panel(basis.period, basis.target, basis.unit, _modalities(rows, channels, basis)),
+    known = {term.modality for term in basis.channels if term.lag == 0}
+    covariates = [
+        Covariate(column, modality, channel, known_ahead=modality in known)
+        for (modality, channel), column in channels.items()
+    ]
+    found = to_panels(
+        long_rows(table, layout, used),
+        partial(_federations_grid, table, layout, basis),
+        lambda *_: covariates,
+        keep_unusual=source.keep_unusual,
     )
     notes = (
-        usage(table, layout, used, series, "which the federation does not use"),
+        usage(table, layout, used, found.as_read, "which the federation does not use"),
         *_taken_for(table, layout, channels, basis),
-        *(f"{rows.name!r} is left out: it has no value" for rows in series if not rows.values),
-        *shut,
-        *doubts,
-        *_unknown_ahead(found, channels, basis, layout.targets[0]),
+        *(f"{rows.name!r} is left out: it has no value" for rows in found.as_read if not rows.values),
+        *found.closed,
+        *found.doubts,
+        *_unknown_ahead(found.series, channels, basis, layout.targets[0]),
         *table.notes,
         *table.notes_on((*layout.columns, *used)),
     )
-    by_name = {rows.name: rows for rows in found}
-    return MemberRows(panels, notes, layout.series, layout.time, doubts, newest, by_name)
+    by_name = {rows.name: rows for rows in found.series}
+    return MemberRows(found.panels, notes, layout.series, layout.time, found.doubts, found.newest, by_name)
 
 
 def values_to_train(basis: Basis) -> int:
@@ -134,6 +136,12 @@ def usage(table: Table, layout: Layout, others: Sequence[str], series: Sequence[
     names = [rows.name for rows in series]
     shown = ", ".join(names[:_SHOWN]) + (", …" if len(names) > _SHOWN else "")
     return line + (f"; {len(names)} series: {shown}" if len(names) > 1 else "")
+
+
+def require_a_value(table: Table, layout: Layout, series: Sequence[SeriesRows]) -> None:
+    """Raise InvalidValueError if no series of the table has a value."""
+    if not any(rows.values for rows in series):
+        raise InvalidValueError(f"{table.place} has no value in {', '.join(layout.targets)}")
 
 
 def _channels(table: Table, basis: Basis) -> dict[Channel, str]:
@@ -165,6 +173,13 @@ def _holidays(table: Table, channel: str) -> str | None:
     return likely[0] if tells_of_holidays(channel) and len(likely) == 1 else None
 
 
+def _federations_grid(table: Table, layout: Layout, basis: Basis, series: Sequence[SeriesRows]) -> Grid:
+    """Return the grid of the basis, if the series fit it; one with a value is enough."""
+    _require_step(table, series, basis.period)
+    require_a_value(table, layout, series)
+    return Grid(basis.period, basis.target, basis.unit)
+
+
 def _require_step(table: Table, series: Sequence[SeriesRows], period: int) -> None:
     """Raise InvalidValueError unless the rows are on the federation's grid, some of them adjacent."""
     gaps = {int(gap) for rows in series for gap in np.diff(rows.times).astype(np.int64)}
@@ -175,23 +190,6 @@ def _require_step(table: Table, series: Sequence[SeriesRows], period: int) -> No
     raise InvalidValueError(
         f"{table.place} has a row every {step_in_words(step)}, the federation one every "
         f"{step_in_words(period)}; {remedy}"
-    )
-
-
-def _modalities(rows: SeriesRows, channels: Mapping[Channel, str], basis: Basis) -> tuple[Modality, ...]:
-    known = {term.modality for term in basis.channels if term.lag == 0}
-    by_modality: dict[str, dict[str, str]] = {}
-    for (modality, channel), column in channels.items():
-        by_modality.setdefault(modality, {})[channel] = column
-    return tuple(
-        Modality(
-            name,
-            tuple(held),
-            rows.times,
-            np.column_stack([rows.columns[column] for column in held.values()]),
-            name in known,
-        )
-        for name, held in by_modality.items()
     )
 
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 import numpy as np
@@ -17,10 +18,10 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Floats, usual_size
 from ledgerfed.series.panel import Panel
 from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
-from ledgerfed.tables.member import MemberRows, Source, usage
-from ledgerfed.tables.outliers import without_unusual
+from ledgerfed.tables.member import MemberRows, Source, require_a_value, usage
+from ledgerfed.tables.panels import Grid, to_panels
 from ledgerfed.tables.read import read_table
-from ledgerfed.tables.schema import Layout, lay_out, series_of
+from ledgerfed.tables.schema import Layout, lay_out, long_rows
 from ledgerfed.tables.series_rows import SeriesRows, common_step, step_in_words
 from ledgerfed.tables.table import Kind, Table
 
@@ -35,8 +36,8 @@ class Survey:
     `step` is in seconds, `rows` the usual number of values of a series, `series` their names. `known` are
     columns with values for most rows after the target's last one, `flags` those of them with only 0 and 1.
     `magnitude` is the power of ten of an ordinary value: 1 for values around 40.
-    `notes` say all this in sentences. `panels` are the series on their grid, with the target alone.
-    `named_in` is the column with the series' names, None if there is none.
+    `notes` say all this in sentences. `panels` are the series on their grid, with the target alone and
+    with the zeros on closed days. `named_in` is the column with the series' names, None if there is none.
     """
 
     target: str
@@ -64,11 +65,14 @@ def survey(source: Source) -> Survey:
     others = [n for n in table.of(Kind.NUMBER) if n in free and not (free[n].doubt or free[n].empty)]
     texts = [n for n in table.of(Kind.TEXT) if n in free]
     others += [name for name in texts if are_marks(marks(table.columns[name].cells))]
-    series = tuple(rows for rows in series_of(table, layout, others) if rows.values)
-    if not series:
-        raise InvalidValueError(f"{table.place} has no value in {', '.join(layout.targets)}")
-    series, doubts = (series, ()) if source.keep_unusual else without_unusual(series)
-    step = common_step(series)
+    found = to_panels(
+        long_rows(table, layout, others),
+        partial(_proposed_grid, table, layout),
+        lambda *_: (),
+        keep_unusual=source.keep_unusual,
+        keep_closed=True,
+    )
+    series, step = found.series, found.grid.step
     known = tuple(name for name in others if _is_known(name, series, name in texts))
     return Survey(
         layout.target,
@@ -78,8 +82,8 @@ def survey(source: Source) -> Survey:
         known,
         tuple(name for name in known if is_flag(np.concatenate([rows.columns[name] for rows in series]))),
         int(np.floor(np.log10(_ordinary([rows.target for rows in series])))),
-        (*_notes(table, layout, series, step, known), *doubts),
-        tuple(rows.panel(step, layout.target, "", ()) for rows in series),
+        (*_notes(table, layout, series, step, known), *found.doubts),
+        found.panels,
         layout.series,
     )
 
@@ -97,6 +101,12 @@ def require_magnitude(rows: MemberRows, founders: int) -> None:
         f"ordinary values of {target!r} are around {about:,g} here, and from {least:,g} to {10 * least:,g} "
         "at the founder; bring them to the same unit, or confirm that they are right"
     )
+
+
+def _proposed_grid(table: Table, layout: Layout, series: Sequence[SeriesRows]) -> Grid:
+    """Return the grid with the commonest step of the series that have a value."""
+    require_a_value(table, layout, series)
+    return Grid(common_step([rows for rows in series if rows.values]), layout.target)
 
 
 def _ordinary(targets: Sequence[Floats]) -> float:

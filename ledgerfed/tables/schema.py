@@ -19,7 +19,7 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Times
 from ledgerfed.tables.holidays import is_flag, marks, tells_of_holidays
-from ledgerfed.tables.series_rows import SeriesRows, by_series
+from ledgerfed.tables.series_rows import LongRows, SeriesRows, by_series
 from ledgerfed.tables.table import Kind, Table
 
 EACH_COLUMN: Final = "columns"
@@ -104,6 +104,15 @@ def series_of(table: Table, layout: Layout, columns: Sequence[str] = ()) -> tupl
     Raises:
         InvalidValueError: a column is in doubt, or a series has two rows for one time.
     """
+    return by_series(*long_rows(table, layout, columns))
+
+
+def long_rows(table: Table, layout: Layout, columns: Sequence[str]) -> LongRows:
+    """Return a table in long format, with the requested other `columns` as numbers.
+
+    Raises:
+        InvalidValueError: a column is in doubt.
+    """
     times = table.values(layout.time, Kind.TIME)
     others = {
         name: marks(column.cells)
@@ -114,10 +123,10 @@ def series_of(table: Table, layout: Layout, columns: Sequence[str] = ()) -> tupl
     }
     targets = np.concatenate([table.values(name, Kind.NUMBER) for name in layout.targets])
     if layout.series is not None:
-        return by_series(table.names(layout.series), times, targets, others)
+        return LongRows(table.names(layout.series), times, targets, others)
     names = layout.targets if layout.each_column else [table.name]
     others = {name: np.tile(values, len(names)) for name, values in others.items()}
-    return by_series(np.repeat(names, len(table)).tolist(), np.tile(times, len(names)), targets, others)
+    return LongRows(np.repeat(names, len(table)).tolist(), np.tile(times, len(names)), targets, others)
 
 
 def holds_several(table: Table, time: str) -> bool:

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -25,6 +25,15 @@ MAX_ROWS: Final = 1 << 20
 _OPEN_WEEKS: Final = 8
 _SHORTEST_MONTH: Final = 28 * 86_400
 _UNITS: Final = ((604_800, "week"), (86_400, "day"), (3_600, "hour"), (60, "minute"), (1, "second"))
+
+
+class LongRows(NamedTuple):
+    """A table in long format: for each row the series' name, the time, the target, other columns."""
+
+    names: Sequence[str]
+    times: Times
+    target: Floats
+    columns: Mapping[str, Floats]
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -1,4 +1,4 @@
-"""Reads series for a simulation from one file with several series, or from one file each.
+"""Reads a simulation's files into one data frame: one file with several series, or one file for each.
 
 Rules:
 - `tables.read` reads a file and `tables.schema` finds which column is which;
