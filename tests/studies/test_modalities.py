@@ -86,7 +86,7 @@ def test_the_program_prints_a_table_or_all_figures_as_json(
     assert json.loads(capsys.readouterr().out)["dryer-power"] == dryer["dryer-power"]
 
 
-RECORD = Path(__file__).parents[2] / "docs" / "adr" / "0016-missing-modalities.md"
+RECORD = Path(__file__).parents[2] / "studies" / "modalities" / "README.md"
 CASES_BY_TITLE = {
     "dryer power": "dryer-power",
     "dryer temperature": "dryer-temperature",

@@ -19,7 +19,7 @@ from studies.personal.study import (
     study_nodes,
 )
 
-RECORD = Path(__file__).parents[2] / "docs/adr/0017-personal-forecasters.md"
+RECORD = Path(__file__).parents[2] / "studies/personal/README.md"
 
 
 @pytest.fixture(scope="module")
