@@ -37,7 +37,7 @@ ENVIRONMENT: Final = """
 | `LEDGERFED_DATABASE_URL` | where `ledgerfed serve` keeps its index, such as `postgresql://user@host/name` |
 | `LEDGERFED_FEDERATION` | serve this federation only: chain id, a colon, the contract's address |
 | `LEDGERFED_FINALITY` | which blocks count as final: a number of blocks, `safe` or `finalized` |
-| `LEDGERFED_MODEL` | a file with a model of your own that takes part in forecasts ([how](tasks.md)) |
+| `LEDGERFED_MODEL` | a file with a model of your own that takes part in forecasts ([how](models.md#a-model-of-your-own)) |
 | `LEDGERFED_ORIGINS` | sites whose scripts may read the API in a browser, with commas between them |
 | `LEDGERFED_PRETRAINED` | the weights of the pretrained model; empty: forecast without it |
 """
