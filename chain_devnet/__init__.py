@@ -3,7 +3,7 @@
 Embed it with `DevnetServer`, or run it with `python -m chain_devnet`.
 
 Importing it sets the environment variable ECC_BACKEND_CLASS, unless that is set already. It lets eth-keys,
-which signs and recovers for py-evm and eth-account, use libsecp256k1 (docs/adr/0022-signing-library.md).
+which signs and recovers for py-evm and eth-account, use libsecp256k1 (docs/architecture.md).
 """
 
 import os

@@ -1,7 +1,7 @@
 """Solves a positive definite system, rounded half to even: floats propose the result, integers prove it.
 
 The result is *defined* as the exact solution rounded once (docs/adr/0001), so every method gives the same
-integers. With 128 columns this one is some 400 times as fast as rational elimination (docs/adr/0041):
+integers. With 128 columns this one is some 400 times as fast as rational elimination:
 - floats propose the next bits of the solution, integers compute the exact remainder of the right side, and so
   on (iterative refinement; in whole numbers: Wan, J. Symbolic Computation 41, 2006);
 - with no eigenvalue below `least`, the error of the solution is at most |remainder| / least. Once all numbers

@@ -11,7 +11,7 @@ Rules; an honest update has R'R = X'X / s2 and R'z = X'y / s2 of n rows:
   and by twice that for the variance itself. So R cannot be changed at will, and z must agree with R (the
   equations of Yule 1927 and Walker 1931); a rotated, scaled or exchanged z is refused.
 
-An attacker who invents a whole series and trains on it passes. On a basis without lags (`ahead`, ADR 40) only
+An attacker who invents a whole series and trains on it passes. On a basis without lags (`ahead`) only
 the first two rules apply.
 """
 

@@ -2,7 +2,7 @@
 
 `decide.py` multiplies them with the share that `regret.py` leaves. Rules:
 - each update votes on the centre and on the medians with its author's influence: newcomers have none, and
-  gain it over several rounds (threats N13, N14; docs/adr/0030). Under rules 1 all who have any vote alike;
+  gain it over several rounds (threats N13, N14; docs/adr/0019). Under rules 1 all who have any vote alike;
 - if fewer than `min_updates` updates have influence, all get at least LEAST: an aborted round changes no
   reputation, so a federation whose members all lost their influence could not recover;
 - V7 an update is an outlier when its whitened distance from the centre exceeds `outlier_factor` times the

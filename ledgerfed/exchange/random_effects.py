@@ -5,7 +5,7 @@ member's coefficients tell the shared ones with the precision (Λ⁻¹ + T)⁻¹
 difference as its distance from the base model, which is 1 per coefficient if there is only noise, and divides
 its information by that distance (Birge 1932, Physical Review 40; random effects: DerSimonian and Laird 1986,
 Controlled Clinical Trials 7). So a long history does not become an outlier through small differences (gate
-V7), and members that do not differ keep the precision of all their rows. ADR 26.
+V7), and members that do not differ keep the precision of all their rows.
 
 Information adds exactly: the sums of RᵀR and of Rᵀz over the series are the statistics of all their rows,
 each weighted by the noise of its own series.

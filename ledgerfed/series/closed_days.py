@@ -9,7 +9,7 @@ Rules:
 - a zero on such a day counts as no value: many tables have one there;
 - a model of days sees the last open day in its place; one that is trained does on weekdays alone;
 - what a member sends has rows for closed weekdays, too, with that value. Without them a strong weekly pattern
-  makes its lags disagree about each other, and gate V5 would take an honest shop for a liar (ADR 39).
+  makes its lags disagree about each other, and gate V5 would take an honest shop for a liar.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Federations that seal their leaves as calldata (docs/adr/0009)."""
+"""Federations that seal their leaves as calldata (docs/protocol.md)."""
 
 import pytest
 from deployed_ledger import FIRST_STATE, NOW, deploy
