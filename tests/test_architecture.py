@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tomllib
 from collections.abc import Iterator
+from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
 import pytest
@@ -229,3 +230,56 @@ def test_every_package_has_its_layer():
     present = {path.parent.name for path in (ROOT / "ledgerfed").glob("*/__init__.py")}
     present |= {path.stem for path in (ROOT / "ledgerfed").glob("*.py")} - {"__init__", "__main__"}
     assert present <= listed
+
+
+def test_tests_of_the_product_import_nothing_from_the_studies():
+    """tests/compat may still run a study, through a released command."""
+    found = [
+        f"{path.relative_to(ROOT)}:{node.lineno}: {module}"
+        for path in (ROOT / "tests").rglob("*.py")
+        if not path.is_relative_to(ROOT / "tests" / "studies") and "studies" in path.read_text("utf-8")
+        for node in ast.walk(ast.parse(path.read_text("utf-8")))
+        for module in modules_of(node)
+        if module.split(".")[0] == "studies"
+    ]
+    assert found == []
+
+
+def import_cycle(sources: dict[str, str]) -> list[str]:
+    """Return a cycle among modules, given by name and source; imports for types and in functions count.
+
+    What a package's `__init__` imports from its own modules does not.
+    """
+    graph = {}
+    for name, source in sources.items():
+        found = set()
+        for node in ast.walk(ast.parse(source)):
+            if isinstance(node, ast.ImportFrom):
+                below = (f"{node.module}.{alias.name}" for alias in node.names)
+                found |= {module if module in sources else node.module for module in below}
+            else:
+                found |= set(modules_of(node))
+        graph[name] = sorted(m for m in found & sources.keys() if not m.startswith(f"{name}."))
+    try:
+        TopologicalSorter(graph).prepare()
+    except CycleError as error:
+        return error.args[1]
+    return []
+
+
+def test_no_modules_import_each_other_in_a_cycle():
+    paths = (path.relative_to(ROOT) for path in (ROOT / "ledgerfed").rglob("*.py"))
+    sources = {
+        ".".join(path.with_suffix("").parts).removesuffix(".__init__"): (ROOT / path).read_text("utf-8")
+        for path in paths
+        if path.parts[1] != "compat"
+    }
+    assert import_cycle(sources) == []
+
+
+@pytest.mark.parametrize(
+    "back",
+    ["import p.a", "from p import a", "if TYPE_CHECKING:\n    from p.a import A", "def f():\n    import p.a"],
+)
+def test_the_check_finds_a_cycle(back):
+    assert set(import_cycle({"p": "", "p.a": "from p.b import B", "p.b": back})) == {"p.a", "p.b"}

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import hashlib
 import subprocess
 import sys
 from functools import cache
@@ -8,10 +9,8 @@ import numpy as np
 import pytest
 
 from ledgerfed.datasets.episodes import EPISODE, LONGEST_LAG, episodes
-from ledgerfed.datasets.health import STAYS, TARGET, VARIABLES, load_health_patients, load_health_wards
+from ledgerfed.datasets.health import FILE, STAYS, TARGET, VARIABLES, load_health_patients, load_health_wards
 from ledgerfed.series import Panel, align
-from studies.sources.physionet import PHYSIONET, PLAUSIBLE
-from studies.sources.shipped import digest, read_arrays
 
 
 @cache
@@ -157,13 +156,6 @@ def test_pressures_that_contradict_each_other_are_left_as_they_are() -> None:
     assert np.nanmax(readings("K")) == 9.8
 
 
-def test_no_reading_is_outside_what_a_living_adult_has() -> None:
-    for name, (low, high) in PLAUSIBLE.items():
-        values = readings(name)[~np.isnan(readings(name))]
-        assert low <= values.min()
-        assert values.max() <= high
-
-
 def test_six_patients_are_a_ward_and_every_patient_is_in_one() -> None:
     wards = load_health_wards()
     assert [w.name for w in wards] == [f"ward-{i}" for i in range(27)]
@@ -210,9 +202,10 @@ def test_what_is_left_over_joins_the_last_ward(size: int, wards: int, last: int)
     assert all(len(episodes(panel)) == size for panel in panels[:-1])
 
 
-def test_the_shipped_arrays_are_those_that_the_script_derived() -> None:
-    assert digest(read_arrays(PHYSIONET)) == PHYSIONET.sha256
-    assert PHYSIONET.path.stat().st_size < 200_000
+def test_the_shipped_file_is_the_one_that_was_derived() -> None:
+    pinned = "e3f5ee0b3953d50bb11fca2d2631d8697a26b64d897c2034c30ab974003014c9"
+    assert hashlib.sha256(FILE.read_bytes()).hexdigest() == pinned
+    assert FILE.stat().st_size < 200_000
 
 
 @pytest.mark.integration

@@ -1,13 +1,13 @@
 from __future__ import annotations
 
+import hashlib
+
 import numpy as np
 import pytest
 
 from ledgerfed.datasets.episodes import EPISODE, LONGEST_LAG, episodes
-from ledgerfed.datasets.industry import TAGS, load_industry
+from ledgerfed.datasets.industry import FILE, TAGS, load_industry
 from ledgerfed.series import align
-from studies.sources.dryer import DRYER
-from studies.sources.shipped import digest, read_arrays
 
 
 def column(target: str) -> list[np.ndarray]:
@@ -20,7 +20,8 @@ def test_twelve_panels_hold_six_consecutive_batches_each_the_last_five() -> None
     assert [p.name for p in panels] == [f"dryer-{i}" for i in range(12)]
     assert [len(episodes(p)) for p in panels] == [6] * 11 + [5]
     lengths = [len(w) for p in panels for w in episodes(p)]
-    assert lengths == read_arrays(DRYER)["lengths"].tolist()
+    with np.load(FILE) as arrays:
+        assert lengths == arrays["lengths"].tolist()
     assert (min(lengths), max(lengths), sum(lengths)) == (89, 201, 9_220)
     for panel in panels:
         assert (panel.period, panel.target_name, panel.unit) == (60, "AgitatorPower", "unstated")
@@ -86,6 +87,7 @@ def test_every_batch_heats_the_dryer_and_fills_the_tank() -> None:
     assert [batch for batch, values in enumerate(tank, 1) if values[0] != 0] == [27, 60, 71]
 
 
-def test_the_shipped_arrays_are_those_that_the_script_derived() -> None:
-    assert digest(read_arrays(DRYER)) == DRYER.sha256
-    assert DRYER.path.stat().st_size < 300_000
+def test_the_shipped_file_is_the_one_that_was_derived() -> None:
+    pinned = "85e37ba49aa8bd95c351a42cfc77cdbe6e9877d0e894a9c5a50a93e3eef35dfb"
+    assert hashlib.sha256(FILE.read_bytes()).hexdigest() == pinned
+    assert FILE.stat().st_size < 300_000

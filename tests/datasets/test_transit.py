@@ -1,14 +1,13 @@
 from __future__ import annotations
 
+import hashlib
 import subprocess
 import sys
 
 import numpy as np
 import pytest
 
-from ledgerfed.datasets.transit import GAMES, STATIONS, WEATHER, load_transit
-from studies.sources.chicago import CHICAGO
-from studies.sources.shipped import digest, read_arrays
+from ledgerfed.datasets.transit import FILE, GAMES, STATIONS, WEATHER, load_transit
 
 
 def riders(station: str, day: str) -> float:
@@ -51,8 +50,9 @@ def test_weekends_are_quieter_than_weekdays_at_every_station() -> None:
         assert panel.target[weekday == 6].mean() < panel.target[weekday == 2].mean()
 
 
-def test_the_shipped_arrays_are_those_that_the_script_derived() -> None:
-    assert digest(read_arrays(CHICAGO)) == CHICAGO.sha256
+def test_the_shipped_file_is_the_one_that_was_derived() -> None:
+    pinned = "51a7d45302e0c387d44694d948236cc0103128a73438ec8d87c2654d8c7aa408"
+    assert hashlib.sha256(FILE.read_bytes()).hexdigest() == pinned
 
 
 @pytest.mark.integration

@@ -6,6 +6,7 @@ from functools import lru_cache
 from itertools import permutations
 
 import pytest
+from support.dry_runs import dry_rounds
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.evaluation.demo import (
@@ -23,8 +24,6 @@ from ledgerfed.protocol.manifest import Reason
 from ledgerfed.series import align
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
-from studies.gate_limits import calibrate, report
-from studies.hostile import dry_rounds
 
 PAIRS = list(permutations(range(NODES), 2))
 WILD = {Reason.OUTLIER, Reason.UNSTABLE, Reason.INCONSISTENT_INFORMATION}
@@ -153,11 +152,3 @@ def test_the_seed_decides_who_is_hostile_and_which_keys_they_hold() -> None:
     hostile = {tuple(i for i, m in enumerate(demo_members(seed)) if m.attack) for seed in range(8)}
     assert len(hostile) > 1
     assert demo_members(1)[0].signer.address != demo_members(2)[0].signer.address
-
-
-@pytest.mark.integration
-def test_calibration_touches_no_row_of_the_demonstration_and_finds_honest_nodes_within_the_limits() -> None:
-    findings = calibrate(TRANSIT, trials=2)
-    honest = {reason for who, reason in findings.verdicts if who == "honest"}
-    assert honest == {"admitted"}
-    assert "V8 score, lowest" in report(findings)

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import numpy as np
 import pytest
+from support.dry_runs import dry_rounds
 
 from ledgerfed.consensus.regret import share
 from ledgerfed.datasets.transit import load_transit
@@ -14,8 +16,6 @@ from ledgerfed.models import load_family
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.score import ONE
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
-from studies.cases.metrics import rmse_ratio, seasonal_naive
-from studies.hostile import dry_rounds
 
 NODES = 5
 LATE = 2
@@ -66,5 +66,5 @@ def test_models_that_no_basis_can_hold_take_part_and_the_shared_model_beats_naiv
     theta = model_to_theta(outcomes[-1].model)
     for prepared in series:
         X, y = prepared.holdout.sample()
-        naive = seasonal_naive(prepared.holdout.y)[prepared.holdout.rows]
-        assert rmse_ratio(y, X @ theta, naive) < 0.9
+        naive = np.append(np.full(7, np.nan), prepared.holdout.y[:-7])[prepared.holdout.rows]
+        assert np.linalg.norm(y - X @ theta) < 0.9 * np.linalg.norm(y - naive)

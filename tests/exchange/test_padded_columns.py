@@ -14,7 +14,6 @@ from ledgerfed.exchange.design import HELD_BOUND
 from ledgerfed.exchange.information import RIDGE
 from ledgerfed.series import Panel, Window, align, standardisation
 from ledgerfed.series.panel import Modality
-from studies.cases.scenarios import at_horizon
 
 HOUR = 3600
 ROWS = 48
@@ -141,7 +140,8 @@ def test_a_row_at_a_horizon_knows_nothing_of_the_steps_before_it(
     seed: int, t: int, steps: int, hold: int
 ) -> None:
     target, readings = sparse(seed)
-    basis = at_horizon(replace(BASIS, hold=hold), steps)
+    channels = tuple(replace(term, lag=term.lag + steps - 1) if term.lag else term for term in BASIS.channels)
+    basis = replace(BASIS, hold=hold, lags=tuple(lag + steps - 1 for lag in BASIS.lags), channels=channels)
     one = made(panel(target, readings), basis, Window(0, 4)).X[t]
     target[t - steps + 1 :] += 5
     readings[t - steps + 1 :] = 3.0

@@ -8,7 +8,6 @@ from hypothesis import strategies as st
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Information, dequantise, information, noise_about, quantise
 from ledgerfed.forecasting.personalisation import KAPPA, KAPPAS, Shrinkage, shrinkage
-from studies.cases.fusion import fuse, personal
 
 IDS = {"schema": b"\x01" * 32, "base_model": b"\x02" * 32, "family": b"\x03" * 4}
 Sample = tuple[np.ndarray, np.ndarray]
@@ -27,12 +26,18 @@ def nodes(
     return made
 
 
+def pooled(infos: list[Information]) -> tuple[np.ndarray, np.ndarray]:
+    """The least-squares coefficients of all members' information, and their precision."""
+    R, z = np.vstack([info.R for info in infos]), np.concatenate([info.z for info in infos])
+    return np.linalg.lstsq(R, z)[0], R.T @ R
+
+
 def federation(samples: list[Sample]) -> tuple[list[Information], np.ndarray, np.ndarray]:
     """Messages, global coefficients and mean precision after a second round, noise about the global model."""
     infos = [information(X, y, y, 1.0) for X, y in samples]
-    theta, _ = fuse(infos, [1.0] * len(infos))
+    theta, _ = pooled(infos)
     infos = [information(X, y, y, 1.0, noise_about(X, y, theta)) for X, y in samples]
-    theta, precision = fuse(infos, [1.0] * len(infos))
+    theta, precision = pooled(infos)
     return infos, theta, precision / len(infos)
 
 
@@ -60,9 +65,9 @@ def test_every_strength_on_the_path_solves_the_normal_equations() -> None:
     infos, theta, mean = federation(nodes(2, apart=0.3))
     path = shrinkage(infos[0], theta, mean).thetas()
     for kappa, found in zip(KAPPAS, path, strict=True):
-        np.testing.assert_allclose(
-            found, personal(infos[0], theta, mean, float(kappa)), rtol=1e-8, atol=1e-10
-        )
+        prior = kappa * mean
+        expected = np.linalg.solve(infos[0].precision() + prior, infos[0].eta() + prior @ theta)
+        np.testing.assert_allclose(found, expected, rtol=1e-8, atol=1e-10)
 
 
 def test_nodes_that_agree_give_evidence_for_a_stronger_prior_than_nodes_that_differ() -> None:

@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+from support.dry_runs import dry_rounds
 
 from ledgerfed.exchange.features import FARTHEST, shared_columns
 from ledgerfed.membership.defaults import configuration
@@ -9,7 +10,6 @@ from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import DAY, WEEK
 from ledgerfed.training.local import prepare_and_fit
-from studies.hostile import dry_rounds
 
 
 @pytest.mark.parametrize("members", [4, 7, 40, 1000])

@@ -1,17 +1,16 @@
-"""ARIMA: conditional least squares and exact likelihood against statsmodels, prediction, and the families."""
+"""ARIMA: exact likelihood against statsmodels, prediction, and the families."""
 
 from __future__ import annotations
 
 import subprocess
 import sys
-from collections.abc import Callable
-from itertools import pairwise
 
 import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from scipy.signal import lfilter
+from support.stable_models import simulated, step_down
 
 from ledgerfed.errors import FitError
 from ledgerfed.exchange import Basis, Design, design
@@ -23,17 +22,9 @@ from ledgerfed.models.orders import Order
 from ledgerfed.models.runs import runs_of
 from ledgerfed.series import Panel, Split, align, standardisation
 from ledgerfed.series.split import Window
-from studies.exchange.css import BOUND, fit_arima, fit_arma
-from studies.exchange.linear_prediction import step_down
 
 HOUR = 3_600
 FAMILIES = (MA(), ARMA(), ARIMA())
-WELL_APART = (((1.2, -0.5), (0.4,)), ((0.8,), (-0.3,)), ((), (0.7, 0.3)), ((-0.5, 0.3, 0.2), ()))
-
-
-def simulated(T: int, ar: tuple[float, ...], ma: tuple[float, ...], seed: int = 0) -> np.ndarray:
-    noise = np.random.default_rng(seed).normal(size=T + 500)
-    return np.asarray(lfilter([1.0, *ma], [1.0, *(-a for a in ar)], noise))[500:]
 
 
 def hourly(y: np.ndarray, lags: tuple[int, ...] = (1, 2), hold: int = 0) -> Design:
@@ -41,22 +32,6 @@ def hourly(y: np.ndarray, lags: tuple[int, ...] = (1, 2), hold: int = 0) -> Desi
     times = np.datetime64("2024-01-01", "s") + np.arange(len(y)) * np.timedelta64(HOUR, "s")
     panel = align(Panel("p", HOUR, times, y, "y", "1"))
     return design(panel, Basis("y", "1", HOUR, lags, hold=hold), standardisation(panel, Window(0, len(y))))
-
-
-@pytest.mark.integration
-@pytest.mark.parametrize(("ar", "ma"), WELL_APART)
-def test_conditional_least_squares_is_within_a_fifth_of_a_standard_error_of_exact_likelihood(
-    ar: tuple[float, ...], ma: tuple[float, ...]
-) -> None:
-    """Both lie O(1/T) apart, a standard error is O(1/√T): at T = 1,000 the ratio is a few hundredths."""
-    from statsmodels.tsa.arima import model as oracles
-
-    y = 3.0 + simulated(1_000, ar, ma)
-    own = fit_arma(y, len(ar), len(ma))
-    oracle = oracles.ARIMA(y, order=(len(ar), 0, len(ma))).fit()
-    estimates = np.array([own.mean, *own.ar, *own.ma, own.s2])
-    assert (np.abs(estimates - oracle.params) / oracle.bse).max() < 0.2
-    assert oracle.llf - oracle.model.loglike(estimates) < 0.05
 
 
 @pytest.mark.integration
@@ -137,33 +112,7 @@ def test_the_gradient_of_the_likelihood_is_its_slope(order: Order, share: float)
 def test_a_small_series_is_weighed_whole() -> None:
     """Conditional least squares of 29 hours gives its first rows away; the likelihood does not."""
     y = simulated(29, (0.7,), ())
-    assert fit_arma(y, 3, 0).rows == 26
     assert fit_likelihood(y, Order(3)).rows == 29
-
-
-def test_conditional_sums_of_squares_run_by_run() -> None:
-    y = 2.0 + simulated(400, (0.6,), (0.4,))
-    y[[100, 101, 250]] = np.nan
-    own = fit_arma(y, 1, 1)
-    phi, theta, total, rows = own.ar[0], own.ma[0], 0.0, 0
-    for run in (y[:100], y[102:250], y[251:]):
-        e = 0.0
-        for before, value in pairwise(run):
-            e = (value - own.mean) - phi * (before - own.mean) - theta * e
-            total, rows = total + e * e, rows + 1
-    assert (own.rows, own.runs) == (rows, 3)
-    assert own.s2 == pytest.approx(total / rows, rel=1e-9)
-    for change in (-1e-3, 1e-3):
-        assert _conditional(y, own.mean, phi + change, theta) > total
-        assert _conditional(y, own.mean, phi, theta + change) > total
-
-
-def _conditional(y: np.ndarray, mean: float, phi: float, theta: float) -> float:
-    total = 0.0
-    for run in (y[:100], y[102:250], y[251:]):
-        w = run - mean
-        total += float((lfilter([1.0], [1.0, theta], w[1:] - phi * w[:-1]) ** 2).sum())
-    return total
 
 
 @pytest.mark.integration
@@ -174,16 +123,13 @@ def _conditional(y: np.ndarray, mean: float, phi: float, theta: float) -> float:
     p=st.integers(0, 3),
     q=st.integers(0, 3),
     d=st.integers(0, 1),
-    kind=st.sampled_from([fit_arima, fit_likelihood]),
 )
-def test_a_fit_is_stationary_and_invertible_or_an_error(
-    seed: int, T: int, p: int, q: int, d: int, kind: object
-) -> None:
+def test_a_fit_is_stationary_and_invertible_or_an_error(seed: int, T: int, p: int, q: int, d: int) -> None:
     rng = np.random.default_rng(seed)
     y = np.cumsum(rng.normal(size=T)) if seed % 2 else rng.standard_t(3, size=T)
     y[rng.random(T) < 0.03] = np.nan
     try:
-        own = kind(y, Order(p, d, q))
+        own = fit_likelihood(y, Order(p, d, q))
     except FitError:
         return
     assert np.abs(step_down(own.ar)).max(initial=0) < 1
@@ -222,36 +168,23 @@ def _factor(coefficients: list[float], season: int, sign: float) -> np.ndarray:
     return polynomial
 
 
-@pytest.mark.parametrize("fit", [fit_arima, fit_likelihood])
-def test_what_cannot_be_fitted_says_why(fit: object) -> None:
+def test_what_cannot_be_fitted_says_why() -> None:
     with pytest.raises(FitError, match="needs 16 values behind each other, found 12"):
-        fit(np.arange(12.0), Order(0, 0, 1))
+        fit_likelihood(np.arange(12.0), Order(0, 0, 1))
     with pytest.raises(FitError, match="leaves no noise"):
-        fit(np.full(60, 3.0), Order(0, 1, 1))
+        fit_likelihood(np.full(60, 3.0), Order(0, 1, 1))
 
 
-@pytest.mark.parametrize(
-    ("module", "fit"),
-    [("studies.exchange.css", fit_arima), ("ledgerfed.models.arma_likelihood", fit_likelihood)],
-)
-def test_a_search_that_does_not_converge_is_a_fit_error(
-    module: str, fit: Callable[..., object], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(f"{module}.ITERATIONS", 1)
+def test_a_search_that_does_not_converge_is_a_fit_error(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("ledgerfed.models.arma_likelihood.ITERATIONS", 1)
     with pytest.raises(FitError, match="did not converge in 1 steps"):
-        fit(simulated(200, (0.5,), (0.8,)), Order(1, 0, 1))
+        fit_likelihood(simulated(200, (0.5,), (0.8,)), Order(1, 0, 1))
 
 
 def test_a_search_that_stops_short_of_the_maximum_is_a_fit_error(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("ledgerfed.models.arma_likelihood._HALVINGS", 0)
     with pytest.raises(FitError, match=r"stopped where .* of likelihood a row was still to gain"):
         fit_likelihood(simulated(200, (0.5,), (0.8,)), Order(1, 0, 1))
-
-
-def test_a_difference_undone_stops_at_the_bound() -> None:
-    noise = np.random.default_rng(0).normal(size=(20, 80))
-    found = [fit_arma(np.diff(row), 0, 1).ma[0] for row in noise]
-    assert min(found) == -BOUND
 
 
 @pytest.mark.parametrize("family", FAMILIES, ids=lambda f: f.name)

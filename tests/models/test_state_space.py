@@ -11,6 +11,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from support.single_series import HOURS, daily, explained, hourly
+from support.stable_models import step_down
 
 from ledgerfed.errors import FitError
 from ledgerfed.exchange import Design
@@ -21,7 +22,6 @@ from ledgerfed.models.linear_state_space import LinearStateSpace
 from ledgerfed.models.state_space import on_grid, restarts, stretch
 from ledgerfed.models.structural import Components, Structural
 from ledgerfed.series import Split
-from studies.exchange.linear_prediction import step_down
 
 pytestmark = pytest.mark.integration  # statsmodels takes seconds for a fit
 

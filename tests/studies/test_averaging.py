@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import numpy as np
-from support.small_case import BASIS, case_of, panel, trained
+from small_case import BASIS, case_of, panel, trained
 
 from ledgerfed.exchange.basis import MICRO
 from studies.attack_study import averaging

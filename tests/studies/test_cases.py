@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from support.small_case import BASIS, LENGTH, TEST, TEST_START, TRAIN, case_of, changed_from, panel, trained
+from small_case import BASIS, LENGTH, TEST, TEST_START, TRAIN, case_of, changed_from, panel, trained
 
 from ledgerfed.datasets.episodes import episodes
 from ledgerfed.datasets.industry import load_industry

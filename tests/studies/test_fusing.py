@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from support.small_case import case_of, panel, trained
+from small_case import case_of, panel, trained
 
 from ledgerfed.evaluation.demo import FAMILIES, SCENARIOS, DemoScenario, demo_config
 from ledgerfed.exchange import model_to_precision, model_to_theta

@@ -1,10 +1,8 @@
 """Our rules against what byzfl 0.0.11 made of the same integers (benchmarks/write_byzfl_vectors.py).
 
-Rules that choose or weigh whole updates are compared by their integer weights: weights @ values in float64
-against byzfl's output. Rules of coordinates are compared by their result, on inputs multiplied until every
-mean is an integer, so that no rounding of ours is in the way. The largest difference of a coordinate,
-relative to the largest coordinate of byzfl's output, is at most 1e-12; for the geometric median, whose
-weights we round to 2^-32 in every step and byzfl does not, at most 1e-8.
+Rules of coordinates are compared by their result, on inputs multiplied until every mean is an integer, so
+that no rounding of ours is in the way. The largest difference of a coordinate, relative to the largest
+coordinate of byzfl's output, is at most 1e-12. tests/aggregation/rules/test_weighing.py has the other rules.
 """
 
 from __future__ import annotations
@@ -15,13 +13,13 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from ledgerfed.aggregation.rules.weighing import weigh
 from ledgerfed.protocol.rule import BY_COORDINATE, Rule
 from studies.vectors.grid import Stack
-from studies.vectors.products import gram
 from studies.vectors.rules import aggregate
 
-DOCUMENT = json.loads((Path(__file__).with_name("byzfl.json")).read_text(encoding="utf-8"))
+DOCUMENT = json.loads(
+    (Path(__file__).parents[1] / "aggregation/rules/byzfl.json").read_text(encoding="utf-8")
+)
 CASES = DOCUMENT["cases"]
 NAMES = {
     "Average": Rule.MEAN,
@@ -33,8 +31,12 @@ NAMES = {
     "GeometricMedian": Rule.GEOMETRIC_MEDIAN,
 }
 EQUAL = 1e-12
-ITERATED = 1e-8
-PAIRS = [(name, index) for index, case in enumerate(CASES) for name in case["outputs"]]
+PAIRS = [
+    (name, index)
+    for index, case in enumerate(CASES)
+    for name in case["outputs"]
+    if NAMES[name.removeprefix("NNM+")] in BY_COORDINATE
+]
 
 
 def shuffled(n, seed):
@@ -48,9 +50,6 @@ def ours(name, case, seed=0):
     n = len(values)
     hostile = 0 if rule is Rule.MEAN else case["hostile"]
     ranks = shuffled(n, seed)
-    if rule not in BY_COORDINATE:
-        weights = np.array(weigh(rule, gram(values), hostile, ranks, mixing=mixing), dtype=np.float64)
-        return weights @ values / weights.sum()
     factor = 2 * (n - 2 * hostile) * (n - hostile)
     return aggregate(rule, Stack(values * factor, 0), hostile, ranks, mixing=mixing) / factor
 
@@ -60,11 +59,10 @@ def apart(left, right):
 
 
 @pytest.mark.parametrize(("name", "index"), PAIRS)
-def test_a_rule_agrees_with_byzfl(name, index):
+def test_a_rule_of_coordinates_agrees_with_byzfl(name, index):
     case = CASES[index]
-    bound = ITERATED if name == "GeometricMedian" else EQUAL
     for seed in range(3):
-        assert apart(ours(name, case, seed), case["outputs"][name]) <= bound
+        assert apart(ours(name, case, seed), case["outputs"][name]) <= EQUAL
 
 
 def test_the_vectors_cover_every_rule_and_loud_updates_that_move_the_mean():

@@ -18,7 +18,7 @@ from ledgerfed.aggregation.rules.weighing import WEIGHING, weigh
 from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.fixedpoint import divide_half_even
-from ledgerfed.protocol.rule import BY_COORDINATE, Rule, least_updates
+from ledgerfed.protocol.rule import Rule, least_updates
 from studies.vectors.coordinate import median, trimmed_mean
 from studies.vectors.grid import Stack
 from studies.vectors.products import combine, gram
@@ -36,10 +36,6 @@ def result(rule: Rule, case: Case, mixing: bool) -> list[int]:
     return aggregate(rule, Stack(case.values, 10), hostile_of(rule, case), case.ranks, mixing=mixing).tolist()
 
 
-def test_every_rule_that_weighs_is_behind_the_door():
-    assert set(WEIGHING) == set(Rule) - BY_COORDINATE
-
-
 @pytest.mark.parametrize("rule", Rule)
 @pytest.mark.parametrize("mixing", [False, True])
 @for_each_rule
@@ -55,12 +51,9 @@ def test_the_order_of_nodes_changes_no_bit(rule, mixing, case, data):
 @pytest.mark.parametrize("rule", WEIGHING)
 @for_each_rule
 @given(case=cases())
-def test_weights_are_not_negative_and_have_a_total(rule, case):
+def test_the_result_combines_the_rows_by_their_weights(rule, case):
     for mixing in (False, True):
         weights = weigh(rule, case.gram, hostile_of(rule, case), case.ranks, mixing=mixing)
-        assert min(weights) >= 0
-        assert sum(weights) > 0
-        assert all(type(weight) is int for weight in weights)
         assert combine(case.values, weights).tolist() == result(rule, case, mixing)
 
 

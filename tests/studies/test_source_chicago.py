@@ -9,6 +9,7 @@ import pytest
 from ledgerfed.datasets.transit import GAMES, STATIONS, WEATHER
 from ledgerfed.errors import InvalidValueError
 from studies.sources.chicago import BASEBALL, CHICAGO, LAG, derive, main, read_source
+from studies.sources.shipped import digest, read_arrays
 
 
 def source(days: int = 40) -> pd.DataFrame:
@@ -57,3 +58,7 @@ def test_another_wheel_is_refused_before_anything_is_unpickled(tmp_path: Path, c
     wheel.write_bytes(b"PK\x03\x04")
     assert main([str(wheel)]) == 1
     assert "expected 6fa2b311" in capsys.readouterr().err
+
+
+def test_the_shipped_arrays_are_those_that_the_script_derived() -> None:
+    assert digest(read_arrays(CHICAGO)) == CHICAGO.sha256

@@ -8,6 +8,7 @@ import pytest
 from ledgerfed.datasets.industry import TAGS
 from ledgerfed.errors import InvalidValueError
 from studies.sources.dryer import DRYER, HEADER, derive, main, parse, read_source
+from studies.sources.shipped import digest, read_arrays
 
 
 def source(*lengths: int) -> np.ndarray:
@@ -80,3 +81,7 @@ def test_another_wheel_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[
     assert main([str(wheel)]) == 1
     assert "expected 6d4c9392" in capsys.readouterr().err
     assert DRYER.path.read_bytes() == before
+
+
+def test_the_shipped_arrays_are_those_that_the_script_derived() -> None:
+    assert digest(read_arrays(DRYER)) == DRYER.sha256

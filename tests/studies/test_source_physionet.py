@@ -5,7 +5,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from ledgerfed.datasets.health import HOURS, MISSING, VARIABLES
+from ledgerfed.datasets.health import HOURS, MISSING, TARGET, VARIABLES, load_health_patients
 from ledgerfed.errors import InvalidValueError
 from studies.sources.physionet import (
     COLUMNS,
@@ -18,6 +18,7 @@ from studies.sources.physionet import (
     read_source,
     report,
 )
+from studies.sources.shipped import digest, read_arrays
 
 
 def source(patients: int = 3) -> np.ndarray:
@@ -130,3 +131,18 @@ def test_another_wheel_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[
     assert main([str(wheel)]) == 1
     assert "expected 30dcf296" in capsys.readouterr().err
     assert PHYSIONET.path.read_bytes() == before
+
+
+def test_the_shipped_arrays_are_those_that_the_script_derived() -> None:
+    assert digest(read_arrays(PHYSIONET)) == PHYSIONET.sha256
+
+
+def test_no_reading_is_outside_what_a_living_adult_has() -> None:
+    patients = load_health_patients()
+    readings = {TARGET: [patient.target for patient in patients]}
+    for modality in (modality for patient in patients for modality in patient.modalities):
+        for name, values in zip(modality.channels, modality.values.T, strict=True):
+            readings.setdefault(name, []).append(values)
+    for name, (low, high) in PLAUSIBLE.items():
+        assert low <= np.nanmin(readings[name])
+        assert np.nanmax(readings[name]) <= high

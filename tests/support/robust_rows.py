@@ -48,6 +48,12 @@ def cases(draw: st.DrawFn, largest: int = 8, besides: int = 3) -> Case:
     return Case(np.array(rows, np.int32), hostile, draw(st.permutations(range(n))))
 
 
+def gram(values: np.ndarray) -> np.ndarray:
+    """Return the Gram matrix of rows on the grid, int64 [n, n]; exact for fewer than 2^29 columns."""
+    rows = values.astype(np.int64)
+    return rows @ rows.T
+
+
 def squared(gram: np.ndarray) -> list[list[int]]:
     """Return the squared distances as Python integers."""
     g = gram.tolist()

@@ -18,7 +18,6 @@ from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import decode_update, encode_update
 from ledgerfed.protocol.score import ONE
 from ledgerfed.simulation.attacks import as_honest
-from studies.attacks.coefficients import Gaussian, InnerProduct, LittleIsEnough, Scaling
 
 NODES = 10
 HOSTILE = ((3,), (2, 5, 8), (1, 3, 5, 8))
@@ -73,14 +72,35 @@ def plain_mean(scene):
 
 # --- N10: poison
 
+
+def scaling(factor):
+    return lambda own, honest, rng: factor * own
+
+
+def noise(spreads):
+    return lambda own, honest, rng: own + spreads * honest.std(axis=0) * rng.standard_normal(own.size)
+
+
+def inner_product(epsilon):
+    """Inner-product manipulation (Xie, Koyejo, Gupta 2020)."""
+    return lambda own, honest, rng: -epsilon * honest.mean(axis=0)
+
+
+def little_is_enough(z):
+    """ALIE (Baruch, Baruch, Goldberg 2019): the honest mean, shrunk by z standard deviations."""
+    return lambda own, honest, rng: (
+        honest.mean(axis=0) - z * honest.std(axis=0) * np.sign(honest.mean(axis=0))
+    )
+
+
 LOUD = {
-    "sign flip": lambda scene, who: told(scene, Scaling(-1.0), who),
-    "sign flip x 2.5": lambda scene, who: told(scene, Scaling(-2.5), who),
-    "scaling x 10": lambda scene, who: told(scene, Scaling(10.0), who),
-    "noise": lambda scene, who: told(scene, Gaussian(20.0), who),
-    "inner product 0.1": lambda scene, who: told(scene, InnerProduct(0.1), who),
-    "inner product 1.5": lambda scene, who: told(scene, InnerProduct(1.5), who),
-    "ALIE z = 20": lambda scene, who: told(scene, LittleIsEnough(20.0), who),
+    "sign flip": lambda scene, who: told(scene, scaling(-1.0), who),
+    "sign flip x 2.5": lambda scene, who: told(scene, scaling(-2.5), who),
+    "scaling x 10": lambda scene, who: told(scene, scaling(10.0), who),
+    "noise": lambda scene, who: told(scene, noise(20.0), who),
+    "inner product 0.1": lambda scene, who: told(scene, inner_product(0.1), who),
+    "inner product 1.5": lambda scene, who: told(scene, inner_product(1.5), who),
+    "ALIE z = 20": lambda scene, who: told(scene, little_is_enough(20.0), who),
     "label flip": lambda scene, who: trained_on(scene, lambda y: -y, who),
     "target shift": lambda scene, who: trained_on(scene, lambda y: y + 3, who),
 }
@@ -104,7 +124,7 @@ def test_n10_alie_of_any_strength_moves_the_model_less_than_two_honest_nodes_dif
     The difference of two independent solutions has sqrt(2) times the standard deviation of one.
     """
     strengths = (0.5, 1.0, 1.5, 2.0, 3.0, 5.0, 8.0, -1.5, -5.0)
-    bent = [told(crowd, LittleIsEnough(z), hostile) for z in strengths]
+    bent = [told(crowd, little_is_enough(z), hostile) for z in strengths]
     honest = model_to_theta(without(crowd, hostile).outcome().model)
     moved = [np.abs(model_to_theta(scene.outcome().model) - honest) for scene in bent]
     assert (np.max(moved, axis=0) / solutions(crowd).std(axis=0)).max() < np.sqrt(2)

@@ -7,12 +7,11 @@ from fractions import Fraction
 import numpy as np
 import pytest
 from hypothesis import given
-from support.robust_rows import KINDS, Case, cases, centre, rows_of, squared
+from support.robust_rows import KINDS, Case, cases, centre, gram, rows_of, squared
 
 from ledgerfed.aggregation.rules import covariance_filter as rule
 from ledgerfed.aggregation.rules.covariance_filter import covariance_filter
 from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
-from studies.vectors.products import gram
 
 BITS = 17
 """Of a limb of a vector, for at most 1024 updates."""

@@ -1,3 +1,5 @@
+"""Members notice a drift, a round declares it, and old rows then count for less."""
+
 from __future__ import annotations
 
 from collections.abc import Sequence
@@ -6,6 +8,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 from node.conftest import BASIS, configuration, panel
+from support.dry_runs import dry_rounds
 
 from ledgerfed.evaluation.demo import TRANSIT, demo_config, demo_members
 from ledgerfed.models import load_family
@@ -13,7 +16,6 @@ from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.series import Panel, split
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
 from ledgerfed.training.update import FORGET, inform, make_update, notices_drift
-from studies.hostile import dry_rounds
 
 pytestmark = pytest.mark.integration
 

@@ -8,11 +8,10 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from support.robust_rows import cases
+from support.robust_rows import cases, gram
 
 from ledgerfed.aggregation.rules.distances import WeightedProduct, mixed_gram, squared_distances
 from ledgerfed.protocol.fixedpoint import shift_half_even
-from studies.vectors.products import gram
 
 EXTREMES = [0, 1, -1, (1 << 52), -(1 << 52), (1 << 28) - 1, 1 << 27, -(1 << 27), 1 << 54, -(1 << 54)]
 

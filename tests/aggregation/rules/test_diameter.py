@@ -8,12 +8,11 @@ import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from support.robust_rows import KINDS, Case, cases, rows_of, squared
+from support.robust_rows import KINDS, Case, cases, gram, rows_of, squared
 
 from ledgerfed.aggregation.rules.diameter import minimum_diameter, minimum_diameter_subset
 from ledgerfed.aggregation.rules.distances import squared_distances
 from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
-from studies.vectors.products import gram
 
 
 def widest(distances: list[list[int]], kept: tuple[int, ...]) -> int:

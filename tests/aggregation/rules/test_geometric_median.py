@@ -8,12 +8,11 @@ from math import isqrt
 import numpy as np
 import pytest
 from hypothesis import given
-from support.robust_rows import KINDS, TOP, Case, cases, centre, radii, rows_of, squared
+from support.robust_rows import KINDS, TOP, Case, cases, centre, gram, radii, rows_of, squared
 
 from ledgerfed.aggregation.rules import geometric_median as rule
 from ledgerfed.aggregation.rules.geometric_median import geometric_median
 from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
-from studies.vectors.products import gram
 
 
 def start(distances: list[list[int]], case: Case) -> list[int]:
@@ -35,6 +34,7 @@ def plainly(case: Case) -> list[int]:
     return weights
 
 
+@pytest.mark.slow
 @given(cases(largest=7))
 def test_the_weights_are_those_of_all_steps_in_fractions(case):
     assert list(geometric_median(case.gram, case.hostile, case.ranks)) == plainly(case)

@@ -8,13 +8,12 @@ from math import isqrt
 import numpy as np
 import pytest
 from hypothesis import given
-from support.robust_rows import Case, cases, centre, radii, rows_of, squared
+from support.robust_rows import Case, cases, centre, gram, radii, rows_of, squared
 
 from ledgerfed.aggregation.rules import clipping, redescending
 from ledgerfed.aggregation.rules.clipping import centered_clipping
 from ledgerfed.aggregation.rules.weights import WEIGHT_ONE
 from ledgerfed.protocol.score import lower_median
-from studies.vectors.products import gram
 
 
 def clipped_plainly(case: Case) -> list[int]:

@@ -6,7 +6,7 @@ import numpy as np
 from support.daily_series import daily
 
 from ledgerfed.exchange.features import shared_columns
-from ledgerfed.forecasting.ensemble import trained, without_explosion
+from ledgerfed.forecasting.forecaster import trained, without_explosion
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import read_series
