@@ -35,7 +35,6 @@ from ledgerfed.network.envelope import (
 )
 from ledgerfed.network.in_process import MAX_MESSAGE_BYTES, Newest
 from ledgerfed.network.peer import Peer
-from ledgerfed.network.peers_note import SILENT_SECONDS
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.signature import recover_address
@@ -45,6 +44,8 @@ HELLO_SECONDS: Final = 2.0
 TWIN_SECONDS: Final = 30.0
 """If the older of two processes with one key has not answered for so long, the younger one's messages
 count."""
+SILENT_SECONDS: Final = 30.0
+"""Whoever has said nothing for so long is called silent: all are asked every ten seconds."""
 MOVE_SECONDS: Final = 600.0
 QUICK_SECONDS: Final = 0.1
 """The shortest time to wait for an answer, however fast the member usually is."""

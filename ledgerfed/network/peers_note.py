@@ -10,14 +10,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.files import write_whole
+from ledgerfed.network.peer_tracker import SILENT_SECONDS
 
 if TYPE_CHECKING:
     from ledgerfed.network.zenoh_transport import ZenohTransport
 
 FILE: Final = "peers.json"
 NOTE_SECONDS: Final = 5.0
-SILENT_SECONDS: Final = 30.0
-"""Whoever has said nothing for so long is called silent: all are asked every ten seconds."""
 
 
 class PeersNote:
