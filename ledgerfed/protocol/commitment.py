@@ -22,8 +22,29 @@ def make_leaf(
     federation: Federation, round_number: int, index: int, update: Update, salt: bytes
 ) -> Commitment:
     """Return the commitment to an update; its leaf binds node, round, base model and salt."""
-    payload = encode_update(update)
-    opening = Opening(
-        round_number, index, update.base_model, update_hash(payload), update.n_samples, update.schema, salt
+    return commit_to_payload(
+        federation,
+        round_number,
+        index,
+        encode_update(update),
+        salt,
+        base_model=update.base_model,
+        n_samples=update.n_samples,
+        schema=update.schema,
     )
+
+
+def commit_to_payload(
+    federation: Federation,
+    round_number: int,
+    index: int,
+    payload: bytes,
+    salt: bytes,
+    *,
+    base_model: bytes,
+    n_samples: int,
+    schema: bytes,
+) -> Commitment:
+    """Return the commitment to an update that is already encoded, as a node's journal holds it."""
+    opening = Opening(round_number, index, base_model, update_hash(payload), n_samples, schema, salt)
     return Commitment(opening, payload, opening.leaf(federation))

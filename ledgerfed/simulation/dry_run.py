@@ -23,7 +23,7 @@ from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 from ledgerfed.training.local import LocalModel, PreparedSeries
 from ledgerfed.training.scoring import give_verdicts
-from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update, notices_drift
+from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update, training_contexts
 
 NOWHERE = Federation(1, b"\x01" * 20)
 _UNSIGNED = bytes(SIGNATURE_BYTES)
@@ -84,12 +84,11 @@ class DryRun:
 
     def context(self, index: int, history: tuple[PastUpdate, ...], base: GlobalModel) -> TrainingContext:
         """Return what a member makes its update from."""
-        prepared = self.series[index]
-        drift = notices_drift(prepared, base)
-        forgets = drift or self._drifting
-        return TrainingContext(
-            prepared, self.locals_[index], base, self.round, index, history, drift, forgets
+        fits, share = [(self.series[index], self.locals_[index])], self.config.gates.drift_share
+        (context,) = training_contexts(
+            fits, base, self.round, index, history, drift_share=share, declared=self._drifting
         )
+        return context
 
     def updates(self, contexts: Sequence[TrainingContext]) -> list[Update]:
         """Return every member's update."""

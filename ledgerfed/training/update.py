@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -22,6 +22,7 @@ from ledgerfed.models.state_space import restarts
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
+from ledgerfed.protocol.score import ONE
 from ledgerfed.series.drift import errors_grew
 from ledgerfed.series.frequency import DAY
 from ledgerfed.training.local import LocalModel, PreparedSeries
@@ -110,6 +111,32 @@ class TrainingContext:
     history: tuple[PastUpdate, ...]
     drift: bool = False
     forgets: bool = False
+
+
+def training_contexts(
+    fits: Sequence[tuple[PreparedSeries, LocalModel]],
+    base: GlobalModel,
+    round_number: int,
+    index: int,
+    history: tuple[PastUpdate, ...],
+    *,
+    drift_share: int,
+    declared: bool,
+) -> list[TrainingContext]:
+    """Return the context of each series of the member `index`, with drift and forgetting decided.
+
+    The member reports a drift if at least `drift_share` (in units of 1/ONE) of its series notice one: the
+    share of members that declares a drift of the federation. A series forgets if it notices a drift, if the
+    member reports one, or if the last round has `declared` one.
+    """
+    alarms = [notices_drift(prepared, base) for prepared, _ in fits]
+    drift = any(alarms) and sum(alarms) * ONE >= drift_share * len(alarms)
+    return [
+        TrainingContext(
+            prepared, local, base, round_number, index, history, drift, alarm or drift or declared
+        )
+        for (prepared, local), alarm in zip(fits, alarms, strict=True)
+    ]
 
 
 UpdateMaker = Callable[[TrainingContext], Update]
