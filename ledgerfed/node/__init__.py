@@ -2,7 +2,8 @@
 
 from ledgerfed.membership.federation_file import FederationFile, read_federation_file, write_federation_file
 from ledgerfed.node.agent import NodeAgent, run_rounds
-from ledgerfed.node.context import Ports, Progress
+from ledgerfed.node.context import Ports
+from ledgerfed.node.reporting import Progress
 from ledgerfed.node.service import NodeService
 from ledgerfed.released import keep_released
 from ledgerfed.training.local import Reading

@@ -15,13 +15,15 @@ from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.federation_file import Validators
 from ledgerfed.models import Family
 from ledgerfed.node.challenger import Challenger
-from ledgerfed.node.context import NodeContext, Ports, Progress, SilentError
+from ledgerfed.node.context import NodeContext, Ports
 from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.messages import Statement
 from ledgerfed.node.min_cohort import SeriesBehind
 from ledgerfed.node.recovery import Recovery
 from ledgerfed.node.relayer import Relayer
+from ledgerfed.node.reporting import Progress
 from ledgerfed.node.round_trigger import News
+from ledgerfed.node.signing import SilentError
 from ledgerfed.node.statements import Statements
 from ledgerfed.node.trainer import Trainer
 from ledgerfed.node.validator import Validator
@@ -62,17 +64,48 @@ class NodeAgent:
         named: Collection[Validators] = (),
         statement: Callable[[], bytes] = lambda: b"",
     ) -> None:
-        self.node = NodeContext(config, index, ports, deployed_in, on_progress)
-        self._rows = OwnRows(self.node, rows, family)
-        self.witnesses = Witnesses(self.node, named)
-        self._recovery = Recovery(self.node, self.witnesses)
-        behind = SeriesBehind(self.node, self._rows)
-        self._news = News(self.node, self._rows, behind, news_rows)
-        self._statements = Statements(self.node, statement)
-        self._trainer = Trainer(self.node, self._rows, behind, self.witnesses, self._statements, make_update)
-        self._validator = Validator(self.node, self._rows)
-        self._relayer = Relayer(self.node, self._validator)
-        self._challenger = Challenger(self.node, self._validator)
+        self.node = node = NodeContext(config, index, ports, deployed_in, on_progress)
+        chain, inbox, timing, signing = node.chain, node.inbox, node.timing, node.signing
+        publisher, reporter = node.publisher, node.reporter
+        self._rows = OwnRows(chain, signing, reporter, rows, family)
+        self.witnesses = Witnesses(
+            chain, inbox, timing, signing, publisher, reporter, ports.ledger, ports.transport, named
+        )
+        self._recovery = Recovery(
+            chain, inbox, signing, publisher, node.archive, reporter, ports.transport, self.witnesses
+        )
+        behind = SeriesBehind(chain, signing, reporter, self._rows)
+        self._news = News(
+            chain, inbox, signing, node.fetcher, node.archive, reporter, self._rows, behind, news_rows
+        )
+        self._statements = Statements(
+            chain, inbox, signing, publisher, node.fetcher, reporter, ports.transport, ports.blobs, statement
+        )
+        self._trainer = Trainer(
+            chain,
+            inbox,
+            timing,
+            signing,
+            publisher,
+            node.archive,
+            reporter,
+            ports.ledger,
+            ports.blobs,
+            self._rows,
+            behind,
+            self.witnesses,
+            self._statements,
+            make_update,
+        )
+        self._validator = Validator(
+            chain, inbox, timing, signing, publisher, node.fetcher, reporter, ports.blobs, self._rows
+        )
+        self._relayer = Relayer(
+            chain, inbox, timing, signing, publisher, node.listener, reporter, ports.ledger, self._validator
+        )
+        self._challenger = Challenger(
+            chain, inbox, signing, node.archive, reporter, ports.ledger, self._validator
+        )
 
     @property
     def index(self) -> int:
@@ -81,31 +114,31 @@ class NodeAgent:
     @property
     def view(self) -> FederationState:
         """The federation's state on the ledger, as of the last step."""
-        return self.node.view
+        return self.node.chain.view
 
     def step(self, last_round: int | None = None) -> bool:
         """Read ledger and messages, act until `last_round` is over, and return whether anything happened."""
         node = self.node
-        before = (node.view.transcript, node.actions_taken)
+        before = (node.chain.view.transcript, node.reporter.actions_taken)
         try:
             node.follow()
-            node.listen()
+            node.listener.listen()
             self.witnesses.listen()
             self._statements.listen()
-            if node.obstacle:
+            if node.chain.obstacle:
                 self._leave_epoch()
-                return before != (node.view.transcript, node.actions_taken)
+                return before != (node.chain.view.transcript, node.reporter.actions_taken)
             self._challenger.send_due_proof()
-            if last_round is None or node.view.round <= last_round:
+            if last_round is None or node.chain.view.round <= last_round:
                 self._act()
             elif not self.witnesses.confirm_epoch():
                 self._recovery.check()
         except (TransactionRevertedError, ConflictError, WaitTimeoutError) as error:
             # another node was faster, a window closed, or the block is late: the next step reads which
-            node.note("reverted", str(error))
+            node.reporter.note("reverted", str(error))
         except NotFoundError as error:
-            node.note("wait", str(error))
-        return before != (node.view.transcript, node.actions_taken)
+            node.reporter.note("wait", str(error))
+        return before != (node.chain.view.transcript, node.reporter.actions_taken)
 
     def under_way(self) -> dict[str, object]:
         """Return the current round, its phase, and which members' parts in that phase have come here."""
@@ -113,13 +146,13 @@ class NodeAgent:
 
     def heard(self) -> list[int]:
         """Return the members whose parts in the current phase have come here."""
-        notebook = self.node.notebook
+        notebook = self.node.inbox.notebook
         parts: dict[Phase, Iterable[int]] = {Phase.OPEN: notebook.leaves, Phase.SEALED: notebook.openings}
         return sorted(parts.get(self.view.phase, notebook.certificates))
 
     def last_heard(self) -> list[int]:
         """Return the members whose parts came last: in the current phase, or before it if none has in it."""
-        notebook = self.node.notebook
+        notebook = self.node.inbox.notebook
         parts = (notebook.certificates, notebook.reveals, notebook.openings, notebook.leaves)
         return sorted(next(filter(None, parts), ()))
 
@@ -138,7 +171,7 @@ class NodeAgent:
 
     def reputations(self) -> tuple[Reputation, ...]:
         """Return the reputations in force, in registry order."""
-        return self.node.archive.reputations(self.node.config, self.view)
+        return self.node.archive.reputations(self.node.chain.config, self.view)
 
     def manifests(self) -> tuple[Manifest, ...]:
         """Return the manifests of the certified rounds, in order."""
@@ -150,7 +183,7 @@ class NodeAgent:
 
     def fetch(self, digest: bytes) -> bytes:
         """Return the bytes with this hash, from this node or a peer; NotFoundError: nobody has them."""
-        return self.node.fetch(digest)
+        return self.node.fetcher.fetch(digest)
 
     def personal_model(self) -> Floats:
         """Return the coefficients of the node's first series with the global model as prior, float64 [d]."""
@@ -158,40 +191,42 @@ class NodeAgent:
 
     def receipts(self) -> tuple[Statement, ...]:
         """Return the receipts for this node's leaf in the current round."""
-        return tuple(one for one in self.node.notebook.receipts.values() if one.index == self.index)
+        return tuple(one for one in self.node.inbox.notebook.receipts.values() if one.index == self.index)
 
     def _act(self) -> None:
         node = self.node
         self._recovery.check()
         self.witnesses.publish_settled()
-        if node.view.phase is Phase.OPEN:
+        if node.chain.view.phase is Phase.OPEN:
             self._while_open()
-        elif node.head >= node.view.deadline:
+        elif node.chain.head >= node.chain.view.deadline:
             self._abort()
-        elif node.view.phase is Phase.SEALED:
-            node.find_sealed_set()
+        elif node.chain.view.phase is Phase.SEALED:
+            node.listener.find_sealed_set()
             on_committee = (
-                (self._validator.while_sealed, self._relayer.while_sealed) if node.is_validator else ()
+                (self._validator.while_sealed, self._relayer.while_sealed) if node.chain.is_validator else ()
             )
             # the trainer last: if its transaction fails, validator and relayer have already acted
             self._take_parts(*on_committee, self._trainer.while_sealed)
         else:
             on_committee = (
-                (self._validator.while_scored, self._relayer.while_scored) if node.is_validator else ()
+                (self._validator.while_scored, self._relayer.while_scored) if node.chain.is_validator else ()
             )
             self._take_parts(self._trainer.while_scored, *on_committee)
 
     def _while_open(self) -> None:
         node = self.node
-        if node.view.due:
+        if node.chain.view.due:
             self._open_epoch()
             return
         self._rows.renew()
-        if node.head >= node.view.deadline:
+        if node.chain.head >= node.chain.view.deadline:
             if self._news.reopens():
                 self._give_up()
             return
-        on_committee = (self._relayer.acknowledge, self._relayer.while_open) if node.is_validator else ()
+        on_committee = (
+            (self._relayer.acknowledge, self._relayer.while_open) if node.chain.is_validator else ()
+        )
         self._take_parts(self._train, *on_committee)
 
     def _train(self) -> None:
@@ -211,34 +246,34 @@ class NodeAgent:
         gone afterwards. An epoch whose configuration nobody has is opened too, because the owner can announce
         the next one only then.
         """
-        node, view = self.node, self.node.view
-        seen = self.witnesses.confirm(settled_transcript(view, node.head))
+        node, view = self.node, self.node.chain.view
+        seen = self.witnesses.confirm(settled_transcript(view, node.chain.head))
         patience = 0 if seen else view.window // 4
-        if view.next_epoch is not None and node.head >= view.end + patience + node.index:
+        if view.next_epoch is not None and node.chain.head >= view.end + patience + node.index:
             number = view.epoch.number + 1
             mined = node.ports.ledger.open_epoch(node.ports.signer, number, view.next_epoch)
-            node.sent("open epoch", mined)
+            node.reporter.sent("open epoch", mined)
 
     def _leave_epoch(self) -> None:
         """Wait until this epoch's configuration can be followed, or begin the next announced epoch."""
-        node, view = self.node, self.node.view
+        node, view = self.node, self.node.chain.view
         self.witnesses.publish_settled()
         if view.phase is Phase.OPEN and view.due:
             self._open_epoch()
-        elif view.next_epoch is not None and node.head >= view.deadline:
+        elif view.next_epoch is not None and node.chain.head >= view.deadline:
             self._abort()
         else:
             remedy = "no round begins until they come or the owner announces other rules"
-            node.note("wait", f"{node.obstacle}; {remedy}")
+            node.reporter.note("wait", f"{node.chain.obstacle}; {remedy}")
 
     def _abort(self) -> None:
         """Abort the round after its deadline; nodes try one block after the other, as one is enough."""
-        if self.node.head >= self.node.view.deadline + self.node.index:
+        if self.node.chain.head >= self.node.chain.view.deadline + self.node.index:
             self._give_up()
 
     def _give_up(self) -> None:
         node = self.node
-        node.sent("abort", node.ports.ledger.abort(node.ports.signer, node.view.round))
+        node.reporter.sent("abort", node.ports.ledger.abort(node.ports.signer, node.chain.view.round))
 
 
 def run_rounds(agents: Sequence[NodeAgent], ledger: LedgerGateway, last_round: int) -> None:

@@ -52,7 +52,7 @@ class Anchoring:
 
     def check_anchors(self) -> None:
         """Compare new anchors with the ledger; write one if it is due and this node's turn."""
-        config, view = self._node.config, self._node.view
+        config, view = self._node.chain.config, self._node.chain.view
         if config.anchors is None or view.genesis is None:
             return
         if self._anchors is None or self._place != config.anchors:
@@ -65,7 +65,7 @@ class Anchoring:
             mined = self._anchors.write(self._node.ports.signer, anchor)
             self._last, self._told = newest.round, ""
             told = f"all rounds up to {newest.round} are written down on chain {config.anchors.chain_id}"
-            self._node.report("anchor", told, mined.gas_used)
+            self._node.reporter.report("anchor", told, mined.gas_used)
 
     def run(self, stop: threading.Event) -> None:
         """Call `check_anchors` every LOOK_SECONDS until `stop` is set; report each error once."""
@@ -121,4 +121,4 @@ class Anchoring:
     def _tell_once(self, step: str, detail: str) -> None:
         if detail != self._told:
             self._told = detail
-            self._node.report(step, detail)
+            self._node.reporter.report(step, detail)

@@ -12,6 +12,7 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from ledgerfed.errors import (
     ChainUnreachableError,
@@ -21,7 +22,11 @@ from ledgerfed.errors import (
     StoreError,
 )
 from ledgerfed.ledger.challenges import BrokenReceipt, Challenge, DoubledIndex, TwoCertificates, WrongMedian
-from ledgerfed.node.context import NodeContext
+from ledgerfed.node.archive import Archive
+from ledgerfed.node.chain_view import ChainView
+from ledgerfed.node.inbox import Inbox
+from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.signing import Signing
 from ledgerfed.node.validator import Validator
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.manifest import Manifest, Outcome, Verdict
@@ -32,6 +37,9 @@ from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Certify, Fault, tail_of
 from ledgerfed.replay.rounds import CertifiedRound
 
+if TYPE_CHECKING:
+    from ledgerfed.ledger.gateway import LedgerGateway
+
 MEDIANS = -1
 """Stands for all signers of a wrong median instead of one member's index: they are accused together."""
 
@@ -39,8 +47,22 @@ MEDIANS = -1
 class Challenger:
     """Finds proofs of faults and sends them."""
 
-    def __init__(self, node: NodeContext, validator: Validator) -> None:
-        self._node = node
+    def __init__(
+        self,
+        chain: ChainView,
+        inbox: Inbox,
+        signing: Signing,
+        archive: Archive,
+        reporter: Reporter,
+        ledger: LedgerGateway,
+        validator: Validator,
+    ) -> None:
+        self._chain = chain
+        self._inbox = inbox
+        self._signing = signing
+        self._archive = archive
+        self._reporter = reporter
+        self._ledger = ledger
         self._validator = validator
         self._refused: set[tuple[Fault, int, bytes]] = set()
         self._found: dict[tuple[int, bytes], int] = {}
@@ -49,32 +71,34 @@ class Challenger:
     def send_due_proof(self) -> None:
         """Send the first proof that is this node's turn to send, if there is one."""
         for culprit, proof in self._proofs():
-            tried = (proof.fault, culprit, self._node.view.transcript) in self._refused
-            if culprit not in self._node.view.convicted and not tried and self._is_my_turn(culprit):
+            tried = (proof.fault, culprit, self._chain.view.transcript) in self._refused
+            if culprit not in self._chain.view.convicted and not tried and self._is_my_turn(culprit):
                 self._send(culprit, proof)
                 return
 
     def _send(self, culprit: int, proof: Challenge) -> None:
-        node = self._node
         name = f"challenge {proof.fault.name.lower().replace('_', ' ')}"
         try:
-            node.sent(name, node.ports.ledger.challenge(node.ports.signer, proof))
+            self._reporter.sent(name, self._ledger.challenge(self._signing.signer, proof))
         except (ChainUnreachableError, StoreError):
             raise
         except LedgerFedError as error:  # refused, too late, or this node cannot pay
-            self._refused.add((proof.fault, culprit, node.view.transcript))
-            node.note("reverted", f"{name}: {error}")
+            self._refused.add((proof.fault, culprit, self._chain.view.transcript))
+            self._reporter.note("reverted", f"{name}: {error}")
 
     def _is_my_turn(self, culprit: int) -> bool:
         """Return whether each node before this one has had a block to send the proof since it was found."""
-        node = self._node
-        found = self._found.setdefault((culprit, node.view.opened_at), node.head)
-        before = node.rank() if node.is_validator else len(node.config.committee) + node.index
-        return node.head >= found + before
+        found = self._found.setdefault((culprit, self._chain.view.opened_at), self._chain.head)
+        before = (
+            self._chain.rank()
+            if self._chain.is_validator
+            else len(self._chain.config.committee) + self._chain.index
+        )
+        return self._chain.head >= found + before
 
     def _proofs(self) -> Iterator[tuple[int, Challenge]]:
         """Yield each proof that this node holds, with the index of the member it convicts (or MEDIANS)."""
-        for notebook in (self._node.notebook, self._node.last_notebook):
+        for notebook in (self._inbox.notebook, self._inbox.last_notebook):
             for (_, signer), conflict in notebook.conflicts.items() if notebook else ():
                 yield signer, conflict
         yield from self._two_certificates()
@@ -83,9 +107,9 @@ class Challenger:
         yield from self._wrong_median()
 
     def _two_certificates(self) -> Iterator[tuple[int, Challenge]]:
-        view = self._node.view
+        view = self._chain.view
         outcomes = self._validator.decided() if view.phase is Phase.SCORED else {}
-        for signer, signed in self._node.notebook.certificates.items():
+        for signer, signed in self._inbox.notebook.certificates.items():
             known = [subject for subject in sorted(signed) if subject in outcomes]
             if len(known) > 1:
                 first, second = known[:2]
@@ -94,7 +118,7 @@ class Challenger:
                 yield signer, TwoCertificates(view.round, view.transcript, pair, signatures)
 
     def _broken_receipts(self) -> Iterator[tuple[int, Challenge]]:
-        node, view, notebook = self._node, self._node.view, self._node.notebook
+        view, notebook = self._chain.view, self._inbox.notebook
         if view.phase is Phase.OPEN or view.seal is None or notebook.rooted is None:
             return
         sealed = {item.index: item.leaf for item in notebook.rooted}
@@ -103,28 +127,28 @@ class Challenger:
             if view.members[relayer] != view.seal.relayer or sealed.get(index) == receipt.subject:
                 continue
             said = receipt.subject, receipt.signature, sealed.get(index, EMPTY)
-            path = build_tree(sealed, node.config.depth).proof(index)
+            path = build_tree(sealed, self._chain.config.depth).proof(index)
             yield relayer, BrokenReceipt(*sealing, index, *said, path, tail_of(view.history))
 
     def _doubled_indices(self) -> Iterator[tuple[int, Challenge]]:
-        view = self._node.view
+        view = self._chain.view
         for forced in view.forced:
-            known = self._node.notebook.leaves.get(forced.index)
+            known = self._inbox.notebook.leaves.get(forced.index)
             if known is not None and known.leaf != forced.leaf and view.seal is not None:
                 sealing = view.round, view.opened_at, view.seal.root, view.seal.n
                 signed = known.leaf, known.deadline, known.signature
                 yield forced.index, DoubledIndex(*sealing, forced.index, *signed, tail_of(view.history))
 
     def _wrong_median(self) -> Iterator[tuple[int, Challenge]]:
-        node, view = self._node, self._node.view
-        contestable = view.contestable(node.head + 1)
+        view = self._chain.view
+        contestable = view.contestable(self._chain.head + 1)
         if contestable is None:
             return
         done = view.certified[-1]
         if self._checked == done.manifest:
             return
         try:
-            manifest = node.archive.manifest(done.manifest)
+            manifest = self._archive.manifest(done.manifest)
         except (NotFoundError, InvalidValueError):
             return
         wrong = next((verdict for verdict in manifest.verdicts if not _is_median(verdict)), None)
@@ -137,8 +161,8 @@ class Challenger:
         self, done: CertifiedRound, manifest: Manifest, wrong: Verdict, scored_at: bytes
     ) -> Challenge:
         results = [verdict.result for verdict in manifest.verdicts]
-        tree = reputation_tree(manifest.reputations, self._node.config.depth, results)
-        history = self._node.view.history
+        tree = reputation_tree(manifest.reputations, self._chain.config.depth, results)
+        history = self._chain.view.history
         last = max(place for place, step in enumerate(history) if isinstance(step, Certify))
         return WrongMedian(
             done.round,

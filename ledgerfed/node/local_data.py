@@ -18,7 +18,9 @@ import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError, LedgerFedError
 from ledgerfed.models import Family
-from ledgerfed.node.context import EVER, NodeContext
+from ledgerfed.node.chain_view import ChainView
+from ledgerfed.node.reporting import EVER, Reporter
+from ledgerfed.node.signing import Signing
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.replay.rounds import CertifiedRound
 from ledgerfed.series.arrays import Integers
@@ -33,8 +35,17 @@ Newest = dict[str, int]
 class OwnRows:
     """A member's rows as last read, with a fitted model for each series."""
 
-    def __init__(self, node: NodeContext, read: Callable[[], Reading], family: Family) -> None:
-        self._node = node
+    def __init__(
+        self,
+        chain: ChainView,
+        signing: Signing,
+        reporter: Reporter,
+        read: Callable[[], Reading],
+        family: Family,
+    ) -> None:
+        self._chain = chain
+        self._signing = signing
+        self._reporter = reporter
         self._read_table = read
         self._family = family
         self._reading = read()
@@ -49,18 +60,18 @@ class OwnRows:
 
     def renew(self) -> None:
         """Read the rows again if a quarter of the commit window has passed, or another round has opened."""
-        node = self._node
-        opened_at, pause = node.view.opened_at, max(1, node.view.window // 4)
+        chain = self._chain
+        opened_at, pause = chain.view.opened_at, max(1, chain.view.window // 4)
         if self._read_at is not None:
-            if self._read_at[0] == opened_at and node.head < self._read_at[1] + pause:
+            if self._read_at[0] == opened_at and chain.head < self._read_at[1] + pause:
                 return
             self._read()
         else:
             for note in self._reading.notes:
-                node.report("data", note)
-        self._read_at = opened_at, node.head
+                self._reporter.report("data", note)
+        self._read_at = opened_at, chain.head
         for sentence in self._reading.left_out:
-            node.note("left out", sentence, EVER)
+            self._reporter.note("left out", sentence, EVER)
 
     def newest(self) -> Newest:
         """Return the time of each series' newest training row."""
@@ -75,23 +86,23 @@ class OwnRows:
 
     def remember(self) -> None:
         """Write the newest row times behind this round's update to the journal."""
-        self._node.remembered(SEEN, self._node.view.opened_at, lambda: canonical_json(self.newest()))
+        self._signing.remembered(SEEN, self._chain.view.opened_at, lambda: canonical_json(self.newest()))
 
     def behind(self, done: CertifiedRound) -> Newest | None:
         """Return the newest row times behind the node's update of a certified round; None if it made none."""
-        data = self._node.recalled(SEEN, done.opened_at, done.round)
+        data = self._signing.recalled(SEEN, done.opened_at, done.round)
         return None if data is None else parse_canonical(data)
 
     def fits(self) -> tuple[tuple[PreparedSeries, LocalModel], ...]:
         """Return the series that can be fitted, each with its native model; FitError: none can."""
         if not self._fits:
             self._fits = self._fit()
-            self._node.report("fit", self._family.name)
+            self._reporter.report("fit", self._family.name)
         return self._fits
 
     def leave_out(self, prepared: PreparedSeries, reason: Exception) -> None:
         """Report that a series does not take part, and why."""
-        self._node.note("left out", f"{prepared.name!r} is left out: {reason}", EVER)
+        self._reporter.note("left out", f"{prepared.name!r} is left out: {reason}", EVER)
 
     def _read(self) -> None:
         before, self._trouble = self._trouble, ""
@@ -100,7 +111,7 @@ class OwnRows:
         except LedgerFedError as error:
             self._trouble = f"{error}; going on with the rows read before"
             if self._trouble != before:
-                self._node.report("old rows", self._trouble)
+                self._reporter.report("old rows", self._trouble)
             return
         if reading is not self._reading:
             self._reading, self._fits = reading, ()

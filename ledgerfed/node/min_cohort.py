@@ -16,8 +16,10 @@ from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.random_effects import add_up
-from ledgerfed.node.context import NodeContext
+from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.local_data import Newest, OwnRows
+from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.signing import Signing
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.hashing import EMPTY, keccak, word
 from ledgerfed.protocol.leaf import Opening
@@ -68,8 +70,10 @@ def blurred(scores: Sequence[int], own: int, secret: bytes) -> tuple[int, ...]:
 class SeriesBehind:
     """Remembers which series were in a member's last update, and decides which are in the next one."""
 
-    def __init__(self, node: NodeContext, rows: OwnRows) -> None:
-        self._node = node
+    def __init__(self, chain: ChainView, signing: Signing, reporter: Reporter, rows: OwnRows) -> None:
+        self._chain = chain
+        self._signing = signing
+        self._reporter = reporter
         self._rows = rows
         self._shortage: str | None = None
         self._last: Mapping[str, Any] | None = None
@@ -78,35 +82,37 @@ class SeriesBehind:
         """Return whether the member has enough series to send anything; report each shortage once."""
         if not self._rows.series:
             return False  # all series are too short to train on, which its rows say themselves
-        short = shortage(len(self._rows.series), self._node.config.min_series)
+        short = shortage(len(self._rows.series), self._chain.config.min_series)
         if short is not None and short != self._shortage:
-            self._node.report("no update", short)
+            self._reporter.report("no update", short)
         self._shortage = short
         return short is None
 
     def have_news(self) -> bool:
         """Return whether the next update would differ from the last."""
-        least = self._node.config.min_series
+        least = self._chain.config.min_series
         if least == 1 or (last := self._last_sent()) is None:
             return True
         return bool(sendable(last["series"], self._rows.newest(), least))
 
     def update(self, made: Sequence[tuple[str, Update]]) -> Update:
         """Return the sum of the series' updates that may be sent, or the last update again."""
-        node, config = self._node, self._node.config
+        config = self._chain.config
         if config.min_series == 1 or not made:
             return add_up([update for _, update in made])
         # decided once a round, whatever becomes of the chain's branches
-        data = node.remembered(_BEHIND, b"", lambda: canonical_json(self._next(made)))
+        data = self._signing.remembered(_BEHIND, b"", lambda: canonical_json(self._next(made)))
         self._last = parse_canonical(data)
         payload, samples = bytes.fromhex(self._last["payload"]), self._last["samples"]
         base, digest = made[0][1].base_model, update_hash(payload)
-        opening = Opening(node.view.round, node.index, base, digest, samples, config.schema, EMPTY)
+        opening = Opening(
+            self._chain.view.round, self._chain.index, base, digest, samples, config.schema, EMPTY
+        )
         return decode_update(payload, opening)
 
     def _next(self, made: Sequence[tuple[str, Update]]) -> Mapping[str, Any]:
         """Return the next update, its series and the time of each one's newest row, for the journal."""
-        config, newest, last = self._node.config, self._rows.newest(), self._last_sent()
+        config, newest, last = self._chain.config, self._rows.newest(), self._last_sent()
         least, now = config.min_series, {name: newest[name] for name, _ in made}
         if short := shortage(len(now), least):
             raise InvalidValueError(short)
@@ -114,7 +120,7 @@ class SeriesBehind:
         chosen = sendable(before, now, least)
         if waiting := [name for name in now if name not in chosen and now[name] != before.get(name)]:
             what = f"{len(waiting)} series have news, which is sent once {least} have some"
-            self._node.note("note", what)
+            self._reporter.note("note", what)
         if last is not None and not chosen:
             return last
         update = add_up([update for name, update in made if name in chosen])
@@ -129,7 +135,9 @@ class SeriesBehind:
     def _last_sent(self) -> Mapping[str, Any] | None:
         """Return the last update's record from the journal; None before the first update."""
         if self._last is None:
-            node = self._node
-            found = (node.recalled(_BEHIND, b"", number) for number in range(node.view.round, 0, -1))
+            found = (
+                self._signing.recalled(_BEHIND, b"", number)
+                for number in range(self._chain.view.round, 0, -1)
+            )
             self._last = next((parse_canonical(data) for data in found if data is not None), None)
         return self._last

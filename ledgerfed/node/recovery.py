@@ -25,10 +25,15 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.node.context import NodeContext
+from ledgerfed.node.archive import Archive
+from ledgerfed.node.chain_view import ChainView
+from ledgerfed.node.inbox import Inbox
 from ledgerfed.node.local_data import SEEN
 from ledgerfed.node.messages import WORD, Statement
+from ledgerfed.node.publishing import Publisher
 from ledgerfed.node.relayer import acknowledged
+from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.signing import Signing
 from ledgerfed.node.trainer import COMMIT
 from ledgerfed.node.validator import SCORES, SIGNED
 from ledgerfed.node.witnesses import Witnesses
@@ -37,44 +42,61 @@ from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.manifest import Reason
 
 if TYPE_CHECKING:
+    from ledgerfed.network import InProcessTransport
     from ledgerfed.store.journal import Restored
 
 
 class Recovery:
     """Finds out what the node's key has signed in this round, from its journal and its peers."""
 
-    def __init__(self, node: NodeContext, witnesses: Witnesses) -> None:
-        self._node = node
+    def __init__(
+        self,
+        chain: ChainView,
+        inbox: Inbox,
+        signing: Signing,
+        publisher: Publisher,
+        archive: Archive,
+        reporter: Reporter,
+        transport: InProcessTransport,
+        witnesses: Witnesses,
+    ) -> None:
+        self._chain = chain
+        self._inbox = inbox
+        self._signing = signing
+        self._publisher = publisher
+        self._archive = archive
+        self._reporter = reporter
+        self._transport = transport
         self._witnesses = witnesses
         self._asked_in: int | None = None
         self._unsure_in: bytes | None = None
         self._restored: Restored | None = None
-        node.ports.transport.serve(node.index, WORD, self._show)
+        self._transport.serve(self._chain.index, WORD, self._show)
 
     def check(self) -> None:
         """Set `silent` while the key may have signed something in this round that the journal lacks."""
-        node, opened_at = self._node, self._node.view.opened_at
+        opened_at = self._chain.view.opened_at
         if self._unsure_in is None or not self._witnesses.confirm_epoch():
             if not self._have_peers_answered():
-                node.silent = True
+                self._signing.silent = True
                 return
             self._witnesses.remember()
         if self._unsure_in is None:
             self._unsure_in = opened_at if self._has_forgotten_an_update() else EMPTY
-            self._restored = node.ports.journal.restored(node.view.round)
-        committed = node.recalled(COMMIT, opened_at) is not None
-        node.silent = (
-            any(node.recalled(step, about) is None for step, about in self._signed())
+            self._restored = self._signing.restored()
+        committed = self._signing.recalled(COMMIT, opened_at) is not None
+        self._signing.silent = (
+            any(self._signing.recalled(step, about) is None for step, about in self._signed())
             or self._may_replay_rounds()
             or (opened_at == self._unsure_in and not committed)
         )
-        if node.silent:
+        if self._signing.silent:
             what = "this node's directory may lack what it has signed in this round; it goes on with the next"
-            node.note("sit out", what, opened_at)
+            self._reporter.note("sit out", what, opened_at)
 
     def _signed(self) -> Iterator[tuple[str, bytes]]:
         """Yield journal step and transcript of everything this key is known to have signed in the round."""
-        own, view, notebook = self._node.index, self._node.view, self._node.notebook
+        own, view, notebook = self._chain.index, self._chain.view, self._inbox.notebook
         if own in notebook.leaves:
             yield COMMIT, view.opened_at
         if own in notebook.commitments:
@@ -87,7 +109,7 @@ class Recovery:
 
     def _may_replay_rounds(self) -> bool:
         """Return whether the node may have signed in this round before it was restored from a backup."""
-        view, restored = self._node.view, self._restored
+        view, restored = self._chain.view, self._restored
         if restored is None:
             return False
         certified = view.certified[-1].round if view.certified else 0
@@ -95,24 +117,25 @@ class Recovery:
 
     def _has_forgotten_an_update(self) -> bool:
         """Return whether the journal lacks, or may lack, this node's update in the last certified round."""
-        node = self._node
-        for done in node.view.certified[-1:]:
+        for done in self._chain.view.certified[-1:]:
             steps = (SEEN, COMMIT)  # a journal of the first release has only the second
-            if any(node.recalled(step, done.opened_at, done.round) is not None for step in steps):
+            if any(self._signing.recalled(step, done.opened_at, done.round) is not None for step in steps):
                 return False
             try:
-                verdicts = node.archive.manifest(done.manifest).verdicts
+                verdicts = self._archive.manifest(done.manifest).verdicts
             except NotFoundError:
                 return True
-            return node.index < len(verdicts) and verdicts[node.index].reason is not Reason.ABSENT
+            return (
+                self._chain.index < len(verdicts) and verdicts[self._chain.index].reason is not Reason.ABSENT
+            )
         return False
 
     def _have_peers_answered(self) -> bool:
         """Ask all others what this key has signed; return whether enough validators have answered."""
-        node, question = self._node, self._node.view.transcript
+        question = self._chain.view.transcript
         answered = {
             peer
-            for peer, answer in node.ports.transport.request_all(WORD, question, node.index)
+            for peer, answer in self._transport.request_all(WORD, question, self._chain.index)
             if self._take(peer, answer)
         }
         missing = self._witnesses.missing(answered)
@@ -120,21 +143,21 @@ class Recovery:
             self._asked_in = None
             return True
         if self._asked_in is None:
-            self._asked_in = node.head
-        if node.head > self._asked_in:
-            node.note(
+            self._asked_in = self._chain.head
+        if self._chain.head > self._asked_in:
+            self._reporter.note(
                 "wait",
                 f"{missing} more validators must tell this node what it has signed in this round, before it "
                 "signs anything new",
             )
-        if node.head > self._asked_in + node.config.windows.commit // 4:
+        if self._chain.head > self._asked_in + self._chain.config.windows.commit // 4:
             self._witnesses.warn("this node signs nothing")
         return False
 
     def _take(self, peer: int, answer: bytes) -> bool:
         """Add a peer's answer to the notebook; return whether it is valid."""
-        notebook = self._node.notebook
-        if len(answer) > self._node.max_evidence_bytes():
+        notebook = self._inbox.notebook
+        if len(answer) > self._inbox.max_evidence_bytes():
             return False
         try:
             fragment, *statements = answer.split(b"\n")
@@ -148,11 +171,10 @@ class Recovery:
 
     def _show(self, asker: int, transcript: bytes) -> bytes:
         """Answer a starting peer with what it has signed this round, once all its messages are read."""
-        node = self._node
-        node.repeat_for(asker)
-        with node.reading:
-            notebook = node.notebook
-            if transcript != notebook.view.transcript or node.ports.transport.has_unread(asker, node.index):
+        self._publisher.repeat_for(asker)
+        with self._inbox.reading:
+            notebook = self._inbox.notebook
+            if transcript != notebook.view.transcript or self._transport.has_unread(asker, self._chain.index):
                 return b""
             leaf, commitment = notebook.leaves.get(asker), notebook.commitments.get(asker)
             said = notebook.fragment(

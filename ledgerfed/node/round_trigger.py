@@ -19,9 +19,14 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.node.context import EVER, NodeContext
+from ledgerfed.node.archive import Archive
+from ledgerfed.node.chain_view import ChainView
+from ledgerfed.node.fetching import Fetcher
+from ledgerfed.node.inbox import Inbox
 from ledgerfed.node.local_data import Newest, OwnRows
 from ledgerfed.node.min_cohort import SeriesBehind
+from ledgerfed.node.reporting import EVER, Reporter
+from ledgerfed.node.signing import Signing
 from ledgerfed.node.trainer import COMMIT
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.replay.rounds import CertifiedRound
@@ -36,8 +41,24 @@ class News:
     `enough` is how many new rows of a series are news; with 0 the node takes part in every round.
     """
 
-    def __init__(self, node: NodeContext, rows: OwnRows, behind: SeriesBehind, enough: int) -> None:
-        self._node = node
+    def __init__(
+        self,
+        chain: ChainView,
+        inbox: Inbox,
+        signing: Signing,
+        fetcher: Fetcher,
+        archive: Archive,
+        reporter: Reporter,
+        rows: OwnRows,
+        behind: SeriesBehind,
+        enough: int,
+    ) -> None:
+        self._chain = chain
+        self._inbox = inbox
+        self._signing = signing
+        self._fetcher = fetcher
+        self._archive = archive
+        self._reporter = reporter
         self._rows = rows
         self._behind = behind
         self._enough = enough
@@ -48,14 +69,15 @@ class News:
 
     def joins(self) -> bool:
         """Return whether the node takes part in the open round; once it has committed, it does."""
-        node = self._node
-        if node.recalled(COMMIT, node.view.opened_at) is not None or self._has_news():
+        if self._signing.recalled(COMMIT, self._chain.view.opened_at) is not None or self._has_news():
             return True
-        others = node.notebook.leaves.keys() - {node.index}
-        if len(others) <= node.config.faults or not self._behind.are_enough():
+        others = self._inbox.notebook.leaves.keys() - {self._chain.index}
+        if len(others) <= self._chain.config.faults or not self._behind.are_enough():
             return False
         last = str(np.datetime64(max(self._rows.newest().values()), "s")).removesuffix("T00:00:00")
-        node.note("no news", f"no new rows since {last}; forecasting goes on with the last model", EVER)
+        self._reporter.note(
+            "no news", f"no new rows since {last}; forecasting goes on with the last model", EVER
+        )
         return True
 
     def reopens(self) -> bool:
@@ -63,19 +85,20 @@ class News:
 
         One abort is enough, so nodes try one block after the other from when each found its reason.
         """
-        node, opened_at, pause = self._node, self._node.view.opened_at, self._pause()
+        chain = self._chain
+        opened_at, pause = chain.view.opened_at, self._pause()
         if pause is None:
             return False
         if self._reason_since is None or self._reason_since[0] != opened_at:
-            self._reason_since = opened_at, node.head
-        return node.head >= self._reason_since[1] + pause + node.index
+            self._reason_since = opened_at, chain.head
+        return chain.head >= self._reason_since[1] + pause + chain.index
 
     def _pause(self) -> int | None:
         """Return how many blocks to wait before the round is aborted; None if there is no reason to."""
-        node, view = self._node, self._node.view
+        chain, view = self._chain, self._chain.view
         if view.next_epoch is not None or (self._has_news() and self._came_in_this_round()):
             return 0
-        if len(node.notebook.leaves) <= node.config.faults:
+        if len(self._inbox.notebook.leaves) <= chain.config.faults:
             return None
         failed = view.round - 1 - (view.certified[-1].round if view.certified else 0)
         return view.window * min(failed, LONGEST_PAUSE)
@@ -91,15 +114,15 @@ class News:
         if not self._behind.have_news():
             return False
         if self._found is None or self._rows.newer_than(self._found[1]) >= self._enough:
-            self._found = self._node.view.opened_at, self._rows.newest()
+            self._found = self._chain.view.opened_at, self._rows.newest()
         return True
 
     def _came_in_this_round(self) -> bool:
-        return not self._enough or (self._found is not None and self._found[0] == self._node.view.opened_at)
+        return not self._enough or (self._found is not None and self._found[0] == self._chain.view.opened_at)
 
     def _last_learnt(self) -> Newest | None:
         """Return the newest row times behind the node's last certified update; None if there is none."""
-        view = self._node.view
+        view = self._chain.view
         if self._certified is not view.certified:
             drafted = ((done, self._rows.behind(done)) for done in reversed(view.certified))
             known = (newest for done, newest in drafted if newest is not None and self._was_in(done))
@@ -109,8 +132,7 @@ class News:
 
     def _was_in(self, done: CertifiedRound) -> bool:
         """Return whether the node's update of a round was opened; yes if nobody has the manifest."""
-        node = self._node
-        if not node.has(done.manifest):
+        if not self._fetcher.has(done.manifest):
             return True
-        verdicts = node.archive.manifest(done.manifest).verdicts
-        return verdicts[node.index].reason not in (Reason.ABSENT, Reason.WITHHELD)
+        verdicts = self._archive.manifest(done.manifest).verdicts
+        return verdicts[self._chain.index].reason not in (Reason.ABSENT, Reason.WITHHELD)

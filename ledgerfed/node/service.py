@@ -87,7 +87,7 @@ class NodeService:
 
     def _wait_out(self, kind: str, error: LedgerFedError) -> None:
         """Report a failure, and pause twice as long as after the last one."""
-        self.agent.node.report(kind, str(error))
+        self.agent.node.reporter.report(kind, str(error))
         self.stop.wait(min(self.poll_seconds * 2**self._failures, MAX_PAUSE))
         self._failures = min(self._failures + 1, 16)
 
@@ -112,7 +112,7 @@ class NodeService:
             self._moved = block, now
         elif now - self._moved[1] >= STALL_SECONDS:
             self._moved = block, now
-            self.agent.node.report(
+            self.agent.node.reporter.report(
                 "stall",
                 f"no block after {block} for {STALL_SECONDS:g} s; a development chain needs a block time",
             )
@@ -133,8 +133,10 @@ class NodeService:
         for done in self._missing():
             try:
                 manifest = node.archive.manifest(done.manifest)
-                for digest in documents_of(node.archive.config(done.config_hash), manifest, node.fetch):
-                    node.fetch(digest)
+                for digest in documents_of(
+                    node.archive.config(done.config_hash), manifest, node.fetcher.fetch
+                ):
+                    node.fetcher.fetch(digest)
             except NotFoundError:
                 self._asked_at = block
                 return
@@ -146,7 +148,7 @@ class NodeService:
         admitted = sum(verdict.admitted for verdict in manifest.verdicts)
         out = [f"{v.index} {v.reason.value}" for v in manifest.verdicts if not v.admitted]
         detail = f"{admitted} admitted" + (f"; not {', '.join(out)}" if out else "")
-        self.agent.node.report("certified", detail, round_number=manifest.round)
+        self.agent.node.reporter.report("certified", detail, round_number=manifest.round)
 
 
 def documents_of(

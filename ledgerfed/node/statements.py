@@ -11,13 +11,23 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 from ledgerfed.errors import InvalidValueError, VerificationError
-from ledgerfed.node.context import NodeContext
+from ledgerfed.node.chain_view import ChainView
+from ledgerfed.node.fetching import Fetcher
+from ledgerfed.node.inbox import Inbox
 from ledgerfed.node.messages import STATEMENT
+from ledgerfed.node.publishing import Publisher
+from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.signing import Signing
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.statement import BINDING_BYTES, MAX_STATEMENT_BYTES, MemberStatement, binding_of
+
+if TYPE_CHECKING:
+    from ledgerfed.network import InProcessTransport
+    from ledgerfed.store.blobs import BlobStore
 
 
 class Statements:
@@ -26,44 +36,66 @@ class Statements:
     `own` returns the member's newest signed statement in bytes; empty if it has signed none.
     """
 
-    def __init__(self, node: NodeContext, own: Callable[[], bytes]) -> None:
-        self._node = node
+    def __init__(
+        self,
+        chain: ChainView,
+        inbox: Inbox,
+        signing: Signing,
+        publisher: Publisher,
+        fetcher: Fetcher,
+        reporter: Reporter,
+        transport: InProcessTransport,
+        blobs: BlobStore,
+        own: Callable[[], bytes],
+    ) -> None:
+        self._chain = chain
+        self._inbox = inbox
+        self._signing = signing
+        self._publisher = publisher
+        self._fetcher = fetcher
+        self._reporter = reporter
+        self._transport = transport
+        self._blobs = blobs
         self._own = own
-        node.ports.transport.subscribe(STATEMENT, node.index)
+        self._transport.subscribe(STATEMENT, self._chain.index)
 
     def salt(self) -> bytes:
         """Return the salt of this round's leaf; report a statement that is signed with another key."""
-        node, said = self._node, self._own()
+        said = self._own()
         if not said:
-            return node.secret_salt("leaf")
+            return self._signing.secret_salt("leaf")
         try:
-            MemberStatement.from_bytes(said).require_signed_by(node.ports.signer.address)
+            MemberStatement.from_bytes(said).require_signed_by(self._signing.signer.address)
         except (InvalidValueError, VerificationError):
-            node.report("note", "the member's statement is not signed with this node's key; sign it again")
+            self._reporter.report(
+                "note", "the member's statement is not signed with this node's key; sign it again"
+            )
         return keccak(self._binding())
 
     def show(self, opening: Opening) -> None:
         """Publish the parts of the opened leaf's salt, unless the member has signed a new statement."""
-        node = self._node
-        if not self._own() or not node.is_due("statement") or keccak(self._binding()) != opening.salt:
+        if (
+            not self._own()
+            or not self._publisher.is_due("statement")
+            or keccak(self._binding()) != opening.salt
+        ):
             return
-        node.ports.blobs.put(self._own())
-        node.ports.blobs.put(self._binding())
-        node.publish_with_backoff(STATEMENT, "statement", self._binding())
+        self._blobs.put(self._own())
+        self._blobs.put(self._binding())
+        self._publisher.publish_with_backoff(STATEMENT, "statement", self._binding())
 
     def listen(self) -> None:
         """Store the statements that other members' opened leaves bind."""
-        node = self._node
-        for message in node.ports.transport.receive(STATEMENT, node.index):
+        for message in self._transport.receive(STATEMENT, self._chain.index):
             if len(message.data) == BINDING_BYTES and self._is_bound(message.sender, keccak(message.data)):
-                node.ports.blobs.put(message.data)
-                node.has(message.data[: BINDING_BYTES // 2], MAX_STATEMENT_BYTES)
+                self._blobs.put(message.data)
+                self._fetcher.has(message.data[: BINDING_BYTES // 2], MAX_STATEMENT_BYTES)
 
     def _binding(self) -> bytes:
-        return binding_of(keccak(self._own()), self._node.secret_salt("leaf"))
+        return binding_of(keccak(self._own()), self._signing.secret_salt("leaf"))
 
     def _is_bound(self, member: int, salt: bytes) -> bool:
         """Return whether a member opened a leaf with this salt in this round or the one before."""
-        pages = (self._node.notebook, self._node.last_notebook)
+        pages = (self._inbox.notebook, self._inbox.last_notebook)
         openings = [page.openings.get(member) for page in pages if page is not None]
         return any(opening is not None and opening.salt == salt for opening in openings)

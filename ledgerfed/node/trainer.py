@@ -5,25 +5,35 @@ from __future__ import annotations
 import struct
 from contextlib import suppress
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from ledgerfed.consensus import PastUpdate
 from ledgerfed.consensus.gates import refusal
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
-from ledgerfed.node.context import NodeContext
+from ledgerfed.node.archive import Archive
+from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.evidence_pool import UNSIGNED
+from ledgerfed.node.inbox import Inbox
 from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.messages import PAYLOAD
 from ledgerfed.node.min_cohort import SeriesBehind
+from ledgerfed.node.publishing import Publisher
+from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.signing import Signing
 from ledgerfed.node.statements import Statements
+from ledgerfed.node.timing import Timing
 from ledgerfed.node.witnesses import Witnesses
+from ledgerfed.protocol.commitment import commit_to_payload
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.payload import Update, encode_update, update_hash
-from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.payload import Update, encode_update
 from ledgerfed.replay.events import Sealed
-from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update, notices_drift
+from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update, training_contexts
+
+if TYPE_CHECKING:
+    from ledgerfed.ledger.gateway import LedgerGateway
+    from ledgerfed.store.blobs import BlobStore
 
 COMMIT, DRAFT = "commit", "draft"
 _BOUND = struct.Struct("<32sQ")
@@ -38,7 +48,15 @@ class Trainer:
     that nobody can see an update that could still be copied (threats N2, C6).
     """
 
-    _node: NodeContext
+    _chain: ChainView
+    _inbox: Inbox
+    _timing: Timing
+    _signing: Signing
+    _publisher: Publisher
+    _archive: Archive
+    _reporter: Reporter
+    _ledger: LedgerGateway
+    _blobs: BlobStore
     _rows: OwnRows
     _behind: SeriesBehind
     _witnesses: Witnesses
@@ -48,117 +66,137 @@ class Trainer:
 
     def while_open(self) -> None:
         """Fit, commit and publish the signed leaf; a node that cannot fit takes no part in the round."""
-        node, opened_at = self._node, self._node.view.opened_at
+        opened_at = self._chain.view.opened_at
         if self._sat_out == opened_at:
             return
         try:
-            fragment = RoundEvidence.from_bytes(node.remembered(COMMIT, opened_at, self._commit))
+            fragment = RoundEvidence.from_bytes(self._signing.remembered(COMMIT, opened_at, self._commit))
         except (FitError, InvalidValueError) as error:  # no fit, or one that no payload can hold
             self._sat_out = opened_at
-            node.report("sit out", str(error))
+            self._reporter.report("sit out", str(error))
             return
         leaf = fragment.leaves[0]
-        if leaf.deadline < node.view.deadline:
+        if leaf.deadline < self._chain.view.deadline:
             # on another branch of the chain the round opened later; signing a leaf twice is no equivocation
             leaf = self._signed(leaf.leaf)
-        if node.publish_evidence("leaf", node.notebook.fragment(leaves=(leaf,))):
-            node.report("commit", to_hex(leaf.leaf))
+        if self._publisher.publish_evidence("leaf", self._inbox.notebook.fragment(leaves=(leaf,))):
+            self._reporter.report("commit", to_hex(leaf.leaf))
 
     def _signed(self, leaf: bytes) -> SignedLeaf:
         """Return a leaf of this node with its signature, valid until the end of the window."""
-        node = self._node
-        return node.signed(SignedLeaf(node.index, leaf, node.view.deadline, UNSIGNED))
+        return self._signing.signed(SignedLeaf(self._chain.index, leaf, self._chain.view.deadline, UNSIGNED))
 
     def while_sealed(self) -> None:
         """Force the leaf in if the seal lacks it; open it once the force window is over."""
-        node, view = self._node, self._node.view
+        view = self._chain.view
         mine = self._committed()
         if mine is None or view.seal is None:
             return
-        leaf, on_ledger = mine.leaves[0].leaf, node.notebook.effective_leaves().get(node.index)
-        if node.head >= view.end:
+        leaf, on_ledger = mine.leaves[0].leaf, self._on_ledger()
+        if self._chain.head >= view.end:
             self.while_scored()
         elif on_ledger != leaf:
             # half the window is for the sealed set to come, the other half for everybody's transaction
-            known = node.notebook.sealed is not None
-            if known or node.head >= view.seal.at.block_number + node.config.windows.force // 2:
+            known = self._inbox.notebook.sealed is not None
+            if known or self._chain.head >= view.seal.at.block_number + self._chain.config.windows.force // 2:
                 self._force(view.seal, leaf)
 
     def while_scored(self) -> None:
         """Open the leaf that the ledger holds, again in this phase for members that missed it."""
-        node, view = self._node, self._node.view
+        view = self._chain.view
         mine = self._committed()
-        if mine is None or node.notebook.effective_leaves().get(node.index) != mine.leaves[0].leaf:
+        if mine is None or self._on_ledger() != mine.leaves[0].leaf:
             return
         if not self._is_seal_real():
             return
-        draft, opening = node.recalled(DRAFT, view.opened_at), mine.openings[0]
-        if draft is not None and node.is_due("opening"):
-            node.ports.blobs.put(draft[_BOUND.size :])
-        if node.publish_evidence("opening", node.notebook.fragment(openings=(opening,))):
-            node.report("open", to_hex(opening.update_hash))
+        draft, opening = self._signing.recalled(DRAFT, view.opened_at), mine.openings[0]
+        if draft is not None and self._publisher.is_due("opening"):
+            self._blobs.put(draft[_BOUND.size :])
+        if self._publisher.publish_evidence("opening", self._inbox.notebook.fragment(openings=(opening,))):
+            self._reporter.report("open", to_hex(opening.update_hash))
         if draft is not None:  # everybody needs the payload: each member would otherwise send n requests
-            node.publish_with_backoff(PAYLOAD, "payload", draft[_BOUND.size :])
+            self._publisher.publish_with_backoff(PAYLOAD, "payload", draft[_BOUND.size :])
         self._statements.show(opening)
+
+    def _on_ledger(self) -> bytes | None:
+        """Return this node's sealed or forced leaf, None if it knows of none."""
+        return self._inbox.notebook.effective_leaves().get(self._chain.index)
 
     def _is_seal_real(self) -> bool:
         """Return whether other members confirm the seal and that nobody can commit any more."""
-        node = self._node
-        if self._witnesses.confirm(node.view.sealed_transcript):
+        if self._witnesses.confirm(self._chain.view.sealed_transcript):
             return True
-        if not node.should_wait(eighths=1):
+        if not self._timing.should_wait(eighths=1):
             self._witnesses.warn("the update stays closed")
         return False
 
     def _force(self, seal: Sealed, leaf: bytes) -> None:
-        node = self._node
-        if any(item.index == node.index for item in node.view.forced):
+        if any(item.index == self._chain.index for item in self._chain.view.forced):
             return
-        node.sent("force", node.ports.ledger.force(node.ports.signer, seal.round, seal.at.block_hash, leaf))
+        self._reporter.sent(
+            "force", self._ledger.force(self._signing.signer, seal.round, seal.at.block_hash, leaf)
+        )
 
     def _commit(self) -> bytes:
         """Return leaf and opening as one fragment; the payload is written to the journal first."""
-        node, view = self._node, self._node.view
-        draft = node.remembered(DRAFT, view.opened_at, self._draft)
+        view = self._chain.view
+        draft = self._signing.remembered(DRAFT, view.opened_at, self._draft)
         base, n_samples = _BOUND.unpack_from(draft)
-        digest, salt = update_hash(draft[_BOUND.size :]), self._statements.salt()
-        opening = Opening(view.round, node.index, base, digest, n_samples, node.config.schema, salt)
-        leaf = self._signed(opening.leaf(view.federation))
-        return node.notebook.fragment(leaves=(leaf,), openings=(opening,)).to_bytes()
+        made = commit_to_payload(
+            view.federation,
+            view.round,
+            self._chain.index,
+            draft[_BOUND.size :],
+            self._statements.salt(),
+            base_model=base,
+            n_samples=n_samples,
+            schema=self._chain.config.schema,
+        )
+        leaf = self._signed(made.leaf)
+        return self._inbox.notebook.fragment(leaves=(leaf,), openings=(made.opening,)).to_bytes()
 
     def _draft(self) -> bytes:
         """Return base model, sample count and payload of this round's update, for the journal."""
         self._rows.remember()
         base, history = self._base()
         update = self._behind.update(self._updates(base, history))
-        reason = refusal(self._node.config, base, update) if self._make_update is honest_update else None
+        reason = refusal(self._chain.config, base, update) if self._make_update is honest_update else None
         if reason is not None:
             raise InvalidValueError(f"the others would refuse the update: this member {reason.words}")
         return _BOUND.pack(update.base_model, update.n_samples) + encode_update(update)
 
     def _updates(self, base: GlobalModel, history: tuple[PastUpdate, ...]) -> list[tuple[str, Update]]:
         """Return each series' name and update; a series whose update does not fit a payload is left out."""
-        node, view = self._node, self._node.view
+        contexts = self._contexts(base, history)
+        updates = []
+        for context in contexts:
+            try:
+                updates.append((context.prepared.name, self._make_update(context)))
+            except InvalidValueError as error:
+                if len(contexts) == 1:
+                    raise
+                self._rows.leave_out(context.prepared, error)
+        return updates
+
+    def _contexts(self, base: GlobalModel, history: tuple[PastUpdate, ...]) -> list[TrainingContext]:
+        """Return what each series' update is made from; report a drift."""
+        view = self._chain.view
         declared, fits = self._drift_declared(), self._rows.fits()
-        alarms = [notices_drift(prepared, base) for prepared, _ in fits]
-        # as large a share of the series as, among members, declares a drift
-        drift = any(alarms) and sum(alarms) * ONE >= node.config.gates.drift_share * len(alarms)
-        if drift:
-            node.report(
+        contexts = training_contexts(
+            fits,
+            base,
+            view.round,
+            self._chain.index,
+            history,
+            drift_share=self._chain.config.gates.drift_share,
+            declared=declared,
+        )
+        if any(context.drift for context in contexts):
+            self._reporter.report(
                 "drift",
                 "the newest rows differ from what the shared model expects: older ones count for less now",
             )
-        updates = []
-        for (prepared, local), alarm in zip(fits, alarms, strict=True):
-            forgets = alarm or drift or declared
-            context = TrainingContext(prepared, local, base, view.round, node.index, history, drift, forgets)
-            try:
-                updates.append((prepared.name, self._make_update(context)))
-            except InvalidValueError as error:
-                if len(fits) == 1:
-                    raise
-                self._rows.leave_out(prepared, error)
-        return updates
+        return contexts
 
     def _base(self) -> tuple[GlobalModel, tuple[PastUpdate, ...]]:
         """Return the model in force and the updates of earlier rounds.
@@ -166,29 +204,27 @@ class Trainer:
         If nobody has sent them when the time to wait is over, return the newest older model that gate V4
         still accepts.
         """
-        node, view = self._node, self._node.view
+        view = self._chain.view
         try:
-            return node.archive.base_model(view), node.archive.history(node.config, view)
+            return self._archive.base_model(view), self._archive.history(self._chain.config, view)
         except NotFoundError:
-            if node.should_wait(eighths=1):
+            if self._timing.should_wait(eighths=1):
                 raise
-            for digest in (view.model, *node.archive.earlier_models(node.config, view)):
+            for digest in (view.model, *self._archive.earlier_models(self._chain.config, view)):
                 with suppress(NotFoundError):
-                    return node.archive.model(digest), ()
+                    return self._archive.model(digest), ()
             raise
 
     def _drift_declared(self) -> bool:
         """Return whether the last round declared a drift; no if its manifest does not arrive in time."""
-        node = self._node
         try:
-            return node.archive.drift_declared(node.view)
+            return self._archive.drift_declared(self._chain.view)
         except NotFoundError:
-            if node.should_wait(eighths=1):
+            if self._timing.should_wait(eighths=1):
                 raise
             return False
 
     def _committed(self) -> RoundEvidence | None:
         """Return this node's leaf and opening of this round from the journal; None if there is none."""
-        node = self._node
-        data = node.recalled(COMMIT, node.view.opened_at)
+        data = self._signing.recalled(COMMIT, self._chain.view.opened_at)
         return RoundEvidence.from_bytes(data) if data is not None else None

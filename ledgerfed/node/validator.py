@@ -20,14 +20,22 @@ Rules:
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from ledgerfed.consensus import authenticate, decide
 from ledgerfed.consensus.history import held_openings
 from ledgerfed.errors import InvalidValueError, NotFoundError, RoundAbortedError, VerificationError
-from ledgerfed.node.context import NodeContext
+from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.evidence_pool import UNSIGNED
+from ledgerfed.node.fetching import Fetcher
+from ledgerfed.node.inbox import Inbox
 from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.messages import SIGNATURE, Statement
 from ledgerfed.node.min_cohort import blurred
+from ledgerfed.node.publishing import Publisher
+from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.signing import Signing
+from ledgerfed.node.timing import Timing
 from ledgerfed.protocol.evidence import RoundEvidence, SignedScoreCommitment
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Outcome, certified_transcript
@@ -36,6 +44,9 @@ from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.typed_data import certificate_digest
 from ledgerfed.training.scoring import give_verdicts
 
+if TYPE_CHECKING:
+    from ledgerfed.store.blobs import BlobStore
+
 SCORES, CERTIFICATE, SIGNED = "scores", "certificate", "signed certificate"
 """Journal steps: `SIGNED` refers to the transcript that was signed, `CERTIFICATE` to the one before it."""
 
@@ -43,8 +54,26 @@ SCORES, CERTIFICATE, SIGNED = "scores", "certificate", "signed certificate"
 class Validator:
     """Scores the opened updates, reveals the scores, decides the outcome and signs it."""
 
-    def __init__(self, node: NodeContext, rows: OwnRows) -> None:
-        self._node = node
+    def __init__(
+        self,
+        chain: ChainView,
+        inbox: Inbox,
+        timing: Timing,
+        signing: Signing,
+        publisher: Publisher,
+        fetcher: Fetcher,
+        reporter: Reporter,
+        blobs: BlobStore,
+        rows: OwnRows,
+    ) -> None:
+        self._chain = chain
+        self._inbox = inbox
+        self._timing = timing
+        self._signing = signing
+        self._publisher = publisher
+        self._fetcher = fetcher
+        self._reporter = reporter
+        self._blobs = blobs
         self._rows = rows
         self._scored_at = b""
         self._decided: dict[bytes, Outcome | None] = {}
@@ -55,113 +84,117 @@ class Validator:
     @property
     def outcome(self) -> Outcome | None:
         """The outcome that this validator has certified for the present scored transcript, or None."""
-        return self._certified if self._scored_at == self._node.view.transcript else None
+        return self._certified if self._scored_at == self._chain.view.transcript else None
 
     def certified_evidence(self) -> RoundEvidence | None:
         """Return the evidence behind this validator's certificate from the journal, or None."""
-        data = self._node.recalled(CERTIFICATE, self._node.view.transcript)
+        data = self._signing.recalled(CERTIFICATE, self._chain.view.transcript)
         return RoundEvidence.from_bytes(data) if data is not None else None
 
     def decided(self) -> dict[bytes, Outcome]:
         """Return the outcomes of the proposals judged so far, by the transcript that each leads to."""
-        t = self._node.view.transcript
+        t = self._chain.view.transcript
         known = self._decided.values() if self._scored_at == t else ()
         return {certified_transcript(outcome, t): outcome for outcome in known if outcome is not None}
 
     def while_sealed(self) -> None:
         """Commit to scores once every update has arrived or time is up; without rows there are none."""
-        node, view = self._node, self._node.view
-        if node.head < view.end or node.notebook.sealed is None:
+        view = self._chain.view
+        if self._chain.head < view.end or self._inbox.notebook.sealed is None:
             return
-        if len(self._rows.series) < node.config.min_series:
+        if len(self._rows.series) < self._chain.config.min_series:
             return
-        if node.should_wait(spare=8) and not self._holds_everything():
+        if self._timing.should_wait(spare=8) and not self._holds_everything():
             return
         try:
-            fragment = RoundEvidence.from_bytes(node.remembered(SCORES, view.sealed_transcript, self._score))
+            fragment = RoundEvidence.from_bytes(
+                self._signing.remembered(SCORES, view.sealed_transcript, self._score)
+            )
         except NotFoundError as error:  # the model or other input has not arrived; the trainer goes on
-            node.note("wait", str(error))
+            self._reporter.note("wait", str(error))
             return
-        public = node.notebook.fragment(commitments=fragment.commitments)
-        if node.publish_evidence("score commitment", public):
-            node.report("score", to_hex(fragment.commitments[0].commitment))
+        public = self._inbox.notebook.fragment(commitments=fragment.commitments)
+        if self._publisher.publish_evidence("score commitment", public):
+            self._reporter.report("score", to_hex(fragment.commitments[0].commitment))
 
     def while_scored(self) -> None:
         """Reveal the anchored scores, judge the proposals and sign the outcome."""
-        node = self._node
-        if self._scored_at != node.view.transcript:
-            self._scored_at, self._decided, self._certified = node.view.transcript, {}, None
+        if self._scored_at != self._chain.view.transcript:
+            self._scored_at, self._decided, self._certified = self._chain.view.transcript, {}, None
             self._judged = {}
             self._heard_in_time = frozenset()
         self._reveal()
-        if node.should_wait(ahead=1):
-            self._heard_in_time = frozenset(node.notebook.reveals)
+        if self._timing.should_wait(ahead=1):
+            self._heard_in_time = frozenset(self._inbox.notebook.reveals)
         if self._certified is None:
             self._judge_proposals()
         if self._certified is not None:
             self._publish_signature(self._certified)
 
     def _holds_everything(self) -> bool:
-        openings = self._node.notebook.openings
-        held = [self._node.has_payload(opening.update_hash) for opening in openings.values()]
-        return all(held) and len(openings) == len(self._node.notebook.effective_leaves())
+        openings = self._inbox.notebook.openings
+        held = [self._fetcher.has_payload(opening.update_hash) for opening in openings.values()]
+        return all(held) and len(openings) == len(self._inbox.notebook.effective_leaves())
 
     def _score(self) -> bytes:
-        node, view = self._node, self._node.view
-        evidence = node.notebook.evidence()
-        held = {o.update_hash for o in evidence.openings if node.has_payload(o.update_hash)}
+        view = self._chain.view
+        evidence = self._inbox.notebook.evidence()
+        held = {o.update_hash for o in evidence.openings if self._fetcher.has_payload(o.update_hash)}
         indices = frozenset(o.index for o in evidence.openings if o.update_hash in held)
-        scores = give_verdicts(self._rows.series, node.index, node.round_input(evidence, held), indices)
-        if node.config.min_series > 1:
-            scores = blurred(scores, node.index, node.secret_salt("blur"))
-        vector = ScoreVector(view.round, node.index, scores, node.secret_salt("scores"))
+        scores = give_verdicts(
+            self._rows.series, self._chain.index, self._fetcher.round_input(evidence, held), indices
+        )
+        if self._chain.config.min_series > 1:
+            scores = blurred(scores, self._chain.index, self._signing.secret_salt("blur"))
+        vector = ScoreVector(view.round, self._chain.index, scores, self._signing.secret_salt("scores"))
         commitment = vector.commitment(view.federation)
-        signed = node.signed(SignedScoreCommitment(node.index, commitment, UNSIGNED))
-        return node.notebook.fragment(commitments=(signed,), reveals=(vector,)).to_bytes()
+        signed = self._signing.signed(SignedScoreCommitment(self._chain.index, commitment, UNSIGNED))
+        return self._inbox.notebook.fragment(commitments=(signed,), reveals=(vector,)).to_bytes()
 
     def _reveal(self) -> None:
-        node = self._node
-        data, scored = node.recalled(SCORES, node.view.sealed_transcript), node.notebook.scored or ()
-        if data is None or all(item.index != node.index for item in scored):
+        data = self._signing.recalled(SCORES, self._chain.view.sealed_transcript)
+        scored = self._inbox.notebook.scored or ()
+        if data is None or all(item.index != self._chain.index for item in scored):
             return
-        if len(scored) < node.config.quorum:  # no honest relayer anchors so few; others may still copy
+        if len(scored) < self._chain.config.quorum:  # no honest relayer anchors so few; others may still copy
             return
         mine = RoundEvidence.from_bytes(data)
-        if node.publish_evidence("reveal", node.notebook.fragment(reveals=mine.reveals)):
-            node.report("reveal")
+        if self._publisher.publish_evidence("reveal", self._inbox.notebook.fragment(reveals=mine.reveals)):
+            self._reporter.report("reveal")
 
     def _judge_proposals(self) -> None:
-        node = self._node
         own = self.certified_evidence()
         if own is not None:
             self._judge(own.hash(), own)
             return
-        in_turn = sorted((i for i in node.proposals if node.may_propose(i)), key=node.rank)
+        in_turn = sorted(
+            (i for i in self._inbox.proposals if self._timing.may_propose(i)), key=self._chain.rank
+        )
         for proposer in in_turn:
-            digest, proposal = node.proposals[proposer]
+            digest, proposal = self._inbox.proposals[proposer]
             if self._certified is None and self._is_among_the_first(proposer, digest):
                 self._judge(digest, proposal)
 
     def _is_among_the_first(self, proposer: int, digest: bytes) -> bool:
         """Count a proposal for its proposer; return whether it is within the number that may be judged."""
         judged = self._judged.setdefault(proposer, set())
-        if digest not in judged and len(judged) < len(self._node.config.committee):
+        if digest not in judged and len(judged) < len(self._chain.config.committee):
             judged.add(digest)
         return digest in judged
 
     def _judge(self, digest: bytes, proposal: RoundEvidence) -> None:
         try:
             outcome = self._decide(digest, proposal)
-        except NotFoundError as error:
-            self._node.note("wait", str(error))  # a payload that f + 1 validators hold has not arrived yet
+        except NotFoundError as error:  # a payload that f + 1 validators hold has not arrived yet
+            self._reporter.note("wait", str(error))
             return
         is_complete = {reveal.index for reveal in proposal.reveals} >= self._heard_in_time
         if outcome is not None and (is_complete or self._is_vouched_for(outcome)):
             self._certify(proposal, outcome)
 
     def _is_vouched_for(self, outcome: Outcome) -> bool:
-        after = certified_transcript(outcome, self._node.view.transcript)
-        return len(self._node.notebook.signatures(after)) > self._node.config.faults
+        after = certified_transcript(outcome, self._chain.view.transcript)
+        return len(self._inbox.notebook.signatures(after)) > self._chain.config.faults
 
     def _decide(self, digest: bytes, proposal: RoundEvidence) -> Outcome | None:
         """Return the outcome of a proposal, None if it is refused; each is computed once."""
@@ -173,36 +206,35 @@ class Validator:
                 del self._decided[digest]
                 raise
             except (InvalidValueError, VerificationError, RoundAbortedError) as error:
-                self._node.report("refuse", str(error))
+                self._reporter.report("refuse", str(error))
         return self._decided[digest]
 
     def _replay(self, proposal: RoundEvidence) -> Outcome:
-        node, view = self._node, self._node.view
+        config, view = self._chain.config, self._chain.view
         sealed_in = view.seal.at.block_number if view.seal else 0
-        if authenticate(node.config, view.members, proposal, sealed_in, view.discredited) != view.transcript:
+        if authenticate(config, view.members, proposal, sealed_in, view.discredited) != view.transcript:
             raise VerificationError(
                 f"round {view.round}: the proposal leads to another transcript than the ledger's"
             )
-        held = {opening.update_hash for opening in held_openings(node.config, proposal)}
-        return decide(node.round_input(proposal, held))
+        held = {opening.update_hash for opening in held_openings(config, proposal)}
+        return decide(self._fetcher.round_input(proposal, held))
 
     def _certify(self, proposal: RoundEvidence, outcome: Outcome) -> None:
-        node = self._node
         document = proposal.to_bytes()
         for data in (document, outcome.manifest().to_bytes(), encode_model(outcome.model)):
-            node.ports.blobs.put(data)
-        if node.remembered(CERTIFICATE, node.view.transcript, lambda: document) == document:
+            self._blobs.put(data)
+        if self._signing.remembered(CERTIFICATE, self._chain.view.transcript, lambda: document) == document:
             self._certified = outcome
-            node.report("certify", to_hex(outcome.manifest().hash()))
+            self._reporter.report("certify", to_hex(outcome.manifest().hash()))
 
     def _publish_signature(self, outcome: Outcome) -> None:
-        node, view = self._node, self._node.view
+        view = self._chain.view
         key = f"signature after {to_hex(view.transcript)}"
-        if not node.is_due(key):
+        if not self._publisher.is_due(key):
             return
         after = certified_transcript(outcome, view.transcript)
         digest = certificate_digest(view.federation, view.round, after)
-        signature = node.remembered(SIGNED, after, lambda: node.ports.signer.sign_digest(digest))
-        statement = Statement(view.round, node.index, node.index, after, signature)
-        node.notebook.take_certificate(statement)
-        node.publish_with_backoff(SIGNATURE, key, statement.to_bytes())
+        signature = self._signing.remembered(SIGNED, after, lambda: self._signing.signer.sign_digest(digest))
+        statement = Statement(view.round, self._chain.index, self._chain.index, after, signature)
+        self._inbox.notebook.take_certificate(statement)
+        self._publisher.publish_with_backoff(SIGNATURE, key, statement.to_bytes())

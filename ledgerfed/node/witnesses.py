@@ -18,17 +18,26 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Collection
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ledgerfed.errors import ConfigurationError, shown_url
 from ledgerfed.membership.federation_file import Validators
-from ledgerfed.node.context import NodeContext
+from ledgerfed.node.chain_view import ChainView
+from ledgerfed.node.inbox import Inbox
 from ledgerfed.node.messages import SETTLED
+from ledgerfed.node.publishing import Publisher
+from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.signing import Signing
+from ledgerfed.node.timing import Timing
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import EpochOpening
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.epochs import Epoch
+
+if TYPE_CHECKING:
+    from ledgerfed.ledger.gateway import LedgerGateway
+    from ledgerfed.network import InProcessTransport
 
 SURE: Final = "sure of epoch"
 """The journal step that says that an epoch was confirmed."""
@@ -43,8 +52,26 @@ class Witnesses:
     none, it believes its endpoint about who founded the federation.
     """
 
-    def __init__(self, node: NodeContext, named: Collection[Validators] = ()) -> None:
-        self._node = node
+    def __init__(
+        self,
+        chain: ChainView,
+        inbox: Inbox,
+        timing: Timing,
+        signing: Signing,
+        publisher: Publisher,
+        reporter: Reporter,
+        ledger: LedgerGateway,
+        transport: InProcessTransport,
+        named: Collection[Validators] = (),
+    ) -> None:
+        self._chain = chain
+        self._inbox = inbox
+        self._timing = timing
+        self._signing = signing
+        self._publisher = publisher
+        self._reporter = reporter
+        self._ledger = ledger
+        self._transport = transport
         self._named = frozenset(named)
         self._heard: defaultdict[int, deque[bytes]] = defaultdict(partial(deque, maxlen=MAX_KEPT))
 
@@ -54,32 +81,33 @@ class Witnesses:
         Messages from before the first read of the chain do not count: the network then knew the members from
         the endpoint alone, not from `members`.
         """
-        node, transport = self._node, self._node.ports.transport
-        late = node.view.end + node.view.window // 8
-        transport.subscribe(SETTLED, node.index)
-        for message in transport.receive(SETTLED, node.index):
+        transport = self._transport
+        late = self._chain.view.end + self._chain.view.window // 8
+        transport.subscribe(SETTLED, self._chain.index)
+        for message in transport.receive(SETTLED, self._chain.index):
             heard = self._heard[message.sender]
             if len(message.data) == len(EMPTY) and message.data not in heard:
                 heard.append(message.data)
-                if message.data == node.view.sealed_transcript and node.head > late:
-                    node.repeat_for(message.sender)  # it was away, and has missed what others sent
+                if message.data == self._chain.view.sealed_transcript and self._chain.head > late:
+                    self._publisher.repeat_for(message.sender)  # it was away, and has missed what others sent
         if not self._is_quorum_here():
-            node.quorum_since = node.head
+            self._timing.quorum_since = self._chain.head
 
     def _is_quorum_here(self) -> bool:
         """Return whether enough validators, this node included, have published this round's seal, and then
         opened their updates: one that did not may have been killed in between."""
-        node, sealed = self._node, self._node.view.sealed_transcript
-        closed = node.notebook.effective_leaves().keys() - node.notebook.openings.keys()
-        here = {index for index, heard in self._heard.items() if sealed in heard} - closed | {node.index}
-        return len(here & set(node.view.active_validators)) >= node.config.quorum
+        sealed = self._chain.view.sealed_transcript
+        closed = self._inbox.notebook.effective_leaves().keys() - self._inbox.notebook.openings.keys()
+        here = {index for index, heard in self._heard.items() if sealed in heard} - closed | {
+            self._chain.index
+        }
+        return len(here & set(self._chain.view.active_validators)) >= self._chain.config.quorum
 
     def publish_settled(self) -> None:
         """Publish the transcript that is final on this validator's chain, if there is one now."""
-        node = self._node
-        transcript = settled_transcript(node.view, node.head)
-        if transcript != EMPTY and node.is_validator:
-            node.publish_with_backoff(SETTLED, f"settled {transcript.hex()}", transcript)
+        transcript = settled_transcript(self._chain.view, self._chain.head)
+        if transcript != EMPTY and self._chain.is_validator:
+            self._publisher.publish_with_backoff(SETTLED, f"settled {transcript.hex()}", transcript)
 
     def confirm(self, transcript: bytes) -> bool:
         """Return whether enough validators have published this transcript as final."""
@@ -88,59 +116,58 @@ class Witnesses:
     def missing(self, agreeing: Collection[int]) -> int:
         """Return how many more validators must confirm, if the members `agreeing` (by index) already do."""
         committee = self._last_confirmed().committee
-        others = set(committee) - {self._node.index}
+        others = set(committee) - {self._chain.index}
         needed = min((len(committee) - 1) // 3 + 1, len(others))
         return max(0, needed - len(others & set(agreeing)))
 
     def confirm_epoch(self) -> bool:
         """Return whether enough validators confirm the epoch in force, now or earlier."""
-        epoch = self._node.view.epoch
+        epoch = self._chain.view.epoch
         if not self._is_remembered(epoch) and self.confirm(epoch.transcript):
             self.remember()
         return self._is_remembered(epoch)
 
     def remember(self) -> None:
         """Write to the journal that enough validators confirm the epoch in force."""
-        epoch = self._node.view.epoch
+        epoch = self._chain.view.epoch
         if not self._is_remembered(epoch):
-            self._node.record(SURE, epoch.transcript, epoch.transcript, epoch.round)
+            self._signing.record(SURE, epoch.transcript, epoch.transcript, epoch.round)
 
     def members(self) -> tuple[bytes, ...]:
         """Return the addresses by registry index. Until an epoch is confirmed, the previous validators
         keep their places, so that their messages still count."""
-        last, own = self._last_confirmed(), self._node.index
+        last, own = self._last_confirmed(), self._chain.index
         kept = {index: last.members[index] for index in last.committee if index != own}
-        return tuple(kept.get(index, address) for index, address in enumerate(self._node.view.members))
+        return tuple(kept.get(index, address) for index, address in enumerate(self._chain.view.members))
 
     def warn(self, what_waits: str) -> None:
         """Report once a round what waits until more validators confirm the chain, and the remedy."""
-        node = self._node
-        remedy, own = "name another chain endpoint with --rpc", shown_url(node.ports.ledger.endpoint)
-        if self._last_confirmed() != node.view.epoch:
+        remedy, own = "name another chain endpoint with --rpc", shown_url(self._ledger.endpoint)
+        if self._last_confirmed() != self._chain.view.epoch:
             remedy += ", or the federation file of now with --next if most validators have changed"
-        node.note(
+        self._reporter.note(
             "unconfirmed",
             f"{what_waits} until {self.missing(())} other validators see the same as this node. Unless they "
             f"are away, {own} shows another history than theirs: {remedy}",
-            node.view.opened_at,
+            self._chain.view.opened_at,
         )
 
     def _last_confirmed(self) -> Epoch:
         """Return the newest epoch that was confirmed, or whose configuration and validators a file lists."""
-        epochs = self._node.view.epochs
+        epochs = self._chain.view.epochs
         for epoch in reversed(epochs):
             named = epoch.config_hash, tuple(epoch.members[index] for index in epoch.committee)
             if named in self._named or self._is_remembered(epoch):
                 return epoch
         if self._named:
             raise ConfigurationError(
-                f"{self._node.ports.ledger.endpoint} shows no epoch with the rules and validators of the "
+                f"{self._ledger.endpoint} shows no epoch with the rules and validators of the "
                 "federation file; name another chain endpoint with --rpc, or ask for the file as it is now"
             )
         return epochs[0]
 
     def _is_remembered(self, epoch: Epoch) -> bool:
-        return self._node.recalled(SURE, epoch.transcript, epoch.round) == epoch.transcript
+        return self._signing.recalled(SURE, epoch.transcript, epoch.round) == epoch.transcript
 
 
 def settled_transcript(view: FederationState, head: int) -> bytes:

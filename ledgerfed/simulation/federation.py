@@ -71,7 +71,7 @@ class SimulatedFederation:
 
     def fetch(self, digest: bytes) -> bytes:
         """Return bytes by hash, which the workspace then has, from the first node that has them."""
-        return self.agents[0].node.fetch(digest)
+        return self.agents[0].fetch(digest)
 
 
 @contextmanager

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+from support.roles import replace_validator
 
 from ledgerfed.exchange import model_to_theta
 from ledgerfed.models import load_family
@@ -26,22 +27,20 @@ class TwoFaced(Trainer):
     """Opens its sealed leaf early, then forces another one, so that the opening fits the ledger no more."""
 
     def while_sealed(self) -> None:
-        node = self._node
         mine = self._committed()
-        if mine is None or node.head >= node.view.end:
+        if mine is None or self._chain.head >= self._chain.view.end:
             return
-        node.publish_evidence("early opening", node.notebook.fragment(openings=mine.openings))
-        if node.head == node.view.end - 1:
-            self._force(node.view.seal, bytes(range(32)))
+        self._publisher.publish_evidence(
+            "early opening", self._inbox.notebook.fragment(openings=mine.openings)
+        )
+        if self._chain.head == self._chain.view.end - 1:
+            self._force(self._chain.view.seal, bytes(range(32)))
 
 
 def test_an_opening_that_a_forced_leaf_makes_stale_costs_its_author_only(world) -> None:
     hostile = (world.relayer() + 1) % 4
     agent = world.agents[hostile]
-    mine = agent._trainer
-    agent._trainer = TwoFaced(
-        agent.node, agent._rows, mine._behind, agent.witnesses, mine._statements, honest_update
-    )
+    agent._trainer = TwoFaced(**vars(agent._trainer))
     world.run(1)
     world.assert_one_history()
     reasons = world.reasons(1)
@@ -68,21 +67,23 @@ class Hasty(Validator):
     """Commits to scores while leaves may still be forced in, and so over a transcript that will not stand."""
 
     def while_sealed(self) -> None:
-        node, view = self._node, self._node.view
+        view = self._chain.view
         commitment = bytes(range(32))
         digest = score_commitment_digest(
-            view.federation, view.round, node.index, commitment, view.sealed_transcript
+            view.federation, view.round, self._chain.index, commitment, view.sealed_transcript
         )
-        signed = SignedScoreCommitment(node.index, commitment, node.ports.signer.sign_digest(digest))
+        signed = SignedScoreCommitment(
+            self._chain.index, commitment, self._signing.signer.sign_digest(digest)
+        )
         if not view.forced:
-            node.publish_evidence("hasty", node.notebook.fragment(commitments=(signed,)))
+            self._publisher.publish_evidence("hasty", self._inbox.notebook.fragment(commitments=(signed,)))
 
 
 def test_a_commitment_that_a_forced_leaf_makes_stale_is_not_anchored(world, monkeypatch) -> None:
     victim, hostile = (world.relayer() + 1) % 4, (world.relayer() + 2) % 4
 
     def censored(relayer: Relayer) -> bytes:
-        notebook = relayer._node.notebook
+        notebook = relayer._inbox.notebook
         kept = tuple(leaf for leaf in notebook.sealable() if leaf.index != victim)
         return notebook.fragment(leaves=kept).to_bytes()
 
@@ -94,7 +95,7 @@ def test_a_commitment_that_a_forced_leaf_makes_stale_is_not_anchored(world, monk
     late = lambda trainer, *what: force(trainer, *what) if _last_chance(trainer) else None  # noqa: E731
     monkeypatch.setattr(Trainer, "_force", late)
     agent = world.agents[hostile]
-    agent._validator = Hasty(agent.node, agent._rows)
+    replace_validator(agent, Hasty)
     world.run(1)
     world.assert_one_history()
     assert [p.index for p in world.seen if p.step == "force"] == [victim]
@@ -102,7 +103,7 @@ def test_a_commitment_that_a_forced_leaf_makes_stale_is_not_anchored(world, monk
 
 
 def _last_chance(trainer: Trainer) -> bool:
-    return trainer._node.head >= trainer._node.view.end - 1
+    return trainer._chain.head >= trainer._chain.view.end - 1
 
 
 @pytest.mark.threat("R4")

@@ -21,10 +21,14 @@ OWNER, JOINER = demo_key(11, 5), demo_key(11, 4)
 def second_leaf(agent) -> bytes:
     """Another leaf that a node has signed for the round that was sealed last."""
     node = agent.node
-    seal, leaf = node.view.last or node.view.current, keccak(b"another leaf")
-    digest = leaf_digest(node.view.federation, seal.number, node.index, leaf, seal.opened_at, 10_000)
+    seal, leaf = node.chain.view.last or node.chain.view.current, keccak(b"another leaf")
+    digest = leaf_digest(node.chain.view.federation, seal.number, node.index, leaf, seal.opened_at, 10_000)
     item = SignedLeaf(node.index, leaf, 10_000, node.ports.signer.sign_digest(digest))
-    page = node.last_notebook if node.notebook.view.opened_at != seal.opened_at else node.notebook
+    page = (
+        node.inbox.last_notebook
+        if node.inbox.notebook.view.opened_at != seal.opened_at
+        else node.inbox.notebook
+    )
     return page.fragment(leaves=(item,)).to_bytes()
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
+from support.roles import replace_relayer, replace_validator
 
 from ledgerfed.consensus import decide
 from ledgerfed.ledger.keys import demo_key
@@ -42,11 +43,15 @@ def contestable(new_world):
 def second_leaf(world, index: int) -> bytes:
     """Another leaf that node `index` has signed for the round that was sealed last."""
     node = world.agents[index].node
-    seal = node.view.last or node.view.current
-    federation, leaf = node.view.federation, keccak(b"another leaf")
+    seal = node.chain.view.last or node.chain.view.current
+    federation, leaf = node.chain.view.federation, keccak(b"another leaf")
     digest = leaf_digest(federation, seal.number, index, leaf, seal.opened_at, 10_000)
     item = SignedLeaf(index, leaf, 10_000, node.ports.signer.sign_digest(digest))
-    page = node.last_notebook if node.notebook.view.opened_at != seal.opened_at else node.notebook
+    page = (
+        node.inbox.last_notebook
+        if node.inbox.notebook.view.opened_at != seal.opened_at
+        else node.inbox.notebook
+    )
     return page.fragment(leaves=(item,)).to_bytes()
 
 
@@ -76,8 +81,8 @@ def test_a_certificate_falls_for_nodes_that_were_restarted_meanwhile_too(contest
     world.run(1)
     fragment = second_leaf(world, hostile)
     accuser = (hostile + 1) % 4
-    world.agents[accuser].node.last_notebook.merge(
-        world.agents[accuser].node.last_notebook.evidence().from_bytes(fragment), hostile
+    world.agents[accuser].node.inbox.last_notebook.merge(
+        world.agents[accuser].node.inbox.last_notebook.evidence().from_bytes(fragment), hostile
     )
     world.run(1, asleep=set(range(4)) - {accuser}, until=lambda: bool(world.agents[accuser].view.removed))
     world.start()
@@ -91,23 +96,23 @@ class TwoCommitments(Validator):
 
     def while_sealed(self) -> None:
         super().while_sealed()
-        node, view = self._node, self._node.view
-        if node.index not in node.notebook.commitments or view.forced:
+        view = self._chain.view
+        if self._chain.index not in self._inbox.notebook.commitments or view.forced:
             return
         other = keccak(b"another commitment")
         digest = score_commitment_digest(
-            view.federation, view.round, node.index, other, view.sealed_transcript
+            view.federation, view.round, self._chain.index, other, view.sealed_transcript
         )
-        signed = SignedScoreCommitment(node.index, other, node.ports.signer.sign_digest(digest))
-        node.publish_with_backoff(
-            EVIDENCE, "second", node.notebook.fragment(commitments=(signed,)).to_bytes()
+        signed = SignedScoreCommitment(self._chain.index, other, self._signing.signer.sign_digest(digest))
+        self._publisher.publish_with_backoff(
+            EVIDENCE, "second", self._inbox.notebook.fragment(commitments=(signed,)).to_bytes()
         )
 
 
 def test_two_score_commitments_silence_their_author(world) -> None:
     hostile = (world.relayer() + 1) % 4
     agent = world.agents[hostile]
-    agent._validator = TwoCommitments(agent.node, agent._rows)
+    replace_validator(agent, TwoCommitments)
     world.run(1)
     world.assert_one_history()
     assert world.steps().count("challenge two commitments") == 1
@@ -123,7 +128,7 @@ def test_two_score_commitments_silence_their_author(world) -> None:
 @pytest.mark.threat("V7")
 def test_v7_scores_of_a_culprit_that_no_outcome_has_charged_are_in_no_notebook(revealed) -> None:
     """A new epoch seats it again, and it may reveal; nobody takes note."""
-    notebook = revealed.agents[0].node.notebook
+    notebook = revealed.agents[0].node.inbox.notebook
     assert set(notebook.reveals) == {0, 1, 2, 3}
     notebook.follow(replace(notebook.view, faulted=frozenset({3})))
     assert set(notebook.reveals) == {0, 1, 2}
@@ -134,17 +139,17 @@ class TwoReceipts(Relayer):
 
     def _receipt(self, leaf: SignedLeaf) -> None:
         super()._receipt(leaf)
-        node, view, other = self._node, self._node.view, keccak(b"no leaf of anybody")
+        view, other = self._chain.view, keccak(b"no leaf of anybody")
         digest = receipt_digest(view.federation, view.round, leaf.index, other, view.opened_at)
-        signature = node.ports.signer.sign_digest(digest)
-        lie = Statement(view.round, node.index, leaf.index, other, signature)
-        node.publish_with_backoff(RECEIPT, f"lie {leaf.index}", lie.to_bytes())
+        signature = self._signing.signer.sign_digest(digest)
+        lie = Statement(view.round, self._chain.index, leaf.index, other, signature)
+        self._publisher.publish_with_backoff(RECEIPT, f"lie {leaf.index}", lie.to_bytes())
 
 
 def test_two_receipts_remove_the_relayer_before_it_seals(world) -> None:
     hostile = world.relayer()
     agent = world.agents[hostile]
-    agent._relayer = TwoReceipts(agent.node, agent._validator)
+    replace_relayer(agent, TwoReceipts)
     world.run(1, until=lambda: bool(world.view().removed))
     world.run(2)
     world.assert_one_history()
@@ -157,7 +162,7 @@ def test_two_receipts_remove_the_relayer_before_it_seals(world) -> None:
 def test_v4_two_certificates_are_one_too_many(revealed) -> None:
     """A validator that signs the outcome of every proposal that it hears."""
     world, hostile = revealed, 3
-    notebook = world.agents[0].node.notebook
+    notebook = world.agents[0].node.inbox.notebook
     whole = notebook.evidence()
     t = world.view().transcript
     # a second outcome that everybody can decide too: one reveal fewer
@@ -170,9 +175,9 @@ def test_v4_two_certificates_are_one_too_many(revealed) -> None:
     assert len(outcomes) == 2
     node = world.agents[hostile].node
     for after in outcomes:
-        digest = certificate_digest(node.view.federation, node.view.round, after)
+        digest = certificate_digest(node.chain.view.federation, node.chain.view.round, after)
         signature = node.ports.signer.sign_digest(digest)
-        word = Statement(node.view.round, hostile, hostile, after, signature)
+        word = Statement(node.chain.view.round, hostile, hostile, after, signature)
         node.ports.transport.publish(SIGNATURE, hostile, word.to_bytes())
     world.heal()
     world.run(1, asleep={hostile}, until=lambda: world.agents[0].view.transcript != t)
@@ -216,10 +221,10 @@ def test_a_proof_that_the_contract_refuses_stops_nobody(world) -> None:
     """A conflict that somebody else was convicted of, or that is none: the round goes on."""
     hostile = (world.relayer() + 1) % 4
     world.run(1, until=lambda: world.steps().count("commit") == 4)
-    honest = world.agents[hostile].node.notebook.leaves[hostile]
+    honest = world.agents[hostile].node.inbox.notebook.leaves[hostile]
     forged = replace(honest, leaf=keccak(b"forged"))
     for agent in world.agents.values():
-        notebook = agent.node.notebook
+        notebook = agent.node.inbox.notebook
         notebook._accuse(Fault.TWO_LEAVES, honest, forged)
     world.run(1)
     world.assert_one_history()
@@ -251,8 +256,8 @@ def test_a_branch_that_gives_leaves_more_time_convicts_no_relayer(new_world) -> 
 
 
 def test_a_set_with_the_right_root_and_wrong_signatures_is_not_taken_for_the_sealed_one(world) -> None:
-    world.run(1, until=lambda: all(a.node.notebook.sealed for a in world.agents.values()))
-    known = world.agents[0].node.notebook
+    world.run(1, until=lambda: all(a.node.inbox.notebook.sealed for a in world.agents.values()))
+    known = world.agents[0].node.inbox.notebook
     good = known.fragment(leaves=known.sealed)
     unsigned = tuple(replace(item, signature=bytes(65)) for item in known.sealed)
     page = Notebook(world.config, known.view)
@@ -266,14 +271,14 @@ def test_who_is_seated_again_with_the_same_key_is_convicted_again(new_world) -> 
     world = new_world(owner=OWNER.address)
     world.start()
     hostile = (world.relayer() + 1) % 4
-    world.run(1, until=lambda: all(a.node.notebook.sealed for a in world.agents.values()))
+    world.run(1, until=lambda: all(a.node.inbox.notebook.sealed for a in world.agents.values()))
     world.agents[hostile].node.ports.transport.publish(EVIDENCE, hostile, second_leaf(world, hostile))
     world.run(1, until=lambda: bool(world.view().removed))
     world.announce(world.config, {})
     world.run(9, until=lambda: world.view().epoch.number == 1)
     if not world.view().removed:  # else whoever still holds the old proof, which binds the key, came first
         last = world.view().round
-        world.run(last, until=lambda: all(a.node.notebook.sealed for a in world.agents.values()))
+        world.run(last, until=lambda: all(a.node.inbox.notebook.sealed for a in world.agents.values()))
         world.agents[hostile].node.ports.transport.publish(EVIDENCE, hostile, second_leaf(world, hostile))
         world.run(last, until=lambda: bool(world.view().removed))
     assert (world.view().removed, world.view().convicted) == ({hostile}, {hostile})

@@ -122,9 +122,7 @@ def test_an_epoch_whose_rules_nobody_has_is_left_when_the_owner_announces_others
     gateway.wait_for_block(owned.view().end + 1)
     gateway.open_epoch(OWNER, 1, change)
     _assert_left_once_the_owner_announces_other_rules(owned, "nobody has the rules 0x000102")
-    write_bundle(
-        read_history(gateway, owned.deployed_in, owned.agents[0].node.fetch), tmp_path / "bundle.zip"
-    )
+    write_bundle(read_history(gateway, owned.deployed_in, owned.agents[0].fetch), tmp_path / "bundle.zip")
     report = verify_bundle(tmp_path / "bundle.zip")
     assert report.passed, report.verdict
 

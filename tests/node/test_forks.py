@@ -67,7 +67,9 @@ def test_a_view_is_of_the_branch_that_the_chain_follows(world) -> None:
     _fork(world, snapshot, 0)
     agent.node.follow()
     assert (agent.view.phase, agent.view.seal) == (Phase.OPEN, None)
-    assert agent.node.is_due("leaf"), "what it said on the other branch may have been dropped by others"
+    assert agent.node.publisher.is_due("leaf"), (
+        "what it said on the other branch may have been dropped by others"
+    )
     while world.gateway().block_number() < height:
         world.rpc.call("evm_mine")
     agent.node.follow()

@@ -59,9 +59,9 @@ def shown(world: Any, number: int) -> tuple[bytes, Floats]:
     agent = world.agents[1]
     manifest = next(m for m in agent.manifests() if m.round == number)
     opening = next(
-        o for o in RoundEvidence.from_bytes(agent.node.fetch(manifest.evidence)).openings if o.index == 0
+        o for o in RoundEvidence.from_bytes(agent.fetch(manifest.evidence)).openings if o.index == 0
     )
-    payload = agent.node.fetch(opening.update_hash)
+    payload = agent.fetch(opening.update_hash)
     update = dequantise(decode_update(payload, opening))
     return payload, np.column_stack([update.precision(), update.eta()])
 
@@ -154,9 +154,7 @@ def test_d3_validators_blur_their_scores_where_several_series_must_stand_behind_
     for least in (1, LEAST):
         world = federation(new_world, Table(dict.fromkeys(range(LEAST), 160)), min_series=least)
         world.run(1)
-        evidence = RoundEvidence.from_bytes(
-            world.agents[1].node.fetch(world.agents[1].manifests()[0].evidence)
-        )
+        evidence = RoundEvidence.from_bytes(world.agents[1].fetch(world.agents[1].manifests()[0].evidence))
         said.append(np.array([reveal.scores for reveal in evidence.reveals]))
     moved = np.abs(said[0] - said[1])
     assert moved.shape == (NODES, NODES)

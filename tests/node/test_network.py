@@ -105,7 +105,7 @@ def test_nobody_has_to_ask_for_a_payload(new_world) -> None:
     world.start()
     world.run(1)
     (manifest,) = world.agents[2].manifests()
-    evidence = RoundEvidence.from_bytes(world.agents[2].node.fetch(manifest.evidence))
+    evidence = RoundEvidence.from_bytes(world.agents[2].fetch(manifest.evidence))
     payloads = [opening.update_hash for opening in evidence.openings]
     assert all(world.store(index).blobs.has(payload) for index in range(4) for payload in payloads)
     assert not set(asked) & set(payloads)
@@ -125,7 +125,7 @@ def test_a_payload_that_one_peer_has_is_pulled_by_its_hash(new_world) -> None:
     world.run(1)
     assert world.reasons(1) == ["admitted"] * 4
     (manifest,) = world.agents[2].manifests()
-    evidence = RoundEvidence.from_bytes(world.agents[2].node.fetch(manifest.evidence))
+    evidence = RoundEvidence.from_bytes(world.agents[2].fetch(manifest.evidence))
     payload = evidence.openings[author].update_hash
     assert all(world.store(index).blobs.has(payload) for index in range(4))
 
@@ -196,7 +196,7 @@ def test_a_payload_is_shown_to_nobody_before_the_force_window_is_over(new_world)
     assert not asked.get(Phase.OPEN)
     world.run(1)
     (manifest,) = world.agents[0].manifests()
-    (opening, *_) = RoundEvidence.from_bytes(world.agents[0].node.fetch(manifest.evidence)).openings
+    (opening, *_) = RoundEvidence.from_bytes(world.agents[0].fetch(manifest.evidence)).openings
     assert world.transport.request(opening.index, BLOB, opening.update_hash, 1)
 
 
@@ -218,22 +218,22 @@ def test_a_validator_that_reveals_to_one_other_only_cannot_stall_the_round(new_w
     world.run(1, asleep=asleep)
     world.run(1)
     assert [done.round for done in world.view().certified] == [1]
-    evidence = world.agents[0].node.fetch(world.agents[0].manifests()[0].evidence)
+    evidence = world.agents[0].fetch(world.agents[0].manifests()[0].evidence)
     assert len(RoundEvidence.from_bytes(evidence).reveals) == 4, "the speaker has asked the confidant"
 
 
 @pytest.mark.threat("B8")
 def test_a_proposer_has_as_many_proposals_judged_as_the_committee_has_members(revealed, monkeypatch) -> None:
     world, judged = revealed, []
-    first = next(a.node for a in world.agents.values() if a.node.rank() == 0)
-    agent = next(a for a in world.agents.values() if a.node.rank() == 1)
+    first = next(a.node for a in world.agents.values() if a.node.chain.rank() == 0)
+    agent = next(a for a in world.agents.values() if a.node.chain.rank() == 1)
     replay = agent._validator._replay
     monkeypatch.setattr(agent._validator, "_replay", lambda given: judged.append(given) or replay(given))
-    honest = agent.node.notebook.evidence()
+    honest = agent.node.inbox.notebook.evidence()
     for number in range(1, 50):
         other = replace(honest.openings[0], n_samples=number)
         proposal = replace(honest, openings=(other, *honest.openings[1:]))
-        agent.node.proposals[first.index] = proposal.hash(), proposal
+        agent.node.inbox.proposals[first.index] = proposal.hash(), proposal
         agent._validator.while_scored()
     assert len(judged) == len(world.config.committee)
     world.heal()
@@ -243,13 +243,13 @@ def test_a_proposer_has_as_many_proposals_judged_as_the_committee_has_members(re
 
 def test_a_proposal_out_of_turn_is_not_judged(revealed) -> None:
     world = revealed
-    first, *_, last = sorted((a.node for a in world.agents.values()), key=lambda node: node.rank())
-    agent = next(a for a in world.agents.values() if a.node.rank() == 1)
-    proposal = agent.node.notebook.evidence()
-    agent.node.proposals[last.index] = proposal.hash(), proposal
+    first, *_, last = sorted((a.node for a in world.agents.values()), key=lambda node: node.chain.rank())
+    agent = next(a for a in world.agents.values() if a.node.chain.rank() == 1)
+    proposal = agent.node.inbox.notebook.evidence()
+    agent.node.inbox.proposals[last.index] = proposal.hash(), proposal
     agent._validator.while_scored()
     assert agent._validator.outcome is None
-    agent.node.proposals[first.index] = proposal.hash(), proposal
+    agent.node.inbox.proposals[first.index] = proposal.hash(), proposal
     agent._validator.while_scored()
     assert agent._validator.outcome is not None
 
@@ -268,8 +268,8 @@ def test_a_proposal_is_large_and_a_larger_one_than_possible_is_not_read(world, m
     agent.step(1)
     read: list[int] = []
     monkeypatch.setattr(RoundEvidence, "from_bytes", lambda data: read.append(len(data)))
-    world.transport.publish(PROPOSAL, 1, b"{" * (agent.node.max_evidence_bytes() + 1))
-    agent.node.listen()
+    world.transport.publish(PROPOSAL, 1, b"{" * (agent.node.inbox.max_evidence_bytes() + 1))
+    agent.node.listener.listen()
     assert not read
 
 
@@ -283,4 +283,4 @@ def test_a_peer_that_lies_about_what_it_has_keeps_nobody_from_it(world, lie) -> 
         world.store(3).blobs.put(document)
     for liar in (1, 2):
         world.transport.serve(liar, BLOB, lambda sender, question: lie(question))
-    assert [world.agents[0].node.fetch(keccak(document)) for document in (short, long)] == [short, long]
+    assert [world.agents[0].fetch(keccak(document)) for document in (short, long)] == [short, long]

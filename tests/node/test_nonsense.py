@@ -52,13 +52,13 @@ def _changed(document: Any, path: tuple[Any, ...], value: Any) -> bytes:
 
 def _bounded(agent: Any) -> None:
     node = agent.node
-    waiting = node.notebook._waiting
+    waiting = node.inbox.notebook._waiting
     assert set(waiting) <= set(range(4))
     assert all(len(fragments) <= MAX_WAITING for fragments in waiting.values())
-    assert set(node.proposals) <= set(range(4))
-    assert all(len(subjects) <= MAX_SUBJECTS for subjects in node.notebook.certificates.values())
-    assert set(node.notebook.leaves) | set(node.notebook.reveals) <= set(range(4))
-    assert len(node.notebook.receipts) <= 16
+    assert set(node.inbox.proposals) <= set(range(4))
+    assert all(len(subjects) <= MAX_SUBJECTS for subjects in node.inbox.notebook.certificates.values())
+    assert set(node.inbox.notebook.leaves) | set(node.inbox.notebook.reveals) <= set(range(4))
+    assert len(node.inbox.notebook.receipts) <= 16
 
 
 @pytest.mark.parametrize("examples", [30, pytest.param(300, marks=pytest.mark.slow)])
@@ -66,12 +66,12 @@ def _bounded(agent: Any) -> None:
 def test_nonsense_on_any_topic_stops_no_node(world, phase: Phase, examples: int) -> None:
     world.run(1, until=lambda: all(a.view.phase is phase and a.view.round for a in world.agents.values()))
     agent, sender = world.agents[0], 2
-    document = json.loads(world.agents[1].node.notebook.evidence().to_bytes())
+    document = json.loads(world.agents[1].node.inbox.notebook.evidence().to_bytes())
     statement = json.loads(Statement(1, 1, 1, bytes(range(32)), bytes(65)).to_bytes())
 
     def hear(topic: str, data: bytes, claimed: int = sender) -> None:
         world.transport.publish(topic, claimed, data)
-        agent.node.listen()
+        agent.node.listener.listen()
         _bounded(agent)
 
     @settings(max_examples=examples // 2)
@@ -100,7 +100,7 @@ def test_nonsense_on_any_topic_stops_no_node(world, phase: Phase, examples: int)
 def test_a_statement_by_nobody_is_dropped(revealed) -> None:
     world, agent = revealed, revealed.agents[0]
     world.heal()
-    notebook = agent.node.notebook
+    notebook = agent.node.inbox.notebook
     evidence = notebook.evidence()
     for kind, index in product(("leaves", "openings", "commitments", "reveals"), (4, (1 << 20) - 1)):
         pieces = getattr(evidence, kind)
@@ -108,7 +108,7 @@ def test_a_statement_by_nobody_is_dropped(revealed) -> None:
         forged = replace(evidence, **{kind: (*pieces[:-1], stranger)})
         world.transport.publish(EVIDENCE, 1, forged.to_bytes())
         world.transport.publish(PROPOSAL, 1, forged.to_bytes())
-        agent.node.listen()
+        agent.node.listener.listen()
         _bounded(agent)
     world.run(1)
     world.assert_one_history()
@@ -117,7 +117,7 @@ def test_a_statement_by_nobody_is_dropped(revealed) -> None:
 def test_fragments_of_other_rounds_and_federations_are_dropped(world) -> None:
     agent = world.agents[0]
     agent.step(1)
-    honest = agent.node.notebook.evidence()
+    honest = agent.node.inbox.notebook.evidence()
     for number in range(2, 40):
         elsewhere = Federation(31337, word(number)[-20:])
         for federation, round_number, opened in (
@@ -127,9 +127,9 @@ def test_fragments_of_other_rounds_and_federations_are_dropped(world) -> None:
         ):
             stranger = RoundEvidence(federation, round_number, opened, honest.leaves, (), (), (), ())
             world.transport.publish(PROPOSAL, 1, stranger.to_bytes())
-    agent.node.listen()
-    assert agent.node.notebook._waiting.get(1) is None
-    assert [p.opened_at for _, p in agent.node.proposals.values()] in ([], [honest.opened_at])
+    agent.node.listener.listen()
+    assert agent.node.inbox.notebook._waiting.get(1) is None
+    assert [p.opened_at for _, p in agent.node.inbox.proposals.values()] in ([], [honest.opened_at])
 
 
 def test_one_sender_cannot_crowd_out_the_others(world) -> None:
@@ -137,7 +137,7 @@ def test_one_sender_cannot_crowd_out_the_others(world) -> None:
     for index in (0, 2, 1):  # it commits once f + 1 others look at the round
         world.agents[index].step(1)
     (true_leaf,) = leaf._trainer._committed().leaves
-    notebook = agent.node.notebook
+    notebook = agent.node.inbox.notebook
     notebook.merge(notebook.fragment(leaves=(true_leaf,)), 1)
     waiting = list(notebook._waiting[1])
     opening = leaf._trainer._committed().openings[0]
@@ -159,9 +159,9 @@ def test_a_signature_under_another_name_is_not_taken(world) -> None:
         )
         world.transport.publish(SIGNATURE, 1, forged.to_bytes())
         world.transport.publish(RECEIPT, 1, forged.to_bytes())
-    agent.node.listen()
-    assert not any(agent.node.notebook.certificates.values())
-    assert not any(r.signer != 0 for r in agent.node.notebook.receipts.values())
+    agent.node.listener.listen()
+    assert not any(agent.node.inbox.notebook.certificates.values())
+    assert not any(r.signer != 0 for r in agent.node.inbox.notebook.receipts.values())
 
 
 @pytest.mark.parametrize("request_", [b"", b"short", bytes(31), bytes(32), bytes(33), bytes(4096)])
@@ -174,17 +174,17 @@ def test_a_peer_that_answers_with_other_bytes_or_too_many_is_passed_over(world, 
     world.run(1)
     digest = world.store(2).blobs.put(b"only node 2 has this")
     world.transport.serve(1, BLOB, lambda sender, data: b"something else")
-    assert world.agents[0].node.fetch(digest) == b"only node 2 has this"
+    assert world.agents[0].fetch(digest) == b"only node 2 has this"
     huge = bytes(1 << 24) + b"\x01"
     world.transport.serve(1, BLOB, lambda sender, data: huge)
-    assert not world.agents[0].node.has(keccak(huge))
+    assert not world.agents[0].node.fetcher.has(keccak(huge))
 
 
 @pytest.mark.threat("B2")
 def test_no_node_keeps_a_payload_longer_than_the_configuration_allows(world, monkeypatch) -> None:
     hostile = (world.relayer() + 1) % 4
     trainer = world.agents[hostile]._trainer
-    bound = (world.agents[hostile].node.config.genesis_model().hash(), 100)
+    bound = (world.agents[hostile].node.chain.config.genesis_model().hash(), 100)
     payload = bytes(world.config.gates.max_payload_bytes + 1)
     monkeypatch.setattr(trainer, "_draft", lambda: _BOUND.pack(*bound) + payload)
     world.run(1)
@@ -195,7 +195,7 @@ def test_no_node_keeps_a_payload_longer_than_the_configuration_allows(world, mon
 @pytest.mark.threat("B2")
 def test_an_answer_longer_than_any_evidence_is_not_read(world, monkeypatch) -> None:
     world.agents[0].step(1)
-    longest = world.agents[0].node.max_evidence_bytes()
+    longest = world.agents[0].node.inbox.max_evidence_bytes()
     read: list[int] = []
 
     def refuse(data: bytes) -> RoundEvidence:

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 from support.lossy_network import LossyTransport
+from support.roles import replace_relayer
 
 from ledgerfed.network import Message
 from ledgerfed.node.messages import EVIDENCE
@@ -22,7 +23,7 @@ def _hire(world, relayer: type[Relayer], *indices: int) -> None:
     """Let the relayers in these nodes (all by default) be of another kind."""
     for index in indices or world.agents:
         agent = world.agents[index]
-        agent._relayer = relayer(agent.node, agent._validator)
+        replace_relayer(agent, relayer)
 
 
 @pytest.mark.threat("R3")
@@ -49,12 +50,12 @@ def test_another_member_takes_over_from_a_relayer_that_sleeps(world, phase: Phas
 
 def test_takeovers_come_one_after_the_other_and_within_the_window(world) -> None:
     world.run(1, until=lambda: world.view().round == 1)
-    nodes = sorted((a.node for a in world.agents.values()), key=lambda node: node.rank())
-    end, window = nodes[0].view.end, nodes[0].view.window
+    nodes = sorted((a.node for a in world.agents.values()), key=lambda node: node.chain.rank())
+    end, window = nodes[0].chain.view.end, nodes[0].chain.view.window
     turns = []
     for node in nodes:
         heads = range(end - 2, end + window + 2)
-        turns.append([h for h in heads if setattr(node, "head", h) is None and node.may_relay()])
+        turns.append([h for h in heads if setattr(node.chain, "head", h) is None and node.timing.may_relay()])
     assert [turn[0] - end for turn in turns] == [0, window // 2, window // 2 + 1, window // 2 + 2]
     assert {turn[-1] for turn in turns} == {end + window - 1}, "what is sent then is mined in the last block"
 
@@ -65,8 +66,8 @@ def test_even_in_the_shortest_window_everybody_has_a_turn(new_world, commit: int
     world.start()
     for node in (agent.node for agent in world.agents.values()):
         node.follow()
-        node.head = node.view.end + commit - 1
-        assert node.may_relay() is True
+        node.chain.head = node.chain.view.end + commit - 1
+        assert node.timing.may_relay() is True
 
 
 def test_a_round_with_windows_of_four_blocks_certifies(new_world) -> None:
@@ -85,7 +86,7 @@ def _censor(victim: int, acknowledges: bool = False) -> type[Relayer]:
                 super()._receipt(leaf)
 
         def _all_leaves(self) -> bytes:
-            notebook = self._node.notebook
+            notebook = self._inbox.notebook
             kept = tuple(leaf for leaf in notebook.sealable() if leaf.index != victim)
             return notebook.fragment(leaves=kept).to_bytes()
 
@@ -142,7 +143,7 @@ def _forger(victim: int) -> type[Relayer]:
 
     class Forger(Relayer):
         def _all_leaves(self) -> bytes:
-            notebook, signer = self._node.notebook, self._node.ports.signer
+            notebook, signer = self._inbox.notebook, self._signing.signer
             forged = tuple(
                 replace(item, leaf=bytes(range(32)), signature=signer.sign_digest(bytes(32)))
                 if item.index == victim
@@ -180,7 +181,7 @@ class Chooser(Relayer):
 
     def _known_evidence(self) -> RoundEvidence | None:
         evidence = super()._known_evidence()
-        if evidence is None or self._node.rank() != 0:
+        if evidence is None or self._chain.rank() != 0:
             return evidence
         kept = tuple(item for item in getattr(evidence, self.leave_out) if item.index != VICTIM)
         return replace(evidence, **{self.leave_out: kept})
@@ -200,7 +201,7 @@ def test_a_proposal_that_leaves_somebody_out_is_not_signed_and_the_next_speaker_
     world.assert_one_history()
     assert len({p.index for p in world.seen if p.step == "propose"}) >= 2
     (manifest,) = world.agents[0].manifests()
-    evidence = RoundEvidence.from_bytes(world.agents[0].node.fetch(manifest.evidence))
+    evidence = RoundEvidence.from_bytes(world.agents[0].fetch(manifest.evidence))
     assert len(evidence.openings) == len(evidence.reveals) == 4
     assert world.reasons(1) == ["admitted"] * 4
 
@@ -208,14 +209,14 @@ def test_a_proposal_that_leaves_somebody_out_is_not_signed_and_the_next_speaker_
 def test_an_acknowledged_leaf_is_sealed_even_after_the_relayer_was_killed(world) -> None:
     relayer = world.relayer()
     late = (relayer + 1) % 4
-    world.run(1, asleep={late}, until=lambda: len(world.agents[relayer].node.notebook.receipts) == 3)
+    world.run(1, asleep={late}, until=lambda: len(world.agents[relayer].node.inbox.notebook.receipts) == 3)
     for index in range(4):
         world.stop(index)
     world.transport = LossyTransport(lambda message, _: () if message.topic == EVIDENCE else (0,))
     world.start()
     world.run(1, until=lambda: world.phase() is Phase.SEALED)
     world.agents[relayer].step(1)
-    sealed = world.agents[relayer].node.notebook.sealed
+    sealed = world.agents[relayer].node.inbox.notebook.sealed
     assert {leaf.index for leaf in sealed} == set(range(4)) - {late}
 
 
@@ -224,7 +225,7 @@ def test_a_leaf_that_is_void_before_the_seal_costs_nobody_else_the_round(world, 
     trainer = world.agents[hostile]._trainer
 
     def void(leaf: bytes) -> SignedLeaf:
-        view, signer = trainer._node.view, trainer._node.ports.signer
+        view, signer = trainer._chain.view, trainer._signing.signer
         digest = leaf_digest(view.federation, view.round, hostile, leaf, view.opened_at, 1)
         return SignedLeaf(hostile, leaf, 1, signer.sign_digest(digest))
 

@@ -106,7 +106,7 @@ def test_a_restored_validator_certifies_no_second_outcome(new_world: Callable, t
     node = (speaker + 1) % 4
     _back_up(world, node, tmp_path / "backup")
     world.run(1, until=lambda: "certify" in world.steps(node))
-    evidence = world.agents[speaker].node.notebook.evidence()
+    evidence = world.agents[speaker].node.inbox.notebook.evidence()
     assert len(evidence.reveals) == 4
     _restore(world, node, tmp_path / "backup")
     world.transport = LossyTransport(ear)
@@ -156,7 +156,7 @@ def test_a_node_that_starts_among_others_is_told_again_what_they_have_said(new_w
     world.run(1, asleep={scorer}, until=lambda: world.phase() is Phase.SEALED and "open" in world.steps(0))
     head = world.view().end + 9
     world.run(1, asleep={scorer}, until=lambda: world.gateway().block_number() >= head)
-    world.agents[scorer].node.listen()  # what came before it died is lost
+    world.agents[scorer].node.listener.listen()  # what came before it died is lost
     world.start(scorer)
     world.run(1, until=lambda: "score" in world.steps(scorer))
     assert not {0, 1, 2} & _not_held(world, scorer)
@@ -165,5 +165,5 @@ def test_a_node_that_starts_among_others_is_told_again_what_they_have_said(new_w
 def _not_held(world: Any, scorer: int) -> set[int]:
     """Whose updates a validator did not have when it scored."""
     node = world.agents[scorer].node
-    own = RoundEvidence.from_bytes(node.recalled("scores", node.view.sealed_transcript))
+    own = RoundEvidence.from_bytes(node.signing.recalled("scores", node.chain.view.sealed_transcript))
     return {index for index, score in enumerate(own.reveals[0].scores) if score == NOT_HELD}

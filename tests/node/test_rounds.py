@@ -37,11 +37,11 @@ def test_the_model_is_the_exact_pooled_fit_of_what_was_admitted(world) -> None:
     world.run(1)
     agent = world.agents[0]
     (manifest,) = agent.manifests()
-    evidence = RoundEvidence.from_bytes(agent.node.fetch(manifest.evidence))
+    evidence = RoundEvidence.from_bytes(agent.fetch(manifest.evidence))
     precision = model_to_precision(world.config.genesis_model())
     moment = np.zeros(world.config.width)
     for opening, verdict in zip(evidence.openings, manifest.verdicts, strict=True):
-        own = dequantise(decode_update(agent.node.fetch(opening.update_hash), opening))
+        own = dequantise(decode_update(agent.fetch(opening.update_hash), opening))
         precision = precision + verdict.weight / ONE * own.precision()
         moment = moment + verdict.weight / ONE * own.eta()
     model = agent.base_model()
@@ -245,7 +245,7 @@ def test_an_agent_has_the_receipts_of_its_leaf(world) -> None:
     relayer = world.seen[[p.step for p in world.seen].index("seal")].index
     for index, agent in world.agents.items():
         assert [
-            (r.signer, r.index) for r in agent.node.notebook.receipts.values() if r.index == agent.index
+            (r.signer, r.index) for r in agent.node.inbox.notebook.receipts.values() if r.index == agent.index
         ] == [(relayer, index)]
 
 

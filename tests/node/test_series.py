@@ -135,7 +135,7 @@ def _changed(number: int) -> PreparedSeries:
 
 def _claimed_samples(world, index: int) -> list[int]:
     agent = world.agents[index]
-    evidence = [RoundEvidence.from_bytes(agent.node.fetch(m.evidence)) for m in agent.manifests()]
+    evidence = [RoundEvidence.from_bytes(agent.fetch(m.evidence)) for m in agent.manifests()]
     return [e.openings[index].n_samples for e in evidence]
 
 

@@ -43,7 +43,7 @@ class NoMail:
 def _service(world, index: int, told: list[Progress], **options: object) -> NodeService:
     stop = options.pop("stop", threading.Event())
     mail = options.pop("mail", NoMail(world))
-    world.agents[index].node._on_progress = told.append
+    world.agents[index].node.reporter._on_progress = told.append
     return NodeService(world.agents[index], mail.wait, stop, 0.02, **options)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 
 import pytest
+from support.roles import replace_relayer, replace_validator
 
 from ledgerfed.network import Message
 from ledgerfed.node.messages import EVIDENCE, PROPOSAL
@@ -24,34 +25,37 @@ class Spoiler(Relayer):
     spoils = Phase.OPEN
 
     def while_open(self) -> None:
-        node, view = self._node, self._node.view
+        view = self._chain.view
         if self.spoils is not Phase.OPEN:
             super().while_open()
-        elif node.may_relay():
-            seal = node.ports.ledger.seal
-            node.sent(
+        elif self._timing.may_relay():
+            seal = self._ledger.seal
+            self._reporter.sent(
                 "seal",
-                seal(node.ports.signer, view.round, view.transcript, NOBODYS_ROOT, view.epoch.min_updates),
+                seal(self._signing.signer, view.round, view.transcript, NOBODYS_ROOT, view.epoch.min_updates),
             )
 
     def while_sealed(self) -> None:
-        node, view = self._node, self._node.view
+        view = self._chain.view
         if self.spoils is not Phase.SEALED:
             super().while_sealed()
-        elif node.may_relay():
-            scores = node.ports.ledger.scores
-            node.sent("scores", scores(node.ports.signer, view.round, view.transcript, NOBODYS_ROOT))
+        elif self._timing.may_relay():
+            scores = self._ledger.scores
+            self._reporter.sent(
+                "scores", scores(self._signing.signer, view.round, view.transcript, NOBODYS_ROOT)
+            )
 
     def while_scored(self) -> None:
         """Propose an outcome with the own scores to some and one without them to others (see `_divides`)."""
-        node = self._node
         if self.spoils is not Phase.SCORED:
             super().while_scored()
-        elif node.may_propose() and len(node.notebook.reveals) == len(node.view.active_validators):
-            whole = node.notebook.evidence()
-            others = tuple(reveal for reveal in whole.reveals if reveal.index != node.index)
+        elif self._timing.may_propose() and len(self._inbox.notebook.reveals) == len(
+            self._chain.view.active_validators
+        ):
+            whole = self._inbox.notebook.evidence()
+            others = tuple(reveal for reveal in whole.reveals if reveal.index != self._chain.index)
             for number, proposal in enumerate((whole, replace(whole, reveals=others))):
-                node.publish_with_backoff(PROPOSAL, f"proposal {number}", proposal.to_bytes())
+                self._publisher.publish_with_backoff(PROPOSAL, f"proposal {number}", proposal.to_bytes())
 
 
 class Mute(Validator):
@@ -77,8 +81,8 @@ def _divides(hostile: int, confidants: Collection[int]) -> Callable[[Message, in
 
 def _corrupt(world, hostile: int, spoils: Phase) -> None:
     agent = world.agents[hostile]
-    agent._validator = Mute(agent.node, agent._rows)
-    agent._relayer = Spoiler(agent.node, agent._validator)
+    replace_validator(agent, Mute)
+    replace_relayer(agent, Spoiler)
     agent._relayer.spoils = spoils
 
 
@@ -109,8 +113,8 @@ def test_a_validator_that_reveals_to_all_but_the_speaker_spoils_nothing(new_worl
     world = new_world(_divides(3, [0, 1]))
     world.start()
     agent = world.agents[3]
-    agent._validator = Mute(agent.node, agent._rows)
-    agent._relayer = Relayer(agent.node, agent._validator)
+    replace_validator(agent, Mute)
+    replace_relayer(agent, Relayer)
     world.run(1)
     assert [done.round for done in world.view().certified] == [1]
 

@@ -14,7 +14,7 @@ from ledgerfed.protocol.transcript import Phase
 
 
 def test_a_reveal_that_came_before_the_anchored_set_counts_when_the_set_comes(revealed) -> None:
-    full = revealed.agents[0].node.notebook
+    full = revealed.agents[0].node.inbox.notebook
     late = Notebook(full.config, full.view)
     reveals, openings = tuple(full.reveals.values()), tuple(full.openings.values())
     late.merge(late.fragment(reveals=tuple(sorted(reveals, key=lambda reveal: reveal.index))), 1)
@@ -54,12 +54,12 @@ def test_a_node_that_waits_for_bytes_lets_the_chain_go_on(new_world) -> None:
     agent.step(1)
     assert agent.view.phase is Phase.OPEN
     unknown = replace(agent.view.genesis, model=bytes(range(32)))
-    agent.node.view = replace(agent.view, genesis=unknown)
+    agent.node.chain.view = replace(agent.view, genesis=unknown)
     agent._trainer._sat_out = b""
-    agent.node._written.clear()
-    agent.node.notebook.leaves.clear()
-    recalled = agent.node.recalled
-    agent.node.recalled = lambda step, *about: recalled(step, *about) if step == SURE else None
+    agent.node.signing._written.clear()
+    agent.node.inbox.notebook.leaves.clear()
+    recalled = agent.node.signing.recalled
+    agent.node.signing.recalled = lambda step, *about: recalled(step, *about) if step == SURE else None
     busy = [agent.step(1) for _ in range(3)]
     assert world.steps(0)[-1] == "wait"
     assert busy == [True, False, False]
@@ -73,9 +73,9 @@ def test_a_node_does_not_wait_while_its_evidence_is_encoded_for_another_member(r
     node, encode, waits = revealed.agents[0].node, RoundEvidence.to_bytes, []
 
     def watched(evidence: RoundEvidence) -> bytes:
-        waits.append(node.reading.locked())
+        waits.append(node.inbox.reading.locked())
         return encode(evidence)
 
     monkeypatch.setattr(RoundEvidence, "to_bytes", watched)
-    assert revealed.transport.request(0, HELD, node.view.opened_at, 1)
+    assert revealed.transport.request(0, HELD, node.chain.view.opened_at, 1)
     assert waits == [False]

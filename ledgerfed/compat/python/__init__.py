@@ -1,7 +1,7 @@
 """Keeps released Python names at the paths where programs import them, and their calls working.
 
 Rules:
-- a package's `__init__` ends with `keep_released(__name__)`, which calls `keep`;
+- a package's `__init__`, or a module that lost names, ends with `keep_released(__name__)`;
 - a name in `NAMES` is loaded when it is used, and is today's own object wherever that takes the old calls;
 - a class whose values today's code returns gets its old members in place (`calls.amends`), so that
   `isinstance` and equality hold; only a call in an old spelling warns.
@@ -26,6 +26,12 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         ),
     },
     "cli.join": {"runtime.partner": "ASK_SECONDS"},
+    "cli.init": {
+        "membership.first_settings": "COMMON FEWEST_PEOPLE PEOPLE decide horizon",
+        "series.frequency": "DAY WEEK",
+    },
+    "cli.config": {"runtime.owner": "owned"},
+    "cli.audit": {"runtime.audit_export": "read_directory"},
     "datasets": {
         "compat.python.datasets": "TRANSIT_EVENTS_BASIS load_transit",
         "datasets.health": "load_health_patients load_health_wards",
@@ -74,9 +80,14 @@ def keep(package: str) -> None:
     if short in NAMES:
         namespace, homes = vars(sys.modules[package]), _homes(short)
         namespace["__getattr__"] = partial(_find, namespace, homes)
-        namespace["__all__"] = sorted({*namespace.get("__all__", ()), *homes})
+        public = namespace.get("__all__", () if "__path__" in namespace else filter(_is_public, namespace))
+        namespace["__all__"] = sorted({*public, *homes})
     if short in AMENDED:
         import_module(f"{__name__}.{short}")
+
+
+def _is_public(name: str) -> bool:
+    return not name.startswith("_")
 
 
 def _homes(module: str) -> dict[str, tuple[str, str]]:

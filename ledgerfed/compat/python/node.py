@@ -9,6 +9,7 @@ from typing import Any
 
 from ledgerfed.compat.notes import warn
 from ledgerfed.compat.python.calls import amends, besides
+from ledgerfed.compat.python.node_context import keep_context
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.exchange import Design
 from ledgerfed.membership.federation_file import FederationFile
@@ -114,6 +115,8 @@ class _File:
         warn("FederationFile.genesis", "genesis_transcript")
         return self.genesis_transcript
 
+
+keep_context()
 
 Workbench = PreparedSeries
 """What `ledgerfed.node.walk` called a prepared series."""

@@ -1,0 +1,77 @@
+"""The released members of `NodeContext`, and roles that are given the whole context instead of its parts."""
+
+from __future__ import annotations
+
+from functools import wraps
+from inspect import signature
+from operator import attrgetter
+from typing import Any, Final
+
+from ledgerfed.compat.notes import warn
+from ledgerfed.node.challenger import Challenger
+from ledgerfed.node.context import NodeContext
+from ledgerfed.node.local_data import OwnRows
+from ledgerfed.node.min_cohort import SeriesBehind
+from ledgerfed.node.recovery import Recovery
+from ledgerfed.node.relayer import Relayer
+from ledgerfed.node.round_trigger import News
+from ledgerfed.node.statements import Statements
+from ledgerfed.node.trainer import Trainer
+from ledgerfed.node.validator import Validator
+from ledgerfed.node.witnesses import Witnesses
+
+MEMBERS: Final = {
+    "chain": "config view head obstacle is_validator rank",
+    "inbox": "notebook last_notebook proposals reading max_evidence_bytes",
+    "timing": "quorum_since may_relay may_propose should_wait",
+    "signing": "silent remembered record recalled signed secret_salt",
+    "publisher": "is_due publish_with_backoff repeat_for publish_evidence propose",
+    "listener": "listen find_sealed_set ask_validators",
+    "fetcher": "fetch ask has has_payload round_input",
+    "reporter": "actions_taken report note sent",
+}
+"""For each part of a `NodeContext`, the released members that it has today."""
+ROLES: Final = (
+    *(Challenger, News, OwnRows, Recovery, Relayer),
+    *(SeriesBehind, Statements, Trainer, Validator, Witnesses),
+)
+_PLACES: Final = {
+    **{part: part for part in (*MEMBERS, "archive")},
+    **{port: f"ports.{port}" for port in ("ledger", "transport", "blobs")},
+}
+"""Where a `NodeContext` has the argument of a role, by the parameter's name."""
+
+
+def keep_context() -> None:
+    """Give `NodeContext` its released members, and let each role take a context as its first argument."""
+    for part, names in MEMBERS.items():
+        for name in names.split():
+            setattr(NodeContext, name, _member(part, name))
+    for role in ROLES:
+        _take_context(role)
+
+
+def _member(part: str, name: str) -> property:
+    def holder(node: NodeContext) -> Any:
+        warn(f"NodeContext.{name}", f"{part}.{name}", stacklevel=3)
+        return getattr(node, part)
+
+    return property(
+        lambda node: getattr(holder(node), name), lambda node, value: setattr(holder(node), name, value)
+    )
+
+
+def _take_context(role: Any) -> None:
+    today = role.__init__
+    names = [name.removeprefix("_") for name in signature(role).parameters]
+    parts = [_PLACES[name] for name in names if name in _PLACES]
+
+    @wraps(today)
+    def init(self: Any, *args: Any, **named: Any) -> None:
+        args = (*(named.pop(key) for key in ("node", "_node") if key in named), *args)
+        if args and isinstance(args[0], NodeContext):
+            warn(f"{role.__name__}(node)", f"the node's {', '.join(parts)}")
+            args = (*attrgetter(*parts)(args[0]), *args[1:])
+        today(self, *args, **named)
+
+    role.__init__ = init

@@ -1,0 +1,57 @@
+"""Reports what a node has done, and counts it, so that the node knows whether it is idle."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from ledgerfed.ledger.transactions import MinedTransaction
+from ledgerfed.node.chain_view import ChainView
+
+EVER = "ever"
+
+
+@dataclass(frozen=True, slots=True)
+class Progress:
+    """One thing that a node has done, for logs and displays: the step's name and details."""
+
+    round: int
+    index: int
+    step: str
+    detail: str = ""
+    gas: int = 0
+
+
+class Reporter:
+    """Passes each step of a node to `on_progress`; `actions_taken` counts reports and published messages."""
+
+    def __init__(self, chain: ChainView, on_progress: Callable[[Progress], None]) -> None:
+        self._chain = chain
+        self._on_progress = on_progress
+        self.actions_taken = 0
+        self._noted: dict[tuple[str, str], object] = {}
+
+    def begin_round(self) -> None:
+        """Let obstacles be reported again, except those that are reported once EVER."""
+        self._noted = {said: when for said, when in self._noted.items() if when is EVER}
+
+    def report(self, step: str, detail: str = "", gas: int = 0, round_number: int | None = None) -> None:
+        """Report to `on_progress` what this node has done, by default in this round."""
+        self.actions_taken += 1
+        self._on_progress(
+            Progress(round_number or self._chain.view.round, self._chain.index, step, detail, gas)
+        )
+
+    def note(self, step: str, detail: str, once_in: object = None) -> None:
+        """Report an obstacle once per block, or `once_in` a round (its transcript) or EVER.
+
+        Otherwise a waiting node would count as busy.
+        """
+        when = self._chain.head if once_in is None else once_in
+        if self._noted.get((step, detail)) != when:
+            self._noted[step, detail] = when
+            self.report(step, detail)
+
+    def sent(self, step: str, mined: MinedTransaction) -> None:
+        """Report a mined transaction with its block and gas."""
+        self.report(step, f"block {mined.block_number}", mined.gas_used)
