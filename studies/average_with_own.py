@@ -12,7 +12,7 @@ share of members that are more than 1 % worse off than with it:
      200   0.974  16 %               0.987  24 %        0.978  12 %
      420   0.994  22 %               1.013  44 %        0.987  10 %
 
-So members average these two, with exponential smoothing as a third (ADR 36). That way was chosen on these
+So members average these two, with exponential smoothing as a third. That way was chosen on these
 very figures, among five (the others averaged the model itself with one's own, or all three), so they flatter
 it. A run before at the places 1500, 2100, 2700, 3300, 3900 and 4500 gave 0.983, 0.999, 1.007 and
 0.993: on these series joining is worth nothing that we could tell from chance.

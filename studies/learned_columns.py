@@ -9,7 +9,7 @@ on synthetic series only, so that a shared linear model, solved on earlier rows 
 forecasts later ones. Every node could compute such columns in numpy, and the exchange would stay as it is.
 
 For each table and length of history, the second command prints the error of the shared model a day ahead
-with these columns over that without them. docs/results.md has the figures, and why no network is shipped.
+with these columns over that without them. docs/architecture.md says why no network is shipped.
 """
 
 from __future__ import annotations

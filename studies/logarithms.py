@@ -5,7 +5,7 @@
 Members forecast one to seven rows ahead, again and again, once in the target's own unit and once in
 logarithms: root mean squared error in standard deviations of the series, the share of values inside the bands
 at 80 and 95 %, and how often the rule takes logarithms. Its thresholds were set on earlier years of the
-stations, on patients, dryers and other draws of the shops (ADR 33). The shops are made up: takings that are
+stations, on patients, dryers and other draws of the shops. The shops are made up: takings that are
 several times as high in summer.
 """
 

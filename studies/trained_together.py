@@ -13,7 +13,7 @@ Every member trains on its own rows, which stay with it:
 
 Batches of a dryer and stays of patients are episodes; members also learn from earlier ones. The study prints
 errors over those of today's forecast, geometric means with 95 % confidence intervals. Nothing was chosen on
-the rows that it tests. docs/results.md has the table.
+the rows that it tests. docs/architecture.md says why no such network is shipped.
 """
 
 from __future__ import annotations

@@ -22,21 +22,43 @@ from studies.digits.summary import as_markdown
 
 BEGIN: Final = "<!-- attacks: python -m studies.attack_study.page -->"
 END: Final = "<!-- /attacks -->"
-_PREFACE: Final = """\
-Hostile nodes are one ring that sees the honest updates of a round before it sends its own. Every attack is
-tried at several strengths, and between the worst and its neighbours; the seed draws who is hostile. A run
-is {rounds} rounds of the real decision: its gates, everybody's scores on private hold-outs, reputations.
-*MSE* is the honest nodes' test error over that without attack, a geometric mean over nodes of what their own
-forecasters make of the last model: first against the same federation with everybody honest, then against
-the honest nodes alone. *FedAvg* and *median* are plain federated averaging and the quality-weighted median
-under the same lies at their worst, against themselves without attack; "-" where an attack is on something
-that they do not have. *More than f* lying or silent scorers no committee stands: what they do is only
-reported. *Admitted* is the share of hostile node-rounds with any weight, over all strengths;
-*worst node* the RMSE of the worst honest node over that of its own model."""
+_TUNED: Final = """\
+**These tables do not describe a federation that `ledgerfed init` founds.** They were measured with gates
+tuned for each scenario (`studies/attack_study/nodes.py`) and with ring detection on, which is off by default.
+The default gates admit most ALIE updates on transit, and abort every round of the health scenario even
+without attack: [results.md](results.md#with-the-default-gates) has the figures."""
+
+_OF_RELEASE: Final = {
+    "80fc69b": """\
+**The data were made by the code of release `80fc69b`.** Two targets that are marked as met below are missed
+by today's code, even with the tuned gates: "health: honest rejected without attack", and "industry: worst
+(target shift 0.25), MSE / everybody honest". The same table in results.md has today's values."""
+}
+"""What a reader must know of results that name the `release` that made them; a fresh run names none."""
+
+_METHOD: Final = """\
+The scenarios use the [public data that ledgerfed ships](results.md#data). The Byzantine nodes collude, and
+see the honest updates of a round before they send their own. Every attack is tried at several strengths, and
+between the worst and its neighbours; a seed draws who is Byzantine. A run is {rounds} rounds of the real
+decision: gates, scores on private hold-out rows, reputations. Errors are one step ahead, by the study's own
+forecaster (`studies/attack_study/play.py`), not by the ensemble that members get. Figures are the worst over
+one or two seeds, and have no confidence intervals.
+
+| column | meaning |
+|---|---|
+| MSE / honest | the honest nodes' test MSE (geometric mean), relative to that with everybody honest |
+| MSE / without them | the same, relative to a federation of the honest nodes only |
+| FedAvg, median | that growth under plain averaging and the quality-weighted median; "-": not applicable |
+| admitted | the share of Byzantine updates that got any weight, over all strengths |
+| worst node | the RMSE of the worst honest node, relative to its local model |
+
+No committee withstands *more than f* lying or silent scorers; those rows are only reported."""
 
 _DIGITS: Final = """\
-Accuracy in percent of a 64-32-10 network that 17 nodes train together, at its worst over attacks, strengths
-and seeds, by the concentration of the Dirichlet split and the number of hostile nodes."""
+**No federation can run this**: updates are not gradient vectors, and the rule called "ours" exists only in
+`studies/digits/`. The table gives the accuracy in percent of a 64-32-10 network that 17 nodes train on
+[UCI's handwritten digits](../studies/digits/images.md), at its worst over attacks and strengths. Columns are
+the concentration of the Dirichlet split and the number of Byzantine nodes."""
 
 _TO_OWN: Final = (*TO_OWN.values(), "to_own")
 
@@ -57,21 +79,23 @@ def short_table(found: Mapping[str, Any]) -> Iterator[str]:
         yield f"| {name} | none | {alone} | 1 | - | {calm['worst_to_own']:.2f} |"
         for title, trials in _headlines(most):
             yield f"| {name} | {title} | {_row(trials)} |"
-    if found["digits"]:
-        yield ""
-        yield "Digits, worst accuracy (%) by Dirichlet concentration and number of hostile nodes of 17:"
-        yield ""
-        yield from as_markdown(found["digits"])
 
 
 def page(found: Mapping[str, Any]) -> Iterator[str]:
     """Yield the lines of docs/attacks.md."""
-    yield "# What hostile nodes can do, measured"
+    yield "# Byzantine attacks, measured"
     yield ""
+    yield from _TUNED.splitlines()
+    yield ""
+    if "release" in found:
+        yield from _OF_RELEASE[found["release"]].splitlines()
+        yield ""
     yield "Written by `python -m studies.attack_study.page docs/evaluation/attacks.json` from"
     yield "the results of `python -m studies.attack_study --plots --dir docs/evaluation`. Do not edit."
     yield ""
-    yield from _PREFACE.format(rounds=found["rounds"]).splitlines()
+    yield "## Method"
+    yield ""
+    yield from _METHOD.format(rounds=found["rounds"]).splitlines()
     yield ""
     yield "![MSE under each attack at its worst](evaluation/attacks-growth.svg)"
     yield ""
@@ -80,7 +104,7 @@ def page(found: Mapping[str, Any]) -> Iterator[str]:
     yield from targets_table(found["targets"])
     yield from _without(found["without"])
     for (name, share), attacks in _grouped(found["attacks"]).items():
-        yield f"## {name}, {share:.0%} hostile"
+        yield f"## {name}, {share:.0%} Byzantine"
         yield ""
         yield from _attacks(attacks)
         yield ""
@@ -106,7 +130,7 @@ def replace_table(text: str, table: Sequence[str], begin: str = BEGIN, end: str 
 
 def targets_table(targets: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     """Yield the section about what was held to: measured, limit, met or missed."""
-    yield "## What it is held to"
+    yield "## Targets"
     yield ""
     yield "| target | measured | limit | |"
     yield "|---|---|---|---|"
@@ -158,9 +182,9 @@ def _row(trials: Sequence[Mapping[str, Any]]) -> str:
 def _without(calm: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     yield "## Without attack"
     yield ""
-    yield "RMSE over that of the nodes' own models, geometric means, and what the gates say to honest nodes."
+    yield "RMSE relative to the nodes' local models (geometric means), and honest updates rejected."
     yield ""
-    yield "| scenario | nodes | FedAvg | median | this federation | worst node | node-rounds rejected |"
+    yield "| scenario | nodes | FedAvg | median | this federation | worst node | updates rejected |"
     yield "|---|---|---|---|---|---|---|"
     for c in calm:
         yield (
@@ -192,7 +216,7 @@ def _matrix(attacks: Sequence[Mapping[str, Any]]) -> Iterator[str]:
     yield "|---|---|"
     for a in attacks:
         cells = [f"{strength:g}: {share:.0%}" for strength, share in admitted_by_strength(a).items()]
-        yield f"| {a['attack']} | {', '.join(cells) or 'no hostile update'} |"
+        yield f"| {a['attack']} | {', '.join(cells) or 'no Byzantine update'} |"
 
 
 def _grouped(

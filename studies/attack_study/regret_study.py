@@ -1,4 +1,4 @@
-"""How steeply regret should weigh, on years before those of the study (docs/adr/0021).
+"""How steeply regret should weigh, on years before those of the study (ADR 21).
 
     python -m studies.attack_study.regret_study [--years 1 3]
 

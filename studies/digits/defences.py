@@ -88,7 +88,7 @@ class Defence:
 
 
 SMOOTHING: Final = 7.0
-"""Chosen on the validation images of other seeds, with everything in `standing` (docs/adr/0018)."""
+"""Chosen on the validation images of other seeds, with everything in `standing`."""
 MEAN: Final = "mean (FedAvg)"
 OURS: Final = "ours"
 DEFENCES: Final[Mapping[str, Defence]] = {

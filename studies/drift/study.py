@@ -5,7 +5,7 @@
 Each line is the geometric mean over the changed nodes and six break days in 2005 to 2012, all of them years
 before the default hold-out. `before` and the rounds are RMSE / RMSE of the seasonal naive; `settled` is what
 the same federation reaches when the world was always as it is after the break. A second table holds the
-detectors against simulated changes (`evaluation.drift_detectors`).
+detectors against simulated changes (`studies.drift.detectors`).
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
     python -m studies.personal.prior
 
 prints RMSE / naive of the global and the personal model, geometric means over nodes, by the precision of the
-zero model in all. `scenarios.RIDERS_PRIOR` was chosen by it.
+zero model in all. `cases.scenarios.RIDERS_PRIOR` was chosen by it.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
     python -m studies.personal.study [--json]
 
-No test window of `evaluation.scenarios` is looked at: stations train on windows of earlier years (eight of
+No test window of `cases.scenarios` is looked at: stations train on windows of earlier years (eight of
 them, the last ending 425 days before the panel's end), patients are judged on hours 20 to 31 or 24 to 31
 after the hours before, dryers on the third batch of a group after the first two.
 

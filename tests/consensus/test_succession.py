@@ -48,6 +48,7 @@ def test_places_of_members_that_left_are_closed_up(tmp_path):
         config.genesis_reputations(5)
 
 
+@pytest.mark.threat("U2")
 def test_a_fault_that_no_outcome_has_charged_is_charged_and_costs_the_seat(tmp_path):
     old = Old("fault_not_charged", tmp_path)
     (culprit,) = old.state.faulted
@@ -69,6 +70,7 @@ def test_a_force_window_is_cut_to_what_todays_contract_takes(tmp_path):
     assert Old("long_force_window", tmp_path).due.config.windows.force == MAX_FORCE_WINDOW
 
 
+@pytest.mark.threat("U2")
 def test_nobody_moves_from_the_state_before_a_conviction(tmp_path):
     old = Old("fault_not_charged", tmp_path)
     proof = next(place for place, event in enumerate(old.events) if isinstance(event, Disputed))
@@ -99,6 +101,7 @@ def linked(due, **changes):
         ),
     ],
 )
+@pytest.mark.threat("U1")
 def test_a_successor_that_differs_is_refused(tmp_path, forge, said):
     old = Old("fault_not_charged", tmp_path)
     with pytest.raises(VerificationError, match=said):

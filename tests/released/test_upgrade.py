@@ -89,6 +89,7 @@ def all_but(digest):
     ]
 
 
+@pytest.mark.threat("U1")
 def test_a_member_refuses_a_successor_with_other_reputations(url, monkeypatch):
     honest, check = moving.succession, moving.require_link
 
