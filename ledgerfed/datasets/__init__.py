@@ -1,4 +1,4 @@
-"""Reads the datasets that ship with the package, and users' own tables."""
+"""Loads the public data sets that ship with the package; `ledgerfed.tables` reads users' own."""
 
 from ledgerfed.released import keep_released
 

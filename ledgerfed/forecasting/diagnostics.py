@@ -1,9 +1,4 @@
-"""Notices that a series has just moved to another level, so that its forecasts deserve less trust.
-
-The newest two seasons, such as two weeks of days, are held against the eight before. It is said only if that
-change exceeds by half every earlier one in the table: of honest series of days that nothing had happened to,
-0 to 4 % got such a note.
-"""
+"""Writes the notes beside a forecast: on missing values, closed days, covariates and level shifts."""
 
 from __future__ import annotations
 
@@ -22,34 +17,15 @@ from ledgerfed.series.closed_days import ClosedDays, closed_days
 from ledgerfed.series.frequency import DAY, season
 from ledgerfed.training.local import until
 
+RARELY: Final = 0.02
+"""Up to this share of values, a zero says that a day was unlike others."""
 _NEWEST: Final = 2
 _BEFORE: Final = 8
+"""A level shift is sought between the `_NEWEST` seasons and so many before them."""
 _MORE: Final = 1.5
 """How many times the largest earlier change the newest one must be."""
 _LEAST: Final = 0.1
 """Smaller changes, as a share of the usual level, matter to nobody."""
-RARELY: Final = 0.02
-"""Up to this share of values, a zero says that a day was unlike others."""
-
-
-def moved(panel: Panel) -> str:
-    """Return a sentence if the newest values lie on another level than those before, else an empty text."""
-    values = panel.target[~np.isnan(panel.target)]
-    newest, before = (seasons * season(panel.period) for seasons in (_NEWEST, _BEFORE))
-    if len(values) < 2 * (newest + before):
-        return ""
-    sums = np.concatenate([[0.0], np.cumsum(values)])
-    now = np.arange(newest + before, len(sums))
-    usual = (sums[now - newest] - sums[now - newest - before]) / before
-    changes = (sums[now] - sums[now - newest]) / newest - usual
-    least = max(_MORE * np.abs(changes[:-newest]).max(), _LEAST * abs(usual[-1]))
-    if abs(changes[-1]) <= least:
-        return ""
-    size = f"{abs(changes[-1] / usual[-1]):.0%} " if usual[-1] > 0 else ""
-    return (
-        f"the newest {newest} values are {size}{'higher' if changes[-1] > 0 else 'lower'} than the {before} "
-        "before, a larger change than ever in this table; for a while, forecasts are less sure"
-    )
 
 
 def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Iterator[str]:
@@ -77,6 +53,37 @@ def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Ite
         )
 
 
+def rows_late(panel: Panel, after: np.datetime64) -> int:
+    """Return how many rows lie between a panel's last value and the time `after`."""
+    last = panel.times[~np.isnan(panel.target)][-1:]
+    return max(0, int((after - last[0]).astype(np.int64)) // panel.period) if last.size else 0
+
+
+def moved(panel: Panel) -> str:
+    """Return a sentence if the series has just had a level shift, else an empty text.
+
+    The newest two seasons, such as two weeks of days, are held against the eight before. The change counts
+    only if it exceeds by half every earlier one in the table: of daily series that nothing had happened to,
+    0 to 4 % got such a note.
+    """
+    values = panel.target[~np.isnan(panel.target)]
+    newest, before = (seasons * season(panel.period) for seasons in (_NEWEST, _BEFORE))
+    if len(values) < 2 * (newest + before):
+        return ""
+    sums = np.concatenate([[0.0], np.cumsum(values)])
+    now = np.arange(newest + before, len(sums))
+    usual = (sums[now - newest] - sums[now - newest - before]) / before
+    changes = (sums[now] - sums[now - newest]) / newest - usual
+    least = max(_MORE * np.abs(changes[:-newest]).max(), _LEAST * abs(usual[-1]))
+    if abs(changes[-1]) <= least:
+        return ""
+    size = f"{abs(changes[-1] / usual[-1]):.0%} " if usual[-1] > 0 else ""
+    return (
+        f"the newest {newest} values are {size}{'higher' if changes[-1] > 0 else 'lower'} than the {before} "
+        "before, a larger change than ever in this table; for a while, forecasts are less sure"
+    )
+
+
 def _closed_last_year(panel: Panel, times: Times) -> Iterator[str]:
     """Yield a note if a value a year before was 0, and zeros are rare: the day may be closed every year."""
     zeros = panel.target == 0
@@ -89,9 +96,3 @@ def _closed_last_year(panel: Panel, times: Times) -> Iterator[str]:
             f"a year before {', '.join(again)} the value was 0. If you are closed on such days, mark them in "
             "a column, such as 'closed', in the rows to come, too"
         )
-
-
-def rows_late(panel: Panel, after: np.datetime64) -> int:
-    """Return how many rows lie between a panel's last value and the time `after`."""
-    last = panel.times[~np.isnan(panel.target)][-1:]
-    return max(0, int((after - last[0]).astype(np.int64)) // panel.period) if last.size else 0

@@ -11,7 +11,7 @@ Rules:
 - then, in full, by how well θ(κ) forecast rows that it was not fitted on: prequential likelihood (Dawid 1984,
   Journal of the Royal Statistical Society A 147). It adds up over rounds.
 
-The constants are those of `python -m studies.personal.study` (ADR 0017).
+The constants are those of `python -m studies.personal.study`.
 """
 
 from __future__ import annotations
@@ -89,6 +89,18 @@ class Shrinkage:
         return np.asarray(self.weights(proven) @ self.thetas())
 
 
+def personalise(prepared: PreparedSeries, local: LocalModel, model: GlobalModel) -> Floats:
+    """Return the node's own coefficients, float64 [d]: its rows with the global model as prior.
+
+    The hold-out rows decide how strong the prior is, since no model was fitted on them.
+    """
+    if not model.contributors:
+        raise InvalidValueError("the genesis model was not trained; certify a round first")
+    theta, mean_precision = model_to_theta(model), model_to_precision(model) / model.contributors
+    view = shrinkage(inform(prepared, local, model), theta, mean_precision)
+    return view.personal(view.predictive(*prepared.holdout.sample()))
+
+
 def shrinkage(own: Information, theta: Floats, precision_mean: Floats) -> Shrinkage:
     """Return a node's information relative to the global model as prior.
 
@@ -116,15 +128,3 @@ def _inverse_root(precision: Floats) -> Floats:
     values, vectors = np.linalg.eigh(precision / np.outer(scale, scale))
     floor = len(values) * np.finfo(float).eps * values[-1]
     return np.asarray(vectors / np.sqrt(np.maximum(values, floor)) / scale[:, None])
-
-
-def personalise(prepared: PreparedSeries, local: LocalModel, model: GlobalModel) -> Floats:
-    """Return the node's own coefficients, float64 [d]: its rows with the global model as prior.
-
-    The hold-out rows decide how strong the prior is, since no model was fitted on them.
-    """
-    if not model.contributors:
-        raise InvalidValueError("the genesis model was not trained; certify a round first")
-    theta, mean_precision = model_to_theta(model), model_to_precision(model) / model.contributors
-    view = shrinkage(inform(prepared, local, model), theta, mean_precision)
-    return view.personal(view.predictive(*prepared.holdout.sample()))

@@ -1,8 +1,6 @@
-"""Derives a federation's configuration from the founder's decisions: committee, fewest updates, limits.
+"""The default configuration of a new federation: committee, windows, gates and genesis model.
 
-Founders choose the target, the step between two rows, and the columns that are known ahead. `shared_columns`
-and `configuration` derive the rest from that and the number of members: the shared model's columns, the
-committee, the thresholds.
+`configuration` derives it from the number of members and the basis, which `exchange.features` chooses.
 
 The thresholds were set on years that end before the demonstration's first row: `python -m
 studies.gate_limits` prints the values measured there on honest nodes beside each limit.

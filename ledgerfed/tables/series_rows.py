@@ -1,4 +1,4 @@
-"""The rows of single series in the order of time, and their alignment to a grid.
+"""Splits a table's rows into series in the order of time, finds their step, and puts each on a grid.
 
 Rules:
 - times may come in any order, but each once per series, and all on a grid with one step;

@@ -1,4 +1,4 @@
-"""Prepares a series as regression rows, and fits the member's local model to them."""
+"""Splits a series into hold-out and training rows, prepares them, and fits the local model to them."""
 
 from __future__ import annotations
 
@@ -56,26 +56,6 @@ class Reading:
     notes: tuple[str, ...] = ()
 
 
-def prepare(panel: Panel, windows: Split, basis: Basis) -> PreparedSeries:
-    """Return the panel as regression rows on the shared basis, in the node's own standardised units.
-
-    InvalidValueError: the panel does not fit the basis, or a window holds no complete row.
-    """
-    aligned = align(panel)
-    scale = standardisation(aligned, windows.train, logarithm=basis.logarithm)
-    whole = design(aligned, basis, scale)
-    lived = without_breaks(panel, windows.train.stop)
-    rows = whole if lived is panel else design(align(lived), basis, scale)
-    train, holdout = rows.within(windows.train), whole.within(windows.holdout)
-    return PreparedSeries(whole, train, holdout, scale, panel.name)
-
-
-def fit_local(prepared: PreparedSeries, family: Family) -> LocalModel:
-    """Return the node's own model, fitted on its training rows; FitError: none fits."""
-    fitted = family.fit(prepared.train)
-    return LocalModel(family, fitted, prepared.train.weighted(fitted.one_step(prepared.train)))
-
-
 def until(panel: Panel, steps: int) -> Panel:
     """Return the panel with a grid that ends `steps` rows after its last value.
 
@@ -102,9 +82,29 @@ def windows(panel: Panel, basis: Basis, ahead: int) -> Split:
     return Split(Window(0, held_out), Window(held_out, seen), Window(seen, len(panel)))
 
 
+def prepare(panel: Panel, windows: Split, basis: Basis) -> PreparedSeries:
+    """Return the panel as regression rows on the shared basis, in the node's own standardised units.
+
+    InvalidValueError: the panel does not fit the basis, or a window holds no complete row.
+    """
+    aligned = align(panel)
+    scale = standardisation(aligned, windows.train, logarithm=basis.logarithm)
+    whole = design(aligned, basis, scale)
+    lived = without_breaks(panel, windows.train.stop)
+    rows = whole if lived is panel else design(align(lived), basis, scale)
+    train, holdout = rows.within(windows.train), whole.within(windows.holdout)
+    return PreparedSeries(whole, train, holdout, scale, panel.name)
+
+
 def own_family(basis: Basis) -> AR | ARX:
     """Return the default family: an autoregression, with the columns that are known ahead."""
     return ARX() if basis.channels else AR()
+
+
+def fit_local(prepared: PreparedSeries, family: Family) -> LocalModel:
+    """Return the node's own model, fitted on its training rows; FitError: none fits."""
+    fitted = family.fit(prepared.train)
+    return LocalModel(family, fitted, prepared.train.weighted(fitted.one_step(prepared.train)))
 
 
 def prepare_and_fit(panel: Panel, basis: Basis, ahead: int) -> tuple[PreparedSeries, LocalModel]:
