@@ -1,4 +1,4 @@
-"""The studies behind ADR 13 and 14 keep their promises on a small sample."""
+"""The studies of quantisation and stability keep their promises on a small sample."""
 
 from __future__ import annotations
 
