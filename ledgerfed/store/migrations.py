@@ -8,6 +8,7 @@ Alembic is imported only when there is something to migrate: that takes a quarte
 
 from __future__ import annotations
 
+import threading
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -24,6 +25,8 @@ HEAD = "0007"
 _VERSION_TABLE = "alembic_version"
 _LOCK = 0x6C667264
 _ADVISORY_LOCK = text("SELECT pg_advisory_xact_lock(:key)")
+_ALEMBIC = threading.Lock()
+"""Alembic keeps the running migration in module globals, so a process migrates one database at a time."""
 
 
 def upgrade(database: Database) -> None:
@@ -41,7 +44,8 @@ def upgrade(database: Database) -> None:
         if revision_of(connection) != HEAD:
             from alembic import command
 
-            command.upgrade(alembic_config(connection), HEAD)
+            with _ALEMBIC:
+                command.upgrade(alembic_config(connection), HEAD)
 
 
 def revision_of(connection: Connection) -> str | None:
