@@ -1,10 +1,11 @@
-"""Federated forecasting with no trusted server.
+"""Decentralized federated learning for time series, verified by a committee and recorded on a blockchain.
 
     import ledgerfed as lf
 
     fed = lf.simulate(df, h=7)           # every series of a table a member, on this machine
     member = lf.open("ledgerfed-node")   # what a member of a real federation gets from its node
 
+`init`, `invite`, `join`, `approve` and `up` found, join and run a node as the commands of those names do.
 A third party adds a model family: a class like `Family`, registered under the entry point group
 `ledgerfed.models`. The other names are the parts of a node and of an audit, for programs that assemble their
 own. Each name is loaded when it is used; `__init__.pyi` tells type checkers about them.
@@ -39,6 +40,7 @@ _HOME = {
     "Member": "runtime.member.Member",
     "Modality": "series.Modality",
     "NodeAgent": "node.NodeAgent",
+    "NodeEvent": "runtime.progress.NodeEvent",
     "NotFoundError": "errors.NotFoundError",
     "Panel": "series.Panel",
     "Ports": "node.Ports",
@@ -46,9 +48,13 @@ _HOME = {
     "Simulation": "simulation.simulated.Simulation",
     "TrustInputs": "audit.TrustInputs",
     "Windows": "protocol.configuration.Windows",
+    "approve": "runtime.commands.approve",
     "authenticate": "consensus.authenticate",
     "decide": "consensus.decide",
     "deploy": "ledger.deploy",
+    "init": "runtime.commands.init",
+    "invite": "runtime.commands.invite",
+    "join": "runtime.commands.join",
     "load_family": "models.load_family",
     "load_transit": "datasets.load_transit",
     "open": "runtime.member.open_node",
@@ -56,11 +62,12 @@ _HOME = {
     "run_rounds": "node.run_rounds",
     "simulate": "simulation.simulated.simulate",
     "split": "series.split",
+    "up": "runtime.commands.up",
     "verify_bundle": "audit.verify_bundle",
     "write_bundle": "audit.write_bundle",
 }
-__all__ = sorted(_HOME.keys() - {"open"})
-"""What `from ledgerfed import *` gives; `open` stays out, for it would hide Python's own."""
+__all__ = sorted(_HOME.keys() - {"approve", "init", "invite", "join", "open", "up"})
+"""What `from ledgerfed import *` gives; `open` and the commands stay out, as they would hide other names."""
 
 
 def __getattr__(name: str) -> Any:

@@ -13,7 +13,9 @@ from ledgerfed.ledger.keys import LocalSigner
 from ledgerfed.models import Family, Fitted, load_family
 from ledgerfed.node import NodeAgent, Ports, run_rounds
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
+from ledgerfed.runtime import commands
 from ledgerfed.runtime.member import Member, open_node
+from ledgerfed.runtime.progress import NodeEvent
 from ledgerfed.series import Panel, split
 from ledgerfed.series.panel import Modality
 from ledgerfed.simulation.simulated import Simulation, simulate
@@ -38,6 +40,7 @@ __all__ = [
     "Member",
     "Modality",
     "NodeAgent",
+    "NodeEvent",
     "NotFoundError",
     "Panel",
     "Ports",
@@ -58,4 +61,9 @@ __all__ = [
     "write_bundle",
 ]
 
+approve = commands.approve
+init = commands.init
+invite = commands.invite
+join = commands.join
+up = commands.up
 open = open_node  # noqa: A001

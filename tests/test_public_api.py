@@ -8,6 +8,5 @@ def test_every_public_name_exists_and_nothing_else_is_offered():
     assert not hasattr(ledgerfed, "Device")
 
 
-def test_a_star_import_gives_every_name_but_the_one_that_would_hide_a_builtin():
-    assert {*ledgerfed.__all__, "open"} == set(dir(ledgerfed))
-    assert "open" not in ledgerfed.__all__
+def test_a_star_import_gives_every_name_but_those_that_would_hide_others():
+    assert set(dir(ledgerfed)) - set(ledgerfed.__all__) == {"approve", "init", "invite", "join", "open", "up"}

@@ -16,6 +16,7 @@ from ledgerfed.cli.output import emit
 from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.files import require_spared
 from ledgerfed.protocol.hashing import EMPTY, from_hex, to_hex
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.directory import own_signer, require_founded, require_home
 from ledgerfed.runtime.inputs import node_inputs
 
@@ -201,6 +202,7 @@ def audit_export(
     """
     from ledgerfed.audit.bundle import write_bundle
     from ledgerfed.replay.events import Certified
+    from ledgerfed.runtime.audit_export import read_directory
 
     if output is not None:
         require_spared(node_inputs(directory), [output, _stamp_of(output, time_stamp)])
@@ -241,6 +243,7 @@ def audit_report(
 
     Example: ledgerfed audit report --dir ledgerfed-node -o report.pdf
     """
+    from ledgerfed.runtime.audit_export import read_directory
     from ledgerfed.store.names import read_names
 
     bundle = Path(f"{output}.zip")
@@ -328,12 +331,4 @@ def _stamp_of(bundle: Path, authority: str | Path | None) -> Path | None:
     return stamp_of(bundle)
 
 
-def read_directory(directory: Path, rpc: str | None) -> FederationHistory:
-    """Read the history of a workspace's federation afresh from its chain."""
-    from ledgerfed.runtime.audit_export import read_history
-    from ledgerfed.runtime.workspace import chain_of, connect
-    from ledgerfed.store import open_store
-
-    file = require_founded(directory, rpc)
-    with chain_of(directory, rpc) as url, open_store(directory) as store:
-        return read_history(connect(url, file), file.deployed_in, store.blobs.get)
+keep_released(__name__)

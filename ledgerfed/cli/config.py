@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -11,10 +9,9 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
-from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
-from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.hashing import from_hex
-from ledgerfed.runtime.directory import BLOCK_SECONDS, founded, own_signer, require_founded, require_home
+from ledgerfed.released import keep_released
+from ledgerfed.runtime.directory import BLOCK_SECONDS, founded
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
@@ -68,21 +65,12 @@ def config_propose(
     Example: ledgerfed config propose next.json
     """
     from ledgerfed.membership.federation_file import read_federation_file
+    from ledgerfed.runtime.owner import owned, require_next_epoch
 
     after = read_federation_file(following)
     with owned(directory, rpc) as (file, ledger, signer):
         require_next_epoch(following, after, file)
         announce(following, after, ledger, signer, as_json=as_json)
-
-
-def require_next_epoch(path: Path, after: FederationFile, file: FederationFile) -> None:
-    """Raise ConfigurationError unless `after`, the federation file at `path`, may follow `file`."""
-    try:
-        if after.federation != file.federation:
-            raise InvalidValueError("it is for another federation")
-        file.config.require_successor(after.config)
-    except InvalidValueError as error:
-        raise ConfigurationError(f"{path} cannot be the next epoch: {error}") from error
 
 
 def announce(
@@ -95,6 +83,8 @@ def announce(
     command: str = "up",
 ) -> None:
     """Propose the epoch of the federation file at `path`, and say how members give it to their `command`."""
+    from ledgerfed.runtime.owner import change_to
+
     change, epoch = change_to(ledger.members(), after), ledger.state().epoch + 1
     mined = ledger.propose(signer, epoch, change)
     document = {
@@ -123,6 +113,8 @@ def owner_propose(
 
     Example: ledgerfed owner propose 0x…
     """
+    from ledgerfed.runtime.owner import owned
+
     named = from_hex("the successor", successor.lower(), 20)
     with owned(directory, rpc) as (_, ledger, signer):
         tell_owner(ledger, ledger.propose_owner(signer, named), as_json=as_json)
@@ -138,6 +130,8 @@ def owner_accept(
 
     Example: ledgerfed owner accept --dir south
     """
+    from ledgerfed.runtime.owner import owned
+
     with owned(directory, rpc) as (_, ledger, signer):
         tell_owner(ledger, ledger.accept_ownership(signer), as_json=as_json)
 
@@ -151,48 +145,6 @@ def tell_owner(ledger: LedgerGateway, mined: MinedTransaction, *, as_json: bool)
     }
     said = f"owner {document['owner']}; named as the next one: {document['successor'] or 'nobody'}"
     emit(document, as_json=as_json, lines=[said])
-
-
-def change_to(members: tuple[bytes, ...], after: FederationFile) -> Change:
-    """Return what leads from the members on chain to those of a federation file."""
-    wanted = [peer.address for peer in after.members]
-    if len(wanted) < len(members):
-        raise InvalidValueError(
-            f"the file lists {len(wanted)} members, the contract {len(members)}; a member that leaves keeps "
-            "its place with the zero address"
-        )
-    present = [*members, *(None for _ in wanted[len(members) :])]
-    changed = {i: new for i, (old, new) in enumerate(zip(present, wanted, strict=True)) if old != new}
-    config = after.config
-    return Change(
-        config.hash(), config.min_updates, config.committee, tuple(changed), tuple(changed.values())
-    )
-
-
-@contextmanager
-def owned(directory: Path, rpc: str | None) -> Iterator[tuple[FederationFile, LedgerGateway, Signer]]:
-    """Yield a member's federation, its contract with an outbox on disk, and who signs."""
-    from ledgerfed.runtime.workspace import chain_of
-
-    require_home(directory)
-    file, signer = require_founded(directory), own_signer(directory)
-    with chain_of(directory, rpc) as url, owned_contract(url, file, signer, directory / "owner") as ledger:
-        yield file, ledger, signer
-
-
-@contextmanager
-def owned_contract(url: str, file: FederationFile, signer: Signer, outbox: Path) -> Iterator[LedgerGateway]:
-    """Yield a federation's contract, with an outbox in that directory; NotFoundError: it has no owner."""
-    from ledgerfed.ledger.gateway import LedgerGateway
-    from ledgerfed.store import open_store
-
-    place = file.federation
-    with open_store(outbox) as store:
-        ledger = LedgerGateway.connect(url, place.contract, store.outbox, chain_id=place.chain_id)
-        if not any(ledger.owner()):
-            raise NotFoundError("this federation has no owner, so it never changes")
-        ledger.reconcile(signer.address)
-        yield ledger
 
 
 def mined_keys(mined: MinedTransaction) -> dict[str, Any]:
@@ -223,3 +175,6 @@ def _lines(config: FederationConfig) -> list[str]:
         *([f"anchors      {anchored}"] if anchored else []),
         "all of it    ledgerfed config show --json",
     ]
+
+
+keep_released(__name__)

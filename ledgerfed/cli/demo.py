@@ -15,7 +15,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import aligned, emit
 from ledgerfed.errors import ConfigurationError, VerificationError
-from ledgerfed.runtime.directory import EARLIER, founded
+from ledgerfed.runtime.directory import EARLIER, SEED_FILE, founded
 from ledgerfed.runtime.progress import round_in_words
 from ledgerfed.simulation.progress import progress_bar
 
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.simulation.federation import Member, SimulatedFederation
 
-SEED_FILE = "seed"
 PICTURE = "forecasts.png"
 OWN = {
     *("blobs", "bundles", "chain.url", "cursor.key", "devnet", "founded.json", "locks", "nodes"),
@@ -216,11 +215,12 @@ def _details(
         yield f"  model {entry['model_hash'][:18]}…  gas: {gas}"
     yield ""
     yield f"errors on {scenario.tested}, 1 to {AHEAD} rows ahead, over those of the last season again"
-    yield f"{'node':>4} {'':16}{'model':14}" + "".join(f"{model:>13}" for model in models)
+    yield f"{'node':>4} {'':16}{'update by':14}" + "".join(f"{model:>13}" for model in models)
     for index, (member, ratios) in enumerate(errors.items()):
         hostile = f"  hostile: {member.attack}" if member.attack else ""
         yield f"{index:>4} {member.panel.name:16}{member.family:14}" + _row(ratios, models) + hostile
     yield f"{'':>4} {'honest nodes':16}{'geom. mean':14}" + _row(document["errors"], models)
+    yield "`update by` is the family that makes a member's update; it makes neither forecast"
     values = "  ".join(f"{k}:{value:.2f}" for k, value in enumerate(document["reputations"]))
     yield f"reputations  {values}"
     yield ""

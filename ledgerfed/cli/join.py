@@ -12,8 +12,6 @@ from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import Teller
 from ledgerfed.released import keep_released
 
-__all__ = ["join"]
-
 
 def join(
     invitation: Annotated[str, typer.Argument(help="What the founder has sent.")],

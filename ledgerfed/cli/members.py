@@ -2,28 +2,19 @@
 
 from __future__ import annotations
 
-import os
 import sys
-import time
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import Annotated
 
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.config import announce, owned
+from ledgerfed.cli.config import announce
 from ledgerfed.cli.output import aligned, emit
 from ledgerfed.errors import ConfigurationError, ConflictError
 from ledgerfed.files import require_spared
-from ledgerfed.runtime.directory import founded, own_signer, require_home
+from ledgerfed.runtime.directory import founded, require_home
 from ledgerfed.runtime.inputs import node_inputs
-
-if TYPE_CHECKING:
-    from ledgerfed.membership.invitation import Invitation
-    from ledgerfed.membership.invitees import Guest, GuestBook
-    from ledgerfed.membership.settings_file import Founder
-
-LOOK_SECONDS: Final = 0.2
 
 
 def invite(
@@ -38,42 +29,20 @@ def invite(
     Example: ledgerfed invite south
     """
     from ledgerfed.membership.invitees import GuestBook
-    from ledgerfed.membership.settings_file import read_founder
+    from ledgerfed.runtime.admission import invite_partners
 
-    founder, signer, book = read_founder(file), own_signer(directory), GuestBook(directory)
-    _require_open(founder, directory)
-    lines = {}
+    invitations = invite_partners(directory, file, names, again=again)
+    lines = {name: f"ledgerfed join {invitation.to_text()}" for name, invitation in invitations.items()}
+    guests = GuestBook(directory).read()
     for name in names:
-        invitation = invited(book, name, founder.url, signer.address, again=again)
-        lines[name] = f"ledgerfed join {invitation.to_text()}"
-        if book.read()[name].approved:
+        if guests[name].approved:
             sys.stderr.write(f"{name} has joined already; another partner needs a name of its own.\n")
     if not as_json:
         sys.stderr.write(
             "Send each partner its line; the partner adds --data and its own table. It must reach "
-            f"{founder.url}.\n"
+            f"{invitations[names[0]].url}.\n"
         )
     emit({"invitations": lines}, as_json=as_json, lines=lines.values())
-
-
-def _require_open(founder: Founder, directory: Path) -> None:
-    if founder.decisions.closed and founded(directory) is not None:
-        raise ConflictError("federation.toml says `closed`: nobody can join after the founding")
-
-
-def invited(book: GuestBook, name: str, url: str, founder: bytes, *, again: bool = False) -> Invitation:
-    """Return a partner's invitation: the one that it has, or a new one, which makes the earlier worthless."""
-    from ledgerfed.membership.invitation import SECRET_BYTES, Invitation
-    from ledgerfed.membership.invitees import Guest
-
-    def keep_or_renew(known: Guest | None) -> Guest:
-        if known is not None and known.approved and again:
-            raise ConflictError(
-                f"{name} was let in with its key; invite it under another name for another key"
-            )
-        return known if known is not None and not again else Guest(os.urandom(SECRET_BYTES))
-
-    return Invitation(name, url, founder, book.change(name, keep_or_renew).secret)
 
 
 def approve(
@@ -91,18 +60,10 @@ def approve(
     """
     from ledgerfed.membership.invitation import fingerprint
     from ledgerfed.membership.invitees import GuestBook
-    from ledgerfed.membership.settings_file import read_founder
+    from ledgerfed.runtime.admission import approve_partners
 
-    require_home(directory)
-    if names and file.exists():
-        _require_open(read_founder(file), directory)
-    book, own = GuestBook(directory), own_signer(directory).address
-    for name in names or []:
-        guest = _awaited(book, name)
-        if not yes:
-            _compare(name, fingerprint(guest.address or b""))
-        book.approve(name, guest.address, [own])
-    guests = book.read()
+    approve_partners(directory, file, names or [], (lambda *_: None) if yes else _compare, _tell_waiting)
+    guests = GuestBook(directory).read()
     shown = {
         "partner": list(guests),
         "key": [fingerprint(g.address) if g.address else "has not asked yet" for g in guests.values()],
@@ -128,6 +89,7 @@ def remove(
     """
     from ledgerfed.membership.epochs import without_member
     from ledgerfed.membership.federation_file import write_federation_file
+    from ledgerfed.runtime.owner import owned
 
     require_spared(node_inputs(directory), [output])
     require_home(directory)
@@ -139,17 +101,8 @@ def remove(
         announce(output, after, ledger, signer, as_json=as_json)
 
 
-def _awaited(book: GuestBook, name: str) -> Guest:
-    """Return the guest once it has asked to join; it may be starting just now."""
-    told = False
-    while True:
-        guest = book.read().get(name)
-        if guest is None or guest.address is not None:
-            return guest or book.approve(name)  # which says that nobody of that name was invited
-        if not told:
-            sys.stderr.write(f"waiting until {name} runs the line that you sent; Ctrl-C ends this\n")
-            told = True
-        time.sleep(LOOK_SECONDS)
+def _tell_waiting(name: str) -> None:
+    sys.stderr.write(f"waiting until {name} runs the line that you sent; Ctrl-C ends this\n")
 
 
 def _compare(name: str, shown: str) -> None:

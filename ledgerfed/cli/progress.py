@@ -7,11 +7,13 @@ import logging
 import sys
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import typer
 
 from ledgerfed.errors import without_secrets
+from ledgerfed.runtime.progress import tell_step
 
 if TYPE_CHECKING:
     from ledgerfed.node import Progress
@@ -75,7 +77,7 @@ def step_teller(
     nothing; `names` the names of those who have a part in its current phase, by registry index.
     """
     if tell.as_json:
-        return lambda p: tell(p.step, p.detail, round=p.round, node=p.index, gas=p.gas)
+        return partial(tell_step, tell)
     colours = {"forecast": "green", "trouble": "red", "chain away": "red"}
 
     def show(progress: Progress) -> None:

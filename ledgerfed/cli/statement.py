@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.audit import read_directory
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, VerificationError
 from ledgerfed.files import read_toml, require_spared, write_whole
@@ -160,6 +159,7 @@ def show(
     Example: ledgerfed statement show --dir ledgerfed-node
     """
     from ledgerfed.audit.statements import statements_in
+    from ledgerfed.runtime.audit_export import read_directory
     from ledgerfed.runtime.member import STATEMENT
     from ledgerfed.store.names import read_names
 

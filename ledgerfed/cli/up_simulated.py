@@ -20,13 +20,12 @@ from typing import Any, Final
 
 import pandas as pd
 
-from ledgerfed.cli.init import decide
-from ledgerfed.cli.members import invited
 from ledgerfed.cli.process import until_told
 from ledgerfed.cli.progress import PLAIN
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.files import require_spared, write_whole
-from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.first_settings import decide
+from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
 from ledgerfed.runtime.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
 from ledgerfed.runtime.inputs import require_table_spared

@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.config import announce, change_to, mined_keys, require_next_epoch, shown_address
+from ledgerfed.cli.config import announce, mined_keys, shown_address
 from ledgerfed.cli.output import emit
 from ledgerfed.compat.federation_options import (
     DEFAULT_FEDERATION,
@@ -89,6 +89,7 @@ def epoch_propose(
     Example: ledgerfed epoch propose next.json --rpc http://127.0.0.1:8545 --keystore owner.json
     """
     from ledgerfed.membership.federation_file import read_federation_file
+    from ledgerfed.runtime.owner import require_next_epoch
 
     note("`ledgerfed epoch propose`", "`ledgerfed config propose`")
     after = read_federation_file(following)
@@ -112,6 +113,7 @@ def epoch_open(
     Example: ledgerfed epoch open next.json --rpc http://127.0.0.1:8545 --keystore key.json
     """
     from ledgerfed.membership.federation_file import read_federation_file
+    from ledgerfed.runtime.owner import change_to
 
     note("`ledgerfed epoch open`", "a running node, which opens the epoch by itself")
     after = read_federation_file(following)

@@ -17,7 +17,7 @@ MOVED: Final = {
     "audit.places": "audit.inclusion_proofs",
     "cli.backup_file": "runtime.backup",
     "cli.founding": "compat.python.runtime runtime.founder",
-    "cli.guests": "cli.members",
+    "cli.guests": "cli.members runtime.admission membership.invitees",
     "cli.history": "runtime.audit_export",
     "cli.home": "compat.python.runtime runtime.directory",
     "cli.lost_chain": "runtime.chain_recovery",

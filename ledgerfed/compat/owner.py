@@ -37,11 +37,12 @@ class Sender:
 
     @contextmanager
     def connected(self) -> Iterator[tuple[FederationFile, LedgerGateway, Signer]]:
-        """Yield what `cli.config.owned` yields for a node's directory."""
+        """Yield what `runtime.owner.owned` yields for a node's directory."""
         from ledgerfed.membership.federation_file import read_federation_file
+        from ledgerfed.runtime.owner import owned_contract
 
         file, signer = read_federation_file(self.federation), open_signer(self.keystore, self.password_file)
-        with config.owned_contract(self.rpc, file, signer, self.directory) as ledger:
+        with owned_contract(self.rpc, file, signer, self.directory) as ledger:
             yield file, ledger, signer
 
 

@@ -7,6 +7,7 @@ reads it, so every change is made under a lock and replaces the file atomically.
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -14,7 +15,7 @@ from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError
 from ledgerfed.files import write_whole
-from ledgerfed.membership.invitation import node_document, read_node
+from ledgerfed.membership.invitation import SECRET_BYTES, Invitation, node_document, read_node
 from ledgerfed.network import Peer
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.lock import locked
@@ -71,7 +72,7 @@ class GuestBook:
             changed = change(guests.get(name))
             if guests.get(name) != changed:
                 rows = {who: _row(guest) for who, guest in (guests | {name: changed}).items()}
-                write_whole(self._path, json.dumps(rows, indent=1).encode())
+                write_whole(self._path, json.dumps(rows, indent=1).encode(), private=True)
         return changed
 
     def approve(self, name: str, compared: bytes | None = None, taken: Collection[bytes] = ()) -> Guest:
@@ -100,3 +101,16 @@ def _row(guest: Guest) -> dict[str, Any]:
 def _guest(row: Mapping[str, Any]) -> Guest:
     node = None if row["node"] is None else read_node(row["node"])
     return Guest(bytes.fromhex(row["secret"]), node, bool(row["approved"]))
+
+
+def invited(book: GuestBook, name: str, url: str, founder: bytes, *, again: bool = False) -> Invitation:
+    """Return a partner's invitation: the one that it has, or a new one, which makes the earlier worthless."""
+
+    def keep_or_renew(known: Guest | None) -> Guest:
+        if known is not None and known.approved and again:
+            raise ConflictError(
+                f"{name} was let in with its key; invite it under another name for another key"
+            )
+        return known if known is not None and not again else Guest(os.urandom(SECRET_BYTES))
+
+    return Invitation(name, url, founder, book.change(name, keep_or_renew).secret)

@@ -6,6 +6,7 @@ import logging
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from pathlib import Path
 
 from ledgerfed.audit.contract import transcript_slot
 from ledgerfed.audit.history import ChainHead, FederationHistory
@@ -23,6 +24,9 @@ from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.statement import bound_statement
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.replay.events import Certified, EpochOpened, Genesis, LedgerEvent, RoundEvent
+from ledgerfed.runtime.directory import require_founded
+from ledgerfed.runtime.workspace import chain_of, connect
+from ledgerfed.store import open_store
 
 _log = logging.getLogger(__name__)
 Fetch = Callable[[bytes], bytes]
@@ -53,6 +57,13 @@ def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> Feder
         blobs=_documents(FederationState(ledger.federation, contract=ledger.contract), events, config, fetch),
         proofs=proofs,
     )
+
+
+def read_directory(directory: Path, rpc: str | None) -> FederationHistory:
+    """Read the history of a workspace's federation afresh from its chain."""
+    file = require_founded(directory, rpc)
+    with chain_of(directory, rpc) as url, open_store(directory) as store:
+        return read_history(connect(url, file), file.deployed_in, store.blobs.get)
 
 
 def gas_by_round(

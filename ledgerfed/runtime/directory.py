@@ -31,6 +31,8 @@ KEY, PASSWORD, JOINED = "key.json", "key.password", "joined.json"
 EARLIER: Final = "federation.json"
 """Where the first release named the federation of a directory, instead of `FOUNDED`."""
 LOCK: Final = "member.lock"
+SEED_FILE: Final = "seed"
+"""Marks the directory of a demonstration, and begins with the seed of its keys."""
 FIRST_PORT, LAST_PORT = 9100, 30_000
 FOUNDER_PORTS: Final = 3
 """A founder's machine listens for partners, for the other nodes, and for who asks its chain."""

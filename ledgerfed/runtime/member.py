@@ -50,7 +50,7 @@ class MemberData:
     horizon: int = 7
 
     def write(self, directory: Path) -> None:
-        write_whole(directory / FILE, json.dumps(asdict(self), indent=1).encode())
+        write_whole(directory / FILE, json.dumps(asdict(self), indent=1).encode(), private=True)
 
 
 def remembered(directory: Path) -> MemberData:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping
-from typing import TYPE_CHECKING, Protocol
+from dataclasses import dataclass, field
+from functools import partial
+from typing import TYPE_CHECKING, Any, Protocol
 
 if TYPE_CHECKING:
     from ledgerfed.node import Progress
@@ -20,13 +22,51 @@ class Reporter(Protocol):
         """Report something, unless the same text was reported before: for loops that wait."""
 
     def steps(
-        self, heard: Callable[[], Collection[int]], names: Callable[[], Mapping[int, str]]
+        self, heard: Callable[[], Collection[int]], names: Callable[[], Mapping[int, str]], /
     ) -> Callable[[Progress], None]:
         """Return what takes the steps of rounds.
 
         `heard` returns the members from whom something came last in the round under way; `names` the names of
         those who have a part in its current phase, by registry index.
         """
+
+
+@dataclass(frozen=True, slots=True)
+class NodeEvent:
+    """One thing that a node reports: a line of `ledgerfed up --json`.
+
+    `name` is that line's `event`, `detail` its text for people, and `fields` are its other keys.
+    """
+
+    name: str
+    detail: str
+    fields: Mapping[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class CallbackReporter:
+    """Hands all that a node reports to one function."""
+
+    callback: Callable[[NodeEvent], None]
+    _said: set[str] = field(default_factory=set)
+
+    def __call__(self, event: str, text: str, **fields: object) -> None:
+        self.callback(NodeEvent(event, text, fields))
+
+    def once(self, event: str, text: str, **fields: object) -> None:
+        """Report something, unless the same text was reported before."""
+        if text not in self._said:
+            self._said.add(text)
+            self(event, text, **fields)
+
+    def steps(self, *_: object) -> Callable[[Progress], None]:
+        """Return what reports every step of a round as an event."""
+        return partial(tell_step, self)
+
+
+def tell_step(tell: Reporter, step: Progress) -> None:
+    """Report a step of a round as an event for programs."""
+    tell(step.step, step.detail, round=step.round, node=step.index, gas=step.gas)
 
 
 def tell_table(tell: Reporter, rows: MemberRows, min_series: int) -> None:

@@ -14,8 +14,7 @@ from support.founding_settings import DECISIONS
 from support.node_processes import called
 from support.ports import reserved_port
 
-from ledgerfed.cli.members import invited
-from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.join_server import Host, reception
 from ledgerfed.membership.settings_file import Founder, write_founder
 from ledgerfed.runtime.directory import held, own_signer

@@ -21,7 +21,6 @@ from ledgerfed.ledger.funding import grant
 from ledgerfed.ledger.keys import demo_key, write_keystore
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file, write_federation_file
-from ledgerfed.runtime import founder as founding
 from ledgerfed.runtime.directory import KEY, PASSWORD, own_signer, remember, remembered
 from ledgerfed.store import open_store
 
@@ -89,7 +88,7 @@ def test_s1_a_key_that_everybody_knows_founds_nothing_on_a_real_chain(tmp_path: 
 
 
 def test_members_who_cannot_pay_are_named_and_waited_for(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with DevnetServer(chain_id=2019) as server, federation(server.url, tmp_path) as made:
         addresses = [own_signer(made.home(index)).address for index in range(4)]
@@ -97,8 +96,7 @@ def test_members_who_cannot_pay_are_named_and_waited_for(
         def pay(_: float) -> None:
             grant(JsonRpc(server.url), addresses)
 
-        monkeypatch.setattr(founding.time, "sleep", pay)
-        made.found()
+        made.found(pause=pay)
         said = json.loads(capsys.readouterr().out.splitlines()[0])
     assert said["event"] == "unpaid"
     assert all(f"0x{address.hex()}" in said["detail"] for address in addresses)

@@ -17,13 +17,14 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.cli.app import run
-from ledgerfed.cli.init import decide
 from ledgerfed.cli.progress import Teller
 from ledgerfed.membership.federation_file import FOUNDED
+from ledgerfed.membership.first_settings import decide
 from ledgerfed.membership.settings_file import Founder, write_founder
 from ledgerfed.network import Links, Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
+from ledgerfed.runtime.control import Pause
 from ledgerfed.runtime.directory import Startup, own_signer, remember
 from ledgerfed.runtime.founder import NODE_PORT, found
 from ledgerfed.tables.member import Source
@@ -130,7 +131,7 @@ class Federation:
         self.url, self.directory, self.names = url, directory, names
         self.nodes: dict[int, Running] = {}
 
-    def found(self, block_seconds: float = 0.2, **decided: Any) -> None:
+    def found(self, block_seconds: float = 0.2, pause: Pause = time.sleep, **decided: Any) -> None:
         """Found it as `up` does for approved partners; with few seconds between blocks, windows are long."""
         directories = [self.home(index) for index in range(len(self.names))]
         ports = [reserved_port() for _ in directories]
@@ -143,7 +144,7 @@ class Federation:
             for signer, port, name in zip(map(own_signer, directories), ports, self.names, strict=True)
         ]
         write_founder(self.decisions, founder)
-        found(directories[0], founder, self.url, block_seconds, guests[1:], Teller(as_json=True))
+        found(directories[0], founder, self.url, block_seconds, guests[1:], Teller(as_json=True), pause)
         for index, (home, port) in enumerate(zip(directories, ports, strict=True)):
             if index:
                 shutil.copy(self.file, home)
