@@ -39,7 +39,7 @@ ENVIRONMENT: Final = """
 | `LEDGERFED_FINALITY` | which blocks count as final: a number of blocks, `safe` or `finalized` |
 | `LEDGERFED_MODEL` | a file with a model of your own that takes part in forecasts ([how](models.md#a-model-of-your-own)) |
 | `LEDGERFED_ORIGINS` | sites whose scripts may read the API in a browser, with commas between them |
-| `LEDGERFED_PRETRAINED` | the weights of the pretrained model; empty: forecast without it |
+| `LEDGERFED_PRETRAINED` | the weights of Chronos-2; empty: forecast without it |
 """
 
 

@@ -43,7 +43,10 @@ EPILOG = (
 )
 app = typer.Typer(
     name="ledgerfed",
-    help="Federated forecasting with no trusted server.",
+    help=(
+        "Decentralized federated learning for time series forecasting. A Byzantine fault tolerant committee "
+        "verifies the updates, and a smart contract on an Ethereum-compatible blockchain records each round."
+    ),
     epilog=EPILOG,
     no_args_is_help=True,
     pretty_exceptions_enable=False,
@@ -78,7 +81,7 @@ def devnet(
     ] = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Run the development chain until interrupted.
+    """Run an Ethereum-compatible development chain.
 
     Example: ledgerfed devnet --dir chain --port 8545
     """

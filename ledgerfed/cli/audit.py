@@ -25,7 +25,7 @@ _PROVENANCE: Final = ".intoto.json"
 _SIGNED: Final = ".intoto.jsonl"
 _LINEAGE: Final = ".prov.json"
 
-audit_app = typer.Typer(no_args_is_help=True, help="Export a federation's history, and verify one offline.")
+audit_app = typer.Typer(no_args_is_help=True, help="Export audit bundles, and verify them offline.")
 Authority = Annotated[
     str | None,
     typer.Option("--time-stamp", help="A time-stamping authority (RFC 3161) by URL: it signs when this was."),
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 
 @audit_app.command("verify")
 def audit_verify(
-    bundle: Annotated[Path, typer.Argument(help="The bundle to verify.")],
+    bundle: Annotated[Path, typer.Argument(help="The audit bundle to verify.")],
     genesis: Annotated[
         str | None, typer.Option(help="The genesis transcript that you know (0x, 32 bytes).")
     ] = None,
@@ -82,7 +82,7 @@ def audit_verify(
         typer.Option(help="The bundle of the federation that this one continues, if it has moved."),
     ] = None,
 ) -> None:
-    """Verify a bundle offline, step by step. Exit 0 only if every step holds, 3 if one fails.
+    """Verify an audit bundle offline. Exit 0 only if every step holds, 3 if one fails.
 
     Example: ledgerfed audit verify bundle.zip --genesis 0x… --block 0x…
     """
@@ -234,11 +234,11 @@ def audit_report(
     time_stamp: Authority = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Write a report for people, and the archive that proves it.
+    """Write an audit report, and its audit bundle.
 
     With -o events.csv (or .xlsx, .json, .parquet) it is a table with a row for each event of the ledger.
 
-    What the chain's endpoint answers is taken for what the chain holds. Others need not: they get the archive
+    This command trusts the chain's endpoint. Readers of the report need not: they get the audit bundle
     beside the report, and the command that verifies it.
 
     Example: ledgerfed audit report --dir ledgerfed-node -o report.pdf

@@ -21,7 +21,7 @@ def backup(
     file: options.Decided = options.DEFAULT_FILE,
     as_json: options.AsJson = False,
 ) -> None:
-    """Write a node's key, papers and journal into one file.
+    """Back up a node's key, federation file and journal.
 
     The node may run meanwhile. Whoever reads the file can sign as this member.
 

@@ -53,11 +53,11 @@ def demo(
     scenario: Annotated[str, typer.Option(help="transit, health or industry.")] = "transit",
     fresh: Annotated[bool, typer.Option("--fresh", help="Start over in an existing workspace.")] = False,
     details: Annotated[
-        bool, typer.Option("--details", help="Show rounds, gas, errors and each step of the proof, too.")
+        bool, typer.Option("--details", help="Also show rounds, gas, errors and each step of the audit.")
     ] = False,
     as_json: options.AsJson = False,
 ) -> None:
-    """Run eight nodes, two of them hostile, and verify all.
+    """Run eight nodes, two Byzantine, and audit them.
 
     Example: ledgerfed demo --seed 7 --dir /tmp/federation
     """

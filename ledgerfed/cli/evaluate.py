@@ -35,9 +35,9 @@ def evaluate(
     fresh: Annotated[bool, typer.Option("--fresh", help="Forget what an earlier run computed.")] = False,
     as_json: options.AsJson = False,
 ) -> None:
-    """Say what joining is worth on public data.
+    """Measure the federated gain on public data.
 
-    The forecasts, and what they are compared with, are those of `compare`.
+    The forecasts and the baselines are those of `compare`.
 
     It takes some minutes, and goes on where it was interrupted.
 

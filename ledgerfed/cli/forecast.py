@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 def forecast(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     horizon: Annotated[
-        int | None, typer.Option(min=1, max=1000, help="How many rows ahead; by default as the founder says.")
+        int | None, typer.Option(min=1, max=1000, help="How many steps ahead; default: the federation's.")
     ] = None,
     level: Annotated[
-        list[float] | None, typer.Option(help="Per cent of values that a band shall hold; repeatable.")
+        list[float] | None, typer.Option(help="A prediction interval's level in per cent; repeatable.")
     ] = None,
     series: options.OneSeries = None,
     output: Annotated[
@@ -34,7 +34,7 @@ def forecast(
 ) -> None:
     """Forecast all series of a member.
 
-    From its table as it is now, and the last certified model.
+    It uses the member's table as it is now, and the last certified global model.
 
     Run it where the member's node runs, or ran; it needs neither the node nor the chain.
 
@@ -84,9 +84,9 @@ def accuracy(
     series: options.OneSeries = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Hold earlier forecasts against what came.
+    """Compare past forecasts with the actual values.
 
-    Their errors stand beside those of the member's own model and of repeating the last season.
+    Their errors stand beside those of the member's local model and of the seasonal naive forecast.
 
     Example: ledgerfed accuracy --dir ledgerfed-node
     """

@@ -19,13 +19,13 @@ def init(
     query: options.Query = None,
     keep_unusual: options.KeepUnusual = False,
     name: Annotated[str | None, typer.Option(help="The federation's name; default: the target's.")] = None,
-    members: Annotated[int, typer.Option(min=4, max=1024, help="Founded with so many members.")] = 4,
+    members: Annotated[int, typer.Option(min=4, max=1024, help="The number of founding members.")] = 4,
     file: options.Decided = options.DEFAULT_FILE,
     as_json: options.AsJson = False,
 ) -> None:
-    """Look at your table, and write federation.toml.
+    """Profile your table, and write federation.toml.
 
-    It holds what founders decide, as far as the table tells. Change what you like.
+    The file holds the federation's settings, as the table suggests them. Edit it before `ledgerfed up`.
 
     Example: ledgerfed init north.csv --target riders
     """

@@ -22,7 +22,7 @@ def join(
     query: options.Query = None,
     keep_unusual: options.KeepUnusual = False,
     family: Annotated[
-        str | None, typer.Option(help="The model family that your node fits; default: ar.")
+        str | None, typer.Option(help="The model family of your updates, not of forecasts; default: ar.")
     ] = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     listen: Annotated[
@@ -34,7 +34,7 @@ def join(
         typer.Option("--peer", help="HOST:PORT of a node or relay to dial besides; repeatable."),
     ] = None,
     rpc: Annotated[
-        str | None, typer.Option(help="The chain by URL; default: what the founder names.")
+        str | None, typer.Option(help="The chain's JSON-RPC URL; default: what the founder names.")
     ] = None,
     other_size: Annotated[
         bool, typer.Option("--other-size", help="Your values are much larger or smaller than the founder's.")
@@ -49,7 +49,7 @@ def join(
 ) -> None:
     """Join a federation with your own table.
 
-    It checks the table first, then makes a key and asks to be let in. Later, `ledgerfed up` goes on.
+    It checks the table, makes a key, asks for admission and runs the node. Later, `ledgerfed up` resumes.
 
     Example: ledgerfed join lf1.… --data south.csv
     """

@@ -10,7 +10,7 @@ from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.runtime.directory import own_signer
 
-key_app = typer.Typer(no_args_is_help=True, help="Say whose your key is, and who may read your forecasts.")
+key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
 
 
 @key_app.command("show")
@@ -32,12 +32,12 @@ def show(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: optio
 def reader(
     name: Annotated[str, typer.Argument(help="What you call the program that is to read.")],
     directory: options.NodeDirectory = options.DEFAULT_NODE,
-    revoke: Annotated[bool, typer.Option("--revoke", help="Take its key back.")] = False,
+    revoke: Annotated[bool, typer.Option("--revoke", help="Revoke its key.")] = False,
     as_json: options.AsJson = False,
 ) -> None:
-    """Let a program elsewhere read your forecasts.
+    """Issue a REST API key for your forecasts.
 
-    It prints a key, which the program shows. Nobody can read the key anywhere later.
+    It prints the key once; a program on another machine sends it with each request.
 
     Example: ledgerfed key reader dashboard --dir ledgerfed-node
     """

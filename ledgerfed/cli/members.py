@@ -19,12 +19,12 @@ from ledgerfed.runtime.inputs import node_inputs
 
 def invite(
     names: Annotated[list[str], typer.Argument(help="A name for each partner.")],
-    again: Annotated[bool, typer.Option("--again", help="Make the earlier invitation worthless.")] = False,
+    again: Annotated[bool, typer.Option("--again", help="Revoke the earlier invitation.")] = False,
     file: options.Decided = options.DEFAULT_FILE,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
 ) -> None:
-    """Print the line that a partner runs to join.
+    """Print the command by which an invitee joins.
 
     Example: ledgerfed invite south
     """
@@ -47,14 +47,14 @@ def invite(
 
 def approve(
     names: Annotated[
-        list[str] | None, typer.Argument(help="Partners that may join; none: list who asks.")
+        list[str] | None, typer.Argument(help="The invitees to admit; none: list them all.")
     ] = None,
-    yes: Annotated[bool, typer.Option("--yes", help="The fingerprints were compared.")] = False,
+    yes: Annotated[bool, typer.Option("--yes", help="You have compared the key fingerprints.")] = False,
     file: options.Decided = options.DEFAULT_FILE,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
 ) -> None:
-    """Let partners in whose keys you have compared.
+    """Admit invitees by their key fingerprints.
 
     Example: ledgerfed approve south
     """
@@ -75,7 +75,7 @@ def approve(
 def remove(
     name: Annotated[str, typer.Argument(help="The member that leaves.")],
     output: Annotated[
-        Path, typer.Option("--output", "-o", help="Where the rules without it are written.", dir_okay=False)
+        Path, typer.Option("--output", "-o", help="Where to write the next federation file.", dir_okay=False)
     ] = Path("next.json"),
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     rpc: options.ChainFound = None,
@@ -83,7 +83,7 @@ def remove(
 ) -> None:
     """Let a member leave, or exclude it; only the owner can.
 
-    What it has contributed stays in the shared model. The others go on once they know the new rules.
+    Its past updates stay in the global model. The others go on once they know the new rules.
 
     Example: ledgerfed remove south
     """

@@ -10,14 +10,14 @@ import typer
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.runtime import directory
 
-TargetColumn = Annotated[str | None, typer.Option(help="The column to forecast; found if it is clear.")]
-TimeColumn = Annotated[str | None, typer.Option(help="The column of times; found if it is clear.")]
+TargetColumn = Annotated[str | None, typer.Option(help="The column to forecast; default: detected.")]
+TimeColumn = Annotated[str | None, typer.Option(help="The column of timestamps; default: detected.")]
 SeriesColumn = Annotated[
     str | None, typer.Option(help="The column that names the series; `columns`: each column is one.")
 ]
-Query = Annotated[str | None, typer.Option(help="What to ask a database: SELECT …")]
+Query = Annotated[str | None, typer.Option(help="The SQL query for a database URL: SELECT …")]
 KeepUnusual = Annotated[
-    bool, typer.Option("--keep-unusual", help="Values many times as large as usual are right.")
+    bool, typer.Option("--keep-unusual", help="Keep outliers: values many times as large as usual.")
 ]
 AsJson = Annotated[bool, typer.Option("--json", help="Print JSON, one object a line.")]
 DEFAULT_NODE = directory.DEFAULT_NODE
@@ -29,12 +29,10 @@ Tables = Annotated[
         help="CSV, Excel or Parquet: one file with all series, or one for each; none: an example."
     ),
 ]
-RowsAhead = Annotated[int, typer.Option(min=1, max=1000, help="How many rows ahead to forecast.")]
-Picture = Annotated[
-    Path | None, typer.Option("--plot", help="Write a picture (PNG, SVG or PDF) to this file.")
-]
+RowsAhead = Annotated[int, typer.Option(min=1, max=1000, help="How many steps ahead to forecast.")]
+Picture = Annotated[Path | None, typer.Option("--plot", help="Write a plot (PNG, SVG or PDF) to this file.")]
 ChainFound = Annotated[
-    str | None, typer.Option(help="The chain by URL; default: where it was last, or the embedded one.")
+    str | None, typer.Option(help="The chain's JSON-RPC URL; default: the last one, or the embedded devnet.")
 ]
 Members = Annotated[
     str | None, typer.Option(help="The addresses that you know, by index, separated by commas.")
@@ -51,10 +49,10 @@ Workspace = Annotated[
     ),
 ]
 Rounds = Annotated[int | None, typer.Option(min=1, help="End after this round; default: never.")]
-Poll = Annotated[float, typer.Option(min=0.01, help="Seconds between looks at the chain.")]
-OpenPage = Annotated[bool, typer.Option("--open", help="Open this member's page in your browser.")]
+Poll = Annotated[float, typer.Option(min=0.01, help="Seconds between polls of the chain.")]
+OpenPage = Annotated[bool, typer.Option("--open", help="Open this member's dashboard in your browser.")]
 Decided = Annotated[
-    Path, typer.Option("--file", help="The founders' decisions, as `init` writes them.", dir_okay=False)
+    Path, typer.Option("--file", help="The founder's settings, as `init` writes them.", dir_okay=False)
 ]
 DEFAULT_FILE = directory.DEFAULT_FILE
 

@@ -11,7 +11,7 @@ from ledgerfed.network.peers_note import FILE, read_note, silence
 
 
 def peers(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False) -> None:
-    """Show which members this node hears, and how.
+    """Show this node's peer connections.
 
     Who is reached directly or through others, how fast each answers, what came from it, and who is silent.
 

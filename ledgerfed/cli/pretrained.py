@@ -20,9 +20,9 @@ def pretrained(
     ] = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Get a pretrained model (478 MB), which makes forecasts better.
+    """Download Chronos-2 (478 MB) for the ensemble.
 
-    Amazon's Chronos-2 has learned from many public series. From then on it makes half of each forecast on
+    Chronos-2 is Amazon's zero-shot foundation model. From then on it makes half of each forecast on
     this machine. It only reads your rows here, and sends nothing.
 
     Example: ledgerfed pretrained

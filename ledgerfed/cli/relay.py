@@ -34,7 +34,7 @@ def relay(
     ] = DEFAULT_RELAY,
     as_json: options.AsJson = False,
 ) -> None:
-    """Pass on messages for members who cannot dial each other.
+    """Relay messages between nodes without open ports.
 
     It has no vote and can forge nothing. Members give --peer what it prints.
 

@@ -60,12 +60,12 @@ def serve(
             help="How many blocks make a block final, or the chain's tag: safe, finalized.",
         ),
     ] = "1",
-    browser: Annotated[bool, typer.Option("--open", help="Open the page in your browser.")] = False,
+    browser: Annotated[bool, typer.Option("--open", help="Open the dashboard in your browser.")] = False,
     as_json: options.AsJson = False,
 ) -> None:
-    """Show a federation as a page, and as data for programs.
+    """Serve a federation's dashboard and REST API.
 
-    On the machine of a member's node, the page has its forecasts, too.
+    For a member's directory, the dashboard also shows that member's forecasts.
 
     Example: ledgerfed serve --dir ledgerfed-node --open
     """

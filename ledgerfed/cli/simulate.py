@@ -25,16 +25,16 @@ def simulate(
     files: options.Tables = None,
     horizon: options.RowsAhead = 7,
     level: Annotated[
-        list[float] | None, typer.Option(help="Per cent of values that a band shall hold; repeatable.")
+        list[float] | None, typer.Option(help="A prediction interval's level in per cent; repeatable.")
     ] = None,
     target: options.TargetColumn = None,
     time: options.TimeColumn = None,
     series: options.SeriesColumn = None,
     hostile: Annotated[
         list[str] | None,
-        typer.Option(help="MEMBER=ATTACK, to see a member refused: 'sign flip' or 'free rider'; repeatable."),
+        typer.Option(help="MEMBER=ATTACK makes a member Byzantine: 'sign flip' or 'free rider'; repeatable."),
     ] = None,
-    rounds: Annotated[int, typer.Option(min=1, max=20, help="How often the members train together.")] = 2,
+    rounds: Annotated[int, typer.Option(min=1, max=20, help="How many federated rounds to run.")] = 2,
     output: Annotated[
         Path | None, typer.Option("--output", "-o", help="Write all forecasts to this CSV file.")
     ] = None,
@@ -42,11 +42,11 @@ def simulate(
     keep_unusual: options.KeepUnusual = False,
     as_json: options.AsJson = False,
 ) -> None:
-    """Forecast your own tables, alone and together.
+    """Simulate federated learning on your own tables.
 
     Every series belongs to a member of a federation on this machine.
 
-    Says for every member what comes next, and how far off it would have been alone and together.
+    Prints each member's forecast, and the errors of its local and its federated forecasts.
 
     Example: ledgerfed simulate north.csv south.csv east.csv west.csv --horizon 7 --plot forecasts.png
     """
@@ -92,9 +92,9 @@ def compare(
     keep_unusual: options.KeepUnusual = False,
     as_json: options.AsJson = False,
 ) -> None:
-    """Say whether joining is worth it to you.
+    """Compare federated forecasts with baselines.
 
-    Compares with the best models that you can have alone, and with one on everybody's rows.
+    The baselines are each member's best local model, and a centralized LightGBM on the pooled rows.
 
     Every series belongs to a member of a federation on this machine. It takes minutes.
 

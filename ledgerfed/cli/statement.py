@@ -151,7 +151,7 @@ def _check_provenance(file: Path, names: Mapping[bytes, str], *, as_json: bool) 
 @statement_app.command("show")
 def show(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
-    rpc: Annotated[str | None, typer.Option(help="The chain by URL; default: where it was last.")] = None,
+    rpc: Annotated[str | None, typer.Option(help="The chain's JSON-RPC URL; default: the last one.")] = None,
     as_json: options.AsJson = False,
 ) -> None:
     """Show what the members say, and since when.

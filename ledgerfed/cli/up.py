@@ -19,7 +19,8 @@ SIMULATED = Path("ledgerfed-simulated")
 def up(
     file: options.Decided = options.DEFAULT_FILE,
     rpc: Annotated[
-        str | None, typer.Option(help="The chain by URL; default: one that runs inside this node.")
+        str | None,
+        typer.Option(help="The chain's JSON-RPC URL; default: a devnet inside the founder's node."),
     ] = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     rounds: options.Rounds = None,
@@ -50,8 +51,8 @@ def up(
 ) -> None:
     """Run this member's node.
 
-    The founder's waits for partners, founds the federation and lets others in.
-    Ctrl-C or a crash loses nothing: the same command goes on.
+    The founder's node waits for its partners, deploys the smart contract and admits later members.
+    After Ctrl-C or a crash, the same command resumes.
 
     Example: ledgerfed up
     """
