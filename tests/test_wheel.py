@@ -102,6 +102,7 @@ def test_the_unpacked_wheel_finds_its_data_contract_migrations_and_families(
     assert Path(found).is_relative_to(unpacked)
 
 
+@pytest.mark.slow
 def test_the_unpacked_wheel_runs_a_study_under_its_released_name(wheel: Path, tmp_path: Path) -> None:
     zipfile.ZipFile(wheel).extractall(tmp_path)
     packages = [path for path in sys.path if Path(path).name in ("site-packages", "dist-packages")]

@@ -165,13 +165,14 @@ def test_no_word_of_a_table_is_broken_in_the_pdf(report):
             assert max(stringWidth(word, "DejaVuSans-Bold", 7.5) for word in words) < width - 11
 
 
-def test_a_thousand_rounds_have_a_chart_in_the_pdf_as_high_as_a_few(report):
+@pytest.mark.parametrize("count", [300, pytest.param(1000, marks=pytest.mark.slow)])
+def test_many_rounds_have_a_chart_in_the_pdf_as_high_as_a_few(report, count):
     def drawn(rounds):
         page = report_page(replace(report, rounds=rounds))
         return drawing_of(next(ElementTree.fromstring(page).iter("svg")))
 
     few = drawn(report.rounds)
-    many = drawn(tuple(replace(report.rounds[2], number=number) for number in range(1, 1001)))
+    many = drawn(tuple(replace(report.rounds[2], number=number) for number in range(1, count + 1)))
     assert many.height == few.height
     assert many.width <= 480
     labels = [part for part in many.contents if isinstance(part, String)]

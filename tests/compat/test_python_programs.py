@@ -28,6 +28,7 @@ def flat(value):
 def require_as_released(name, folder, tolerance=1e-7, **options):
     found = plain(import_module(f"compat.programs.{name}").run(folder, **options))
     released = json.loads((PROGRAMS / f"{name}.json").read_text())
+    released = {key: v for key, v in released.items() if key.split()[0] not in options.get("without", ())}
     assert found.keys() == released.keys()
     for key, value in released.items():
         near = [
@@ -40,8 +41,15 @@ def test_panels_become_the_same_rows_and_information(tmp_path):
     require_as_released("panels", tmp_path)
 
 
-def test_built_in_families_have_the_same_parameters_and_predictions_ahead(tmp_path):
-    require_as_released("families", tmp_path, tolerance=2e-3)  # likelihoods are maximised by another search
+LONG_FITS = ("arima", "dynamic_regression", "linear_state_space", "markov_switching", "structural")
+
+
+@pytest.mark.parametrize(
+    "without", [LONG_FITS, pytest.param((), marks=pytest.mark.slow)], ids=["quick", "all"]
+)
+def test_built_in_families_have_the_same_parameters_and_predictions_ahead(tmp_path, without):
+    # Likelihoods are maximised by another search.
+    require_as_released("families", tmp_path, tolerance=2e-3, without=without)
 
 
 def test_a_network_with_faults_delivers_the_same_messages(tmp_path):

@@ -8,11 +8,11 @@ from ledgerfed.models import Iterated, family_names
 from .common import BASIS, refusal, shop
 
 
-def run(folder):
+def run(folder, without=()):
     panel = shop(1)
     bench = prepare(panel, split(panel, 40, 120, 60), BASIS)
     found = {"names": family_names()}
-    for name in family_names():
+    for name in sorted(set(family_names()) - set(without)):
         fitted = load_family(name).fit(bench.train)
         found[name] = [fitted.family, isinstance(fitted, Iterated), len(fitted.parameters)]
         found[f"{name} parameters"] = fitted.parameters
