@@ -31,7 +31,7 @@ from ledgerfed.membership.federation_file import (
 )
 from ledgerfed.network import peers_note
 from ledgerfed.network.peer import TCP, TLS, Peer
-from ledgerfed.node.context import Progress
+from ledgerfed.node.reporting import Progress
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.runtime import moving

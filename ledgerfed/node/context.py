@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from ledgerfed.store.blobs import BlobStore
     from ledgerfed.store.journal import Journal
 
-__all__ = ["NodeContext", "Ports", "Progress"]
-
 
 @dataclass(frozen=True, slots=True)
 class Ports:

@@ -13,9 +13,10 @@ from support.dry_runs import dry_rounds
 from ledgerfed.evaluation.demo import TRANSIT, demo_config, demo_members
 from ledgerfed.models import load_family
 from ledgerfed.protocol.manifest import Outcome
+from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel, split
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
-from ledgerfed.training.update import FORGET, inform, make_update, notices_drift
+from ledgerfed.training.update import FORGET, inform, make_update, notices_drift, training_contexts
 
 pytestmark = pytest.mark.integration
 
@@ -97,3 +98,23 @@ def test_an_hourly_row_counts_as_much_after_a_day_as_a_daily_one() -> None:
     local = fit_local(prepared, load_family("ar"))
     told = inform(prepared, local, configuration().genesis_model(), forgets=True)
     assert told.n == round(sum(FORGET ** (hour / 24) for hour in range(10 * 24)))
+
+
+@pytest.mark.parametrize(
+    ("share", "declared", "drift", "forgets"),
+    [
+        (ONE, False, False, [True, False]),
+        (ONE // 2, False, True, [True, True]),
+        (ONE, True, False, [True, True]),
+    ],
+)
+def test_a_series_forgets_after_its_own_drift_its_members_or_the_federations(
+    broken_world, share, declared, drift, forgets
+) -> None:
+    outcomes, series, fits = broken_world
+    base = outcomes[0].model
+    alarmed = next(index for index, prepared in enumerate(series) if notices_drift(prepared, base))
+    own = [(series[index], fits[index]) for index in (alarmed, 1)]
+    contexts = training_contexts(own, base, 2, 0, (), drift_share=share, declared=declared)
+    assert [context.drift for context in contexts] == [drift] * 2
+    assert [context.forgets for context in contexts] == forgets

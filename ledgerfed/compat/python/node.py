@@ -15,7 +15,8 @@ from ledgerfed.exchange import Design
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.models import Family
 from ledgerfed.node.agent import NodeAgent
-from ledgerfed.node.context import Ports, Progress
+from ledgerfed.node.context import Ports
+from ledgerfed.node.reporting import Progress
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import PreparedSeries, Reading
