@@ -101,12 +101,17 @@ def test_a_subclass_of_fitted_may_define_the_optional_members_in_any_way():
     assert not hasattr(Own((), 0.0), "family")
 
 
+NAMESAKES = {"cli.init": {"decide"}}
+"""Other things than `ledgerfed` exports under the same name: this `decide` chose a founder's settings."""
+
+
 @pytest.mark.parametrize("module", NAMES)
 def test_every_released_name_is_found_where_it_was(module):
     found = import_module(f"ledgerfed.{module}")
     names = [name.partition("=")[0] for listed in NAMES[module].values() for name in listed.split()]
     assert all(getattr(found, name) is not None for name in names)
-    assert all(getattr(found, name) is getattr(ledgerfed, name) for name in names if name in dir(ledgerfed))
+    exported = set(names) & set(dir(ledgerfed)) - NAMESAKES.get(module, set())
+    assert all(getattr(found, name) is getattr(ledgerfed, name) for name in exported)
     assert not hasattr(found, "Device")
 
 
