@@ -50,7 +50,7 @@ def test_hostile_nodes_lose_their_reputation_and_honest_ones_keep_it(demonstrati
     hostile = attackers(3)
     start = 7 / 11
     for node, reputation in enumerate(document["reputations"]):
-        # the stations least like the others lose a little in the first round (ADR 43)
+        # the stations least like the others lose a little in the first round
         assert (reputation < start - 0.2) if node in hostile else (reputation > start - 0.04)
 
 
