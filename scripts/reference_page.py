@@ -1,15 +1,18 @@
 """Writes docs/reference.md: every command, setting and resource, from the program itself.
 
-`PYTHONPATH=tests python scripts/reference_page.py` writes the page; a test compares it.
+`python scripts/reference_page.py` writes the page; a test compares it.
 """
 
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
+
+sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 
 from support.founding_settings import DECISIONS
 from typer.main import get_command
@@ -37,7 +40,8 @@ ENVIRONMENT: Final = """
 | `LEDGERFED_DATABASE_URL` | where `ledgerfed serve` keeps its index, such as `postgresql://user@host/name` |
 | `LEDGERFED_FEDERATION` | serve this federation only: chain id, a colon, the contract's address |
 | `LEDGERFED_FINALITY` | which blocks count as final: a number of blocks, `safe` or `finalized` |
-| `LEDGERFED_MODEL` | a file with a model of your own that takes part in forecasts ([how](models.md#a-model-of-your-own)) |
+| `LEDGERFED_MODEL` | a file with a model of your own that takes part in forecasts \
+([how](models.md#a-model-of-your-own)) |
 | `LEDGERFED_ORIGINS` | sites whose scripts may read the API in a browser, with commas between them |
 | `LEDGERFED_PRETRAINED` | the weights of Chronos-2; empty: forecast without it |
 """

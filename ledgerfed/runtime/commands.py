@@ -54,8 +54,6 @@ def init(
     """
     source = Source(os.fspath(table), target, time, series, query, keep_unusual)
     with _file_errors():
-        if Path(file).resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
-            source = source.resolved()
         written = write_settings(Path(file), source, name, members)
     return *written.table_notes, *written.choices
 

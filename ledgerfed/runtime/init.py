@@ -35,6 +35,8 @@ def write_settings(file: Path, source: Source, name: str | None, members: int) -
     found = survey(source)
     decisions = decide(found, name, members)
     own = own_name(source, found.target)
+    if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
+        source = source.resolved()
     founder = Founder(decisions, own, source, "127.0.0.1", free_ports(FOUNDER_PORTS, file))
     write_founder(file, founder, found.magnitude)
     choices = (

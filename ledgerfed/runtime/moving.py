@@ -17,7 +17,7 @@ from ledgerfed.audit.bundle import open_archive, write_bundle
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.consensus.succession import Fetch, Succession, require_succession, succession
-from ledgerfed.errors import ConflictError, NotFoundError, VerificationError
+from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError, VerificationError
 from ledgerfed.files import write_whole
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.gateway import LedgerGateway
@@ -28,6 +28,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.reputation import reputation_tree
+from ledgerfed.protocol.update import Exchange
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.runtime.audit_export import read_history
 from ledgerfed.runtime.workspace import connect
@@ -50,6 +51,11 @@ def move(
         ConflictError: the old federation went on meanwhile.
     """
     old, url = files[0], ledger.endpoint
+    if old.config.exchange is not Exchange.INFORMATION:
+        raise ConfigurationError(
+            f"{old.config.name!r} exchanges {old.config.exchange}, which today's nodes do not send, so it "
+            "cannot move; keep its audit bundle, and found a federation with `ledgerfed init`"
+        )
     state = _settled(ledger, old, tell)
     tell(f"verifying the {state.round - 1} rounds on the old contract")
     export(store, ledger, old)

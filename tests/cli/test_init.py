@@ -54,3 +54,11 @@ def test_a_founder_is_named_after_its_file_unless_that_says_only_what_it_holds(t
     assert ended.code == 0, ended.err
     assert read_founder(decided).member == name
     assert f"the other members will know you as {name!r}" in ended.out
+
+
+def test_settings_in_another_folder_find_the_table(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    written(tmp_path / "north.csv", daily_rows())
+    Path("settings").mkdir()
+    assert called("init", "north.csv", "--file", "settings/federation.toml").code == 0
+    assert Path(read_founder(Path("settings/federation.toml")).source.place).samefile(tmp_path / "north.csv")

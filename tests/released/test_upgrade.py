@@ -4,18 +4,21 @@ import json
 import shutil
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
-from released.archives import unpacked
+from released.archives import history_file, unpacked
 from released.clinics import TODAY
 from support.node_processes import Running, called
 from support.ports import reserved_port
 
 from chain_devnet import DevnetServer
+from ledgerfed.audit.bundle import open_archive
 from ledgerfed.audit.verify import verify_bundle
-from ledgerfed.errors import ChainAwayError
+from ledgerfed.errors import ChainAwayError, ConfigurationError
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.federation_file import read_federation_file
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.versions import NEWEST_CONTRACT
 from ledgerfed.runtime import moving
@@ -140,3 +143,10 @@ def test_its_nodes_go_on_with_the_command_that_they_had(url, moves):
     checked = called("audit", "verify", "after.zip", "--json", *(("--predecessor", bundle) if moves else ()))
     assert checked.code == 0, checked.out
     assert [entry["admitted"] for entry in checked.document["rounds"]] == [[0, 1, 2, 3]] * last
+
+
+def test_a_federation_that_exchanges_predictions_is_not_moved(tmp_path):
+    history = open_archive(history_file("80fc69b", "predictions", tmp_path)).history()
+    file = SimpleNamespace(config=FederationConfig.from_bytes(history.config))
+    with pytest.raises(ConfigurationError, match="exchanges predictions, which today's nodes do not send"):
+        moving.move(None, SimpleNamespace(endpoint=""), [file], None, print)

@@ -17,6 +17,8 @@ import ledgerfed as lf
 from ledgerfed.errors import VerificationError, WaitTimeoutError
 from ledgerfed.membership.settings_file import read_founder
 
+pytestmark = pytest.mark.integration
+
 TABLES = Path(__file__).parents[2] / "docs" / "tutorial"
 PARTNERS = ("south", "east", "west")
 PATIENCE = 120
