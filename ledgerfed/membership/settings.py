@@ -40,7 +40,7 @@ FEWEST_BLOCKS: Final = 12
 class Decisions(Record):
     """The founder's decisions, as `federation.toml` explains them (`founding.file`); times are in seconds.
 
-    The reasons are in ADR 29 (`min_series`), 33 (`logarithm`), 38 (`magnitude`) and 46 (`anchor_every`).
+    The reasons are in ADR 25, ADR 29 (`min_series`), ADR 46 (`anchor_every`) and docs/forecasting.md.
     """
 
     name: str

@@ -49,7 +49,7 @@ FIRST_PAUSE, LONGEST_PAUSE = 0.5, 10.0
 """The pause between two requests to all members to introduce themselves."""
 MANY: Final = 50
 """With more members than this, these pauses grow in proportion: each node receives all introductions, so the
-traffic of an idle node would grow with the number of members (ADR 44)."""
+traffic of an idle node would grow with the number of members (ADR 31)."""
 SETTLE_SECONDS: Final = 0.15
 """The time until a new link can be used: zenoh computes routes after a tenth of a second."""
 MAX_AT_ONCE: Final = 4

@@ -19,7 +19,7 @@ from ledgerfed.training.local import PreparedSeries
 
 MOST_OFF: Final = 1.5
 """When a validator scores an update, errors are cut at so many standard deviations of the series. Otherwise a
-few days decide, and members with different weekly patterns refuse each other's updates (ADR 43)."""
+few days decide, and members with different weekly patterns refuse each other's updates."""
 
 
 def give_verdicts(

@@ -28,14 +28,14 @@ from ledgerfed.series.frequency import DAY
 from ledgerfed.training.local import LocalModel, PreparedSeries
 
 FORGET: Final = 0.99
-"""The factor by which a row's weight falls per day of age, once a drift is known (ADR 15)."""
+"""The factor by which a row's weight falls per day of age, once a drift is known."""
 MOST_FOREIGN: Final = 4.0
 """The stated noise of a series that the base model fits badly is at most so many times its own. That is half
 of what gate V5 allows, so that a series unlike the others gets little weight instead of a refusal."""
 
 
 def notices_drift(prepared: PreparedSeries, base: GlobalModel) -> bool:
-    """Return whether the base model's one-step errors grew on the node's rows, from the holdout on (ADR 15).
+    """Return whether the base model's one-step errors grew on the node's rows, from the holdout on.
 
     Always false with the genesis model. In data of separate stays or batches only the last one is tested: a
     different patient is no drift.

@@ -129,7 +129,7 @@ def test_a_series_that_ended_long_ago_is_named_and_not_forecast():
 
 
 def test_a_shop_that_is_closed_on_a_weekday_is_as_honest_as_the_others():
-    """Its lags would contradict each other if closed days had no rows (ADR 39)."""
+    """Its lags would contradict each other if closed days had no rows."""
     rng, days = np.random.default_rng(0), pd.date_range("2026-01-01", periods=200)
     week = np.array([0.95, 0.88, 0.88, 0.95, 1.1, 1.35, 1.15])[days.day_of_week]
     shops = {name: week * np.exp(0.08 * rng.standard_normal(200)) for name in ("a", "b", "c", "d", "e")}

@@ -1,4 +1,4 @@
-"""Members whose busy days and holidays differ train together (ADR 43)."""
+"""Members whose busy days and holidays differ train together."""
 
 from __future__ import annotations
 
