@@ -9,7 +9,7 @@ Rules:
   rows, and shocks that reach all nodes at once, make nodes look more alike than they are (a tempered
   posterior: Grünwald and van Ommen 2017, Bayesian Analysis 12);
 - then, in full, by how well θ(κ) forecast rows that it was not fitted on: prequential likelihood (Dawid 1984,
-  Journal of the Royal Statistical Society A 147). It adds up over rounds.
+  Journal of the Royal Statistical Society A 147).
 
 The constants are those of `python -m studies.personal.study`.
 """
