@@ -17,11 +17,11 @@ from benchmark_report import Line, Search, middle, ratio, targets
 from ledgerfed.protocol.rule import Rule
 from studies.vectors.rules import aggregate
 
-HERE = Path(__file__).parent
+BENCHMARK = Path(__file__).parents[2] / "benchmarks" / "rules.py"
 
 
 def run(*arguments):
-    command = [sys.executable, str(HERE / "rules.py"), *arguments]
+    command = [sys.executable, str(BENCHMARK), *arguments]
     environment = os.environ | {"OPENBLAS_NUM_THREADS": "1"}
     return subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
 
