@@ -1,0 +1,135 @@
+"""What an encoder is: it turns a member's table of one modality into features, a row for each case.
+
+A third party registers a class like `Encoder` under the entry point group `ledgerfed.encoders`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from enum import StrEnum
+from pathlib import Path
+from typing import TYPE_CHECKING, Protocol
+
+import numpy as np
+import numpy.typing as npt
+
+from ledgerfed.protocol.encoding import Settings
+from ledgerfed.series.arrays import Floats
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+Texts = npt.NDArray[np.object_]
+Flags = npt.NDArray[np.bool_]
+
+
+class Clock(StrEnum):
+    """What `ds` holds: dates, as seconds since 1970; numbers, such as cycles; or there is no `ds`."""
+
+    DATES = "dates"
+    NUMBERS = "numbers"
+    NONE = "none"
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Cases:
+    """Whom a prediction is made for, and when: `units` [n] as text, `times` [n], infinite without a clock."""
+
+    units: Texts
+    times: Floats
+    clock: Clock
+
+    def __len__(self) -> int:
+        return len(self.units)
+
+    def __getitem__(self, chosen: Flags | npt.NDArray[np.intp]) -> Cases:
+        return Cases(self.units[chosen], self.times[chosen], self.clock)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ModalityTable:
+    """A modality as it was read: the unit and time of each row of `frame`; minus infinity is no time.
+
+    `frame` has the other columns. `origin` names the table in messages, and `folder` is where relative paths
+    of recordings and images start. `notes` say what was not read as it stands.
+    """
+
+    origin: str
+    frame: pd.DataFrame
+    units: Texts
+    times: Floats
+    clock: Clock
+    folder: Path = Path()
+    notes: tuple[str, ...] = ()
+
+
+class Scale(StrEnum):
+    """How a feature is brought to shared units.
+
+    A MEASUREMENT is in the member's own unit, and may be skewed. A SCORE has no unit that members could
+    differ in, such as a logarithm, a count or a correlation. A FLAG is 0 or 1. An EMBEDDING is one of many
+    coordinates that mean nothing alone.
+    """
+
+    MEASUREMENT = "measurement"
+    SCORE = "score"
+    FLAG = "flag"
+    EMBEDDING = "embedding"
+
+
+@dataclass(frozen=True, slots=True)
+class Feature:
+    """One `statistic` of a `variable`, such as the mean of the heart rate; a level, for a category."""
+
+    variable: str
+    statistic: str = ""
+    scale: Scale = Scale.MEASUREMENT
+
+    @property
+    def name(self) -> str:
+        """The feature's name, unique within its modality."""
+        if not self.statistic:
+            return self.variable
+        return f"{self.variable}{'=' if self.scale is Scale.FLAG else '.'}{self.statistic}"
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Encoded:
+    """The features of n cases: `values` [n, features], NaN where unknown.
+
+    `present` [n] says which cases have the modality at all; `notes` say what of the table was not used.
+    """
+
+    features: tuple[Feature, ...]
+    values: Floats
+    present: Flags
+    notes: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Work:
+    """Where encodings are cached, None for nowhere, and who is told (what, done, of how many)."""
+
+    cache: Path | None = None
+    on_progress: Callable[[str, int, int], None] = lambda _what, _done, _total: None
+
+
+class Encoder(Protocol):
+    """Turns a modality into features. A case's features use only what was known at its time."""
+
+    name: str
+
+    def settle(self, table: ModalityTable, chosen: Settings) -> Settings:
+        """Return all settings: the `chosen` ones, and for the others what suits the founder's table.
+
+        The settings alone decide which features there are, and their order.
+        Raises:
+            InvalidValueError: a setting is unknown or malformed, or the table is none for this encoder.
+        """
+
+    def weights(self, settings: Settings) -> str:
+        """Return the hash of the weights that this machine would encode with; empty if there are none."""
+
+    def encode(self, table: ModalityTable, cases: Cases, settings: Settings, work: Work) -> Encoded:
+        """Return the features of the cases; InvalidValueError: the table cannot be used."""

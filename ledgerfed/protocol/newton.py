@@ -1,0 +1,123 @@
+"""The update of a risk federation, a Newton step, and what a round of them decides beside the model.
+
+A payload is `LFN1`, the length of the summary as two bytes, the summary in canonical JSON, and the payload of
+the information (`protocol.payload`): R'R = X'WX and R'z = X'W(working response) of the member's rows.
+"""
+
+from __future__ import annotations
+
+import struct
+from dataclasses import dataclass, field
+from typing import Annotated, Final
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.document import Document, Record, field_names
+from ledgerfed.protocol.leaf import MAX_SAMPLES, Opening
+from ledgerfed.protocol.payload import Update, decode_update, encode_update
+from ledgerfed.protocol.score import ONE
+
+MAGIC: Final = b"LFN1"
+MAX_RIDGE: Final = 1 << 46
+MAX_BINS: Final = 10
+MAX_DESIGN_EFFECT: Final = 1024 * ONE
+_HEADER: Final = struct.Struct("<4sH")
+_Count = Annotated[int, 0, MAX_SAMPLES]
+_Share = Annotated[int, 0, ONE]
+_Loss = Annotated[int, 0, 64 * ONE]
+_Ridge = Annotated[int, 0, MAX_RIDGE]
+_DesignEffect = Annotated[int, ONE, MAX_DESIGN_EFFECT]
+
+
+@dataclass(frozen=True, slots=True)
+class RiskBin(Record):
+    """Cases of similar predicted risk: how many, the events among them, and their mean `risk` in Q16."""
+
+    cases: Annotated[int, 1, MAX_SAMPLES]
+    events: _Count
+    risk: _Share
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if self.events > self.cases:
+            raise InvalidValueError(f"a bin of {self.cases} cases claims {self.events} events")
+
+
+@dataclass(frozen=True, slots=True)
+class Validation(Record):
+    """What a member says of the round's base model and of its own, both on its held-out units; Q16.
+
+    Nobody can check these figures, and no decision depends on them. `bins` are the base model's, by
+    ascending risk.
+    """
+
+    auroc: _Share
+    log_loss: _Loss
+    local_auroc: _Share
+    local_log_loss: _Loss
+    bins: tuple[RiskBin, ...]
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if len(self.bins) > MAX_BINS:
+            raise InvalidValueError(f"a validation has at most {MAX_BINS} bins, got {len(self.bins)}")
+
+
+@dataclass(frozen=True, slots=True)
+class Summary(Document):
+    """What a member declares beside its information.
+
+    `ridge` is its vote on each group's penalty, and `design_effect` by how much cases of one patient or
+    machine inflate variances, both Q16. `absent` are the positions of the modalities that it lacks.
+    `validation` is None in the first round.
+    """
+
+    events: _Count = 0
+    non_events: _Count = 0
+    ridge: tuple[_Ridge, ...] = ()
+    design_effect: _DesignEffect = ONE
+    absent: tuple[int, ...] = ()
+    validation: Validation | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class NewtonUpdate(Update):
+    """The information of a member's rows about the base model, with its summary."""
+
+    summary: Summary = field(default_factory=Summary)
+
+    @classmethod
+    def of(cls, information: Update, summary: Summary) -> NewtonUpdate:
+        """Return the update with this information and this summary."""
+        return cls(**{name: getattr(information, name) for name in field_names(Update)}, summary=summary)
+
+
+@dataclass(frozen=True, slots=True)
+class Fit(Record):
+    """How far the Newton steps have come after a round.
+
+    `ridge` are the penalties of the groups and `design_effect` that of the members, Q16. `step` is the mean
+    square of the coefficients' moves in this round, in standard errors, Q16. No further round is due once
+    the fit has `converged`. `cases` and `events` are those that the updates with weight declare.
+    """
+
+    ridge: tuple[_Ridge, ...]
+    step: int
+    converged: bool
+    cases: int
+    events: int
+    design_effect: _DesignEffect = ONE
+
+
+def encode_newton(update: NewtonUpdate) -> bytes:
+    """Return the payload of a Newton step."""
+    summary = update.summary.to_bytes()
+    return _HEADER.pack(MAGIC, len(summary)) + summary + encode_update(update)
+
+
+def decode_newton(payload: bytes, opening: Opening) -> NewtonUpdate:
+    """Decode a payload together with its opening; InvalidValueError: it is not that of a Newton step."""
+    if len(payload) < _HEADER.size or not payload.startswith(MAGIC):
+        raise InvalidValueError(f"the payload of a Newton step begins with {MAGIC!r}, got {payload[:4]!r}")
+    end = _HEADER.size + _HEADER.unpack_from(payload)[1]
+    summary = Summary.from_bytes(payload[_HEADER.size : end])
+    return NewtonUpdate.of(decode_update(payload[end:], opening), summary)

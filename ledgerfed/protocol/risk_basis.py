@@ -1,0 +1,137 @@
+"""The basis of a risk federation: the outcome, the encoders, and every column in shared units.
+
+Rules:
+- the columns are the intercepts, one for each interval of the horizon after the first and then the common
+  one, behind the features in the order given here;
+- a number with a fraction is a decimal text, since documents hold integers only.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from enum import StrEnum
+from functools import lru_cache
+from typing import Annotated, ClassVar, Final
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.document import Document, Record
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.payload import MAX_WIDTH
+
+AUTO: Final = "auto"
+MAX_GROUPS: Final = 64
+_DECIMAL: Final = re.compile(r"-?(0|[1-9][0-9]{0,20})(\.[0-9]{1,20})?(e[+-]?[0-9]{1,2})?")
+
+
+class Shape(StrEnum):
+    """What a column holds: a feature in shared units, or the size of its deviation from the centre."""
+
+    LINEAR = "linear"
+    DEVIATION = "deviation"
+
+
+@dataclass(frozen=True, slots=True)
+class Column(Record):
+    """One feature of a modality in shared units: (value - centre) / scale.
+
+    With a `log_shift`, log(value + log_shift) stands in place of the value. Columns of one `group` share a
+    ridge penalty. A `flag` is 0 or 1, such as a level of a category.
+    """
+
+    modality: str
+    feature: str
+    centre: str
+    scale: str
+    log_shift: str | None = None
+    shape: Shape = Shape.LINEAR
+    group: Annotated[int, 0, MAX_GROUPS - 1] = 0
+    flag: bool = False
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        for what in ("centre", "scale", "log_shift"):
+            if (text := getattr(self, what)) is not None:
+                require_decimal(f"the {what} of {self.feature!r}", text)
+        if not is_positive(self.scale):
+            raise InvalidValueError(f"the scale of {self.feature!r} is above zero, got {self.scale}")
+
+    @property
+    def label(self) -> str:
+        """The column's name for people, without its modality."""
+        name = self.feature if self.log_shift is None else f"log {self.feature}"
+        return name if self.shape is Shape.LINEAR else f"deviation of {name}"
+
+
+@dataclass(frozen=True, slots=True)
+class RiskBasis(Document):
+    """What the members of a risk federation predict, and from which columns.
+
+    With a `horizon`, such as "30 days", outcomes are an event log: there is a case `every` so often, and the
+    model is a discrete-time hazard over so many `intervals`. `limit` is the number of scales at which a
+    column is cut, 0 for none. `ridge` is a penalty, or "auto" for the members' vote. Behind an update, and
+    behind any change of it, stand at least `min_events` events and as many non-events, each from at least
+    `min_units` patients or machines.
+    """
+
+    CONSTANTS: ClassVar = {"task": "risk"}
+    outcome: str
+    encodings: tuple[Encoding, ...]
+    columns: tuple[Column, ...]
+    horizon: str = ""
+    every: str = ""
+    intervals: Annotated[int, 1, 64] = 1
+    limit: Annotated[int, 0, 64] = 4
+    ridge: str = AUTO
+    site_intercepts: bool = False
+    min_events: Annotated[int, 1, 1 << 20] = 5
+    min_units: Annotated[int, 1, 1 << 20] = 2
+
+    def __post_init__(self) -> None:
+        Document.__post_init__(self)
+        if not self.columns or self.width > MAX_WIDTH:
+            raise InvalidValueError(f"a risk model has 2 to {MAX_WIDTH} columns, got {self.width}")
+        if len(set(self.modalities)) < len(self.modalities):
+            raise InvalidValueError(f"a modality is named twice in {', '.join(self.modalities)}")
+        if strangers := {column.modality for column in self.columns} - {*self.modalities}:
+            raise InvalidValueError(f"no encoder is named for the modality {min(strangers)!r}")
+        if self.ridge != AUTO and require_decimal("ridge", self.ridge).startswith("-"):
+            raise InvalidValueError(f'ridge is "auto" or a number from 0 on, got {self.ridge}')
+
+    @property
+    def width(self) -> int:
+        """The number of coefficients."""
+        return len(self.columns) + self.intervals
+
+    @property
+    def groups(self) -> int:
+        """The number of ridge penalties."""
+        return 1 + max(column.group for column in self.columns)
+
+    @property
+    def modalities(self) -> tuple[str, ...]:
+        """The names of the modalities."""
+        return tuple(encoding.name for encoding in self.encodings)
+
+    @property
+    def is_penalised(self) -> bool:
+        """Whether there is a ridge; without one, the model is the maximum likelihood estimate."""
+        return self.ridge == AUTO or is_positive(self.ridge)
+
+
+@lru_cache(maxsize=16)
+def read_risk_basis(document: bytes) -> RiskBasis:
+    """Return the basis of a risk federation's configuration; InvalidValueError: it is none."""
+    return RiskBasis.from_bytes(document)
+
+
+def require_decimal(name: str, text: str) -> str:
+    """Return a text that is a decimal number; InvalidValueError: it is none."""
+    if not _DECIMAL.fullmatch(text):
+        raise InvalidValueError(f"{name} is a decimal number such as 0.25, got {text!r}")
+    return text
+
+
+def is_positive(decimal: str) -> bool:
+    """Return whether a decimal text is above zero."""
+    return not decimal.startswith("-") and bool(decimal.partition("e")[0].strip("0."))

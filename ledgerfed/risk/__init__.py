@@ -1,0 +1,1 @@
+"""Risk models: ridge logistic regression and discrete-time hazards, fitted by federated Newton steps."""
