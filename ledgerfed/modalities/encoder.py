@@ -6,7 +6,7 @@ A third party registers a class like `Encoder` under the entry point group `ledg
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
@@ -34,17 +34,21 @@ class Clock(StrEnum):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Cases:
-    """Whom a prediction is made for, and when: `units` [n] as text, `times` [n], infinite without a clock."""
+    """Whom a prediction is made for, and when: `units` [n] as text, `times` [n], infinite without a clock.
+
+    `zoned` says whether the dates were given with a time zone; None if that is not known.
+    """
 
     units: Texts
     times: Floats
     clock: Clock
+    zoned: bool | None = None
 
     def __len__(self) -> int:
         return len(self.units)
 
     def __getitem__(self, chosen: Flags | npt.NDArray[np.intp]) -> Cases:
-        return Cases(self.units[chosen], self.times[chosen], self.clock)
+        return Cases(self.units[chosen], self.times[chosen], self.clock, self.zoned)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -52,7 +56,7 @@ class ModalityTable:
     """A modality as it was read: the unit and time of each row of `frame`; minus infinity is no time.
 
     `frame` has the other columns. `origin` names the table in messages, and `folder` is where relative paths
-    of recordings and images start. `notes` say what was not read as it stands.
+    of recordings and images start. `notes` say what was not read as it stands. `zoned` is as in `Cases`.
     """
 
     origin: str
@@ -62,6 +66,11 @@ class ModalityTable:
     clock: Clock
     folder: Path = Path()
     notes: tuple[str, ...] = ()
+    zoned: bool | None = None
+
+    def __getitem__(self, chosen: Flags | npt.NDArray[np.intp]) -> ModalityTable:
+        frame = self.frame.iloc[chosen].reset_index(drop=True)
+        return replace(self, frame=frame, units=self.units[chosen], times=self.times[chosen])
 
 
 class Scale(StrEnum):

@@ -1,0 +1,214 @@
+"""Reads outcomes, and the cases for which a risk is wanted."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.modalities.clocks import require_same_clock, time_column, time_text
+from ledgerfed.modalities.encoder import Cases, Clock, Flags, ModalityTable, Texts
+from ledgerfed.modalities.labels import Codes, coded, counted, labels, listed
+from ledgerfed.modalities.source import Data, Source, open_source
+from ledgerfed.series.arrays import Floats
+from ledgerfed.tables.numbers import MISSING
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+_ANSWERS: Final = {
+    **dict.fromkeys(("1", "true", "yes"), 1.0),
+    **dict.fromkeys(("0", "false", "no"), 0.0),
+    **dict.fromkeys(MISSING, np.nan),
+}
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Outcomes:
+    """Cases with their outcomes `y` [n], 0 or 1, and their `members` [n] if the table names them.
+
+    `followed` [n] is the share of the horizon until the event or censoring, in (0, 1]; all 1 without a
+    horizon. `origin` names the table in messages, and `notes` say what of it was not used.
+    """
+
+    cases: Cases
+    y: Floats
+    followed: Floats
+    members: Texts | None
+    origin: str
+    notes: tuple[str, ...] = ()
+
+    def __len__(self) -> int:
+        return len(self.y)
+
+    def __getitem__(self, chosen: Flags | Codes) -> Outcomes:
+        members = None if self.members is None else self.members[chosen]
+        return Outcomes(
+            self.cases[chosen], self.y[chosen], self.followed[chosen], members, self.origin, self.notes
+        )
+
+
+def read_outcomes(
+    data: Data,
+    *,
+    outcome: str = "y",
+    member_col: str | None = None,
+    id_col: str = "unique_id",
+    time_col: str = "ds",
+    log: bool = False,
+    query: str | None = None,
+) -> Outcomes:
+    """Return a table's outcomes: 0 or 1, true or false, yes or no. Rows without one are left out with a note.
+
+    A `log` has a row for each event (1) and for the end of observation (0), see `event_log.at_risk`; without
+    the column `outcome`, all its rows are events. Of a database, `query` is read, by default "outcomes".
+    Raises:
+        NotFoundError: there is no such file, or a column is missing.
+        InvalidValueError: a row has no id, time or member, or another value as its outcome; a unit belongs to
+            two members, or has two outcomes for one time.
+    """
+    source = open_source("outcomes", data, (id_col, member_col, outcome), time_col, query)
+    if log:
+        source.require(time_col, "the time of each event")
+    if member_col is not None:
+        source.require(member_col, "the member")
+    events_only = log and source.find(outcome) is None
+    y = np.ones(len(source.frame)) if events_only else _answers(source, outcome)
+    known = ~np.isnan(y)
+    cases, members, notes = _cases(source, known, member_col, id_col, time_col)
+    if not known.all():
+        rows = counted(int((~known).sum()), "row")
+        notes.append(f"{source.origin}: left out {rows} without {outcome!r}, first row {known.argmin() + 1}")
+    if events_only:
+        notes.append(f"{source.origin} has no column {outcome!r}, so each of its rows is an event")
+    return _once(Outcomes(cases, y, np.ones(len(y)), members, source.origin, tuple(notes))[known], log=log)
+
+
+def read_cases(
+    data: Data,
+    *,
+    member_col: str | None = None,
+    id_col: str = "unique_id",
+    time_col: str = "ds",
+    query: str | None = None,
+) -> tuple[Cases, Texts | None, pd.DataFrame]:
+    """Return the cases, their members if the table has that column, and its own columns of ids and times.
+
+    Raises:
+        NotFoundError: there is no such file, or no column `id_col`.
+        InvalidValueError: a row has no id, time or member, or a unit belongs to two members.
+    """
+    source = open_source("cases", data, (id_col, member_col), time_col, query)
+    cases, members, _ = _cases(
+        source, np.ones(len(source.frame), dtype=np.bool_), member_col, id_col, time_col
+    )
+    own = {found: name for name in (id_col, time_col) if (found := source.find(name)) is not None}
+    return cases, members, source.frame[list(own)].rename(columns=own)
+
+
+def latest_cases(
+    tables: Iterable[ModalityTable], *, id_col: str = "unique_id", time_col: str = "ds"
+) -> tuple[Cases, pd.DataFrame]:
+    """Return every unit of the tables at its newest time, and the same as a frame.
+
+    A unit that only tables without times know is taken at the newest time of all.
+    Raises:
+        InvalidValueError: there is no table, or the times of two cannot be compared.
+    """
+    import pandas as pd
+
+    tables = list(tables)
+    if not tables:
+        raise InvalidValueError("there is no modality to predict from; give at least one")
+    timed = next((table for table in tables if table.clock is not Clock.NONE), tables[0])
+    for table in tables:
+        require_same_clock(table, table.origin, timed, timed.origin)
+    newest = observed(tables)["max"]
+    units, times = newest.index.to_numpy(dtype=object), newest.to_numpy()
+    if timed.clock is Clock.NONE:
+        return Cases(units, np.full(len(units), np.inf), Clock.NONE), pd.DataFrame({id_col: units})
+    times = np.where(np.isnan(times), newest.max(), times)
+    frame = pd.DataFrame({id_col: units, time_col: time_column(times, timed)})
+    return Cases(units, times, timed.clock, timed.zoned), frame
+
+
+def observed(tables: Iterable[ModalityTable]) -> pd.DataFrame:
+    """Return the oldest ("min") and newest ("max") time of each unit of the tables, NaN if it has none."""
+    import pandas as pd
+
+    spans = [
+        pd.Series(np.where(np.isfinite(table.times), table.times, np.nan))
+        .groupby(pd.Index(table.units, dtype=object), sort=False)
+        .agg(["min", "max"])
+        for table in tables
+    ]
+    return pd.concat(spans).groupby(level=0, sort=False).agg({"min": "min", "max": "max"})
+
+
+def _answers(source: Source, outcome: str) -> Floats:
+    outcome = source.require(outcome, "the outcome, 0 or 1")
+    codes, names = coded(source.frame[outcome])
+    spelled = [name.lower().replace(",", ".").removesuffix(".00").removesuffix(".0") for name in names]
+    if others := [name for name, key in zip(names, spelled, strict=True) if key not in _ANSWERS]:
+        row = int(np.argmax((names == others[0])[codes])) + 1
+        raise InvalidValueError(
+            f"{source.origin}, row {row}: {outcome!r} holds {listed(others)}; write 1 for an event and 0 for "
+            "none (or true and false, yes and no), and leave an unknown outcome empty"
+        )
+    y: Floats = np.array([_ANSWERS[key] for key in spelled])[codes]
+    if np.isnan(y).all():
+        raise InvalidValueError(f"{source.origin}: {outcome!r} is empty in every row; fill in 1 or 0")
+    return y
+
+
+def _cases(
+    source: Source, needed: Flags, member_col: str | None, id_col: str, time_col: str
+) -> tuple[Cases, Texts | None, list[str]]:
+    """Return a case and its member for each row, and notes; the `needed` rows must be complete."""
+    units = labels(source.frame[source.require(id_col, "the id of the patient or machine")])
+    times, member = source.times(time_col, np.inf), source.find(member_col)
+    members = None if member is None else labels(source.frame[member])
+    for column, empty in ((id_col, units == ""), (time_col, np.isnan(times.values)), (member, members == "")):
+        if (wrong := needed & empty).any():
+            raise InvalidValueError(
+                f"{source.origin}, row {wrong.argmax() + 1} has no {column!r}; fill it in, or remove the row"
+            )
+    if members is not None:
+        _require_one_member(source.origin, units[needed], members[needed])
+    notes = [*source.notes, *([f"{source.origin}, {time_col!r}: {times.note}"] if times.note else [])]
+    return Cases(units, times.values, times.clock, times.zoned), members, notes
+
+
+def _require_one_member(origin: str, units: Texts, members: Texts) -> None:
+    seen: dict[str, str] = {}
+    for unit, member in dict.fromkeys(zip(units, members, strict=True)):
+        if seen.setdefault(unit, member) != member:
+            raise InvalidValueError(
+                f"{origin}: {unit!r} belongs to both {seen[unit]!r} and {member!r}; a patient or machine has one "
+                "member. If these are two, give them different ids in all tables"
+            )
+
+
+def _once(outcomes: Outcomes, *, log: bool) -> Outcomes:
+    """Return the outcomes without repeated rows. In a log, observation may end at the time of an event."""
+    import pandas as pd
+
+    cases = outcomes.cases
+    rows = pd.DataFrame({"unit": cases.units, "time": cases.times, "y": outcomes.y})
+    repeated = rows.duplicated().to_numpy()
+    if not log and (differing := rows.duplicated(["unit", "time"]).to_numpy() & ~repeated).any():
+        at = differing.argmax()
+        when = "" if cases.clock is Clock.NONE else f" at {time_text(cases.times[at], cases)}"
+        raise InvalidValueError(
+            f"{outcomes.origin}: {cases.units[at]!r} has both the outcomes 0 and 1{when}; keep the right row"
+        )
+    if not repeated.any():
+        return outcomes
+    note = (
+        f"{outcomes.origin}: left out {counted(int(repeated.sum()), 'repeated row')}, "
+        f"such as one of {cases.units[repeated.argmax()]!r}"
+    )
+    return replace(outcomes[~repeated], notes=(*outcomes.notes, note))

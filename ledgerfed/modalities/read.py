@@ -1,0 +1,64 @@
+"""Reads a modality: a table with the id of a unit in each row, and mostly a time."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.modalities.encoder import ModalityTable
+from ledgerfed.modalities.labels import coded, counted
+from ledgerfed.modalities.source import Data, open_source
+
+__all__ = ["Data", "read_modality"]
+
+
+def read_modality(
+    name: str,
+    data: Data,
+    *,
+    id_col: str = "unique_id",
+    time_col: str = "ds",
+    member_col: str | None = None,
+    query: str | None = None,
+) -> ModalityTable:
+    """Return a modality's table. Without the column `time_col`, its rows are known from the start.
+
+    Rows without an id or a time are left out with a note. The column `member_col`, if the table has it, is no
+    variable. Of a database, `query` is read, by default the table `name`.
+    Raises:
+        NotFoundError: there is no such file, or no column `id_col`.
+        InvalidValueError: it is no table, or a time cannot be read.
+    """
+    source = open_source(name, data, (id_col, member_col), time_col, query)
+    id_col = source.require(id_col, "the id of the patient or machine")
+    codes, names = coded(source.frame[id_col])
+    times = source.times(time_col, -np.inf)
+    frame = source.frame.drop(columns=[id_col, *filter(None, map(source.find, (time_col, member_col)))])
+    if not len(frame.columns):
+        raise InvalidValueError(
+            f"{source.origin} has only ids and times; add a column with what was measured"
+        )
+    lacking = {id_col: (names == "")[codes], time_col: np.isnan(times.values)}
+    notes = [*source.notes, *([f"{source.origin}, {time_col!r}: {times.note}"] if times.note else [])]
+    for column, empty in lacking.items():
+        if empty.any():
+            rows = counted(int(empty.sum()), "row")
+            notes.append(
+                f"{source.origin}: left out {rows} without {column!r}, first row {empty.argmax() + 1}"
+            )
+    table = ModalityTable(
+        source.origin,
+        frame,
+        names[codes],
+        times.values,
+        times.clock,
+        source.folder,
+        tuple(notes),
+        times.zoned,
+    )
+    usable = ~(lacking[id_col] | lacking[time_col])
+    if not usable.any():
+        raise InvalidValueError(
+            f"{source.origin} has no row with both {id_col!r} and {time_col!r}; fill them in"
+        )
+    return table if usable.all() else table[usable]

@@ -1,0 +1,92 @@
+"""The encoder "static": a unit's attributes, such as age, sex or the type of a machine."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.modalities.categories import pin_variables
+from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Scale, Work
+from ledgerfed.modalities.labels import counted
+from ledgerfed.modalities.options import Options
+from ledgerfed.modalities.tabular import Plan, encode_variables
+from ledgerfed.modalities.variables import Variable, variables_of
+from ledgerfed.protocol.encoding import Settings
+
+_SETTINGS: Final = ("variables", "categories", "levels", "flags")
+
+
+class StaticAttributes:
+    """Numbers as they are and flags for categories; with times, those of the newest row known."""
+
+    name = "static"
+
+    def settle(self, table: ModalityTable, chosen: Settings) -> Settings:
+        """Return all settings; InvalidValueError: one is malformed, or the table has no variable."""
+        options, found = Options(self.name, _SETTINGS, chosen, table), variables_of(table)
+        variables, levels = pin_variables(found, options)
+        numbers = [name for name in variables if name not in levels]
+        flags = options.names("flags", [name for name in numbers if _is_flag(found.find(name))])
+        if not set(flags) <= set(numbers):
+            options.refuse("flags", "variables that hold 0 and 1", flags)
+        return {"variables": variables, "levels": levels, "flags": flags}
+
+    def weights(self, settings: Settings) -> str:  # noqa: ARG002
+        """Return "": there are no weights."""
+        return ""
+
+    def encode(self, table: ModalityTable, cases: Cases, settings: Settings, work: Work) -> Encoded:
+        """Return the attributes; InvalidValueError: a unit has two values of one, and no times."""
+        options, found = Options(self.name, _SETTINGS, settings, table), variables_of(table)
+        variables, flags = options.names("variables"), options.names("flags")
+        if table.clock is Clock.NONE and len(set(table.units)) < len(table.units):
+            for variable in filter(None, map(found.find, variables)):
+                _require_one_value(variable)
+        plan = Plan(
+            variables,
+            lambda name: [Feature(name, scale=Scale.FLAG if name in flags else Scale.MEASUREMENT)],
+            lambda history: [history.spread(history.last())],
+            options.levels(),
+            keep_empty=True,
+        )
+        encoded = encode_variables(found, cases, plan, work)
+        return replace(encoded, notes=(*encoded.notes, *_cleared(encoded, flags, table.origin)))
+
+
+def _is_flag(variable: Variable | None) -> bool:
+    if variable is None:
+        return False
+    values = variable.numbers()
+    known = values[~np.isnan(values)]
+    return bool(len(known) and np.isin(known, (0, 1)).all())
+
+
+def _cleared(encoded: Encoded, flags: Sequence[str], origin: str) -> Iterator[str]:
+    """Make the values of flags unknown that are neither 0 nor 1, and yield a note on each such flag."""
+    for feature, values in zip(encoded.features, encoded.values.T, strict=True):
+        if feature.name in flags and (other := ~np.isnan(values) & ~np.isin(values, (0, 1))).any():
+            yield (
+                f"{origin}: {feature.name!r} is 0 or 1 in the federation, and is taken as unknown in "
+                f"{counted(int(other.sum()), 'case')} with such as {values[other][0]:g}; recode the column"
+            )
+            values[other] = np.nan
+
+
+def _require_one_value(variable: Variable) -> None:
+    import pandas as pd
+
+    codes, names = variable.levels()
+    pairs = pd.DataFrame(
+        {"unit": variable.table.units[variable.rows], "value": names[codes]}
+    ).drop_duplicates()
+    if (again := pairs["unit"].duplicated()).any():
+        unit = pairs["unit"][again].iloc[0]
+        one, other, *_ = pairs["value"][pairs["unit"] == unit]
+        raise InvalidValueError(
+            f"{variable.table.origin}: {unit!r} has rows with the {variable.name!r} {one!r} and {other!r}; "
+            "keep one, or add the column 'ds' with the time from which each holds"
+        )

@@ -1,0 +1,142 @@
+"""The variables of a table: its columns, or in a long table (`variable`, `value`) the rows of each name."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.modalities.cells import NO_LEVEL, Cells, read_cells
+from ledgerfed.modalities.encoder import ModalityTable, Texts
+from ledgerfed.modalities.labels import Codes, coded, counted, label, listed
+from ledgerfed.modalities.source import find_name, plain
+from ledgerfed.series.arrays import Floats
+from ledgerfed.tables.table import UNNAMED
+
+_LARGEST: Final = 1e100
+"""Beyond this a number is no measurement, and its square is near overflow."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Variable:
+    """The `rows` of the table that hold a variable, and the `cells` of their whole column."""
+
+    name: str
+    table: ModalityTable
+    rows: Codes | slice
+    cells: Cells
+    categorical: bool = False
+
+    def is_category(self) -> bool:
+        """Return whether it holds words rather than numbers, some of which may be mistyped."""
+        if self.cells.codes is None or self.cells.words is None or self.cells.texts is None:
+            return self.categorical
+        used = np.unique(self.cells.codes[self.rows])
+        words = int(self.cells.words[used].sum())
+        numbers = sum(
+            text[:1].isdigit() or text[:1] in ("-", "+", ".")
+            for text in self.cells.texts[used[~self.cells.words[used]]]
+        )
+        return self.categorical or words >= max(numbers, 1)
+
+    def numbers(self) -> Floats:
+        """Return the value in each row, NaN for none; InvalidValueError: a cell is no finite number."""
+        cells, values = self.cells, self.cells.numbers[self.rows]
+        if cells.codes is not None and cells.words is not None and cells.texts is not None:
+            codes = cells.codes[self.rows]
+            if (wrong := cells.words[codes]).any():
+                remedy = (
+                    "write a number or leave the cell empty; a category is named in the setting 'categories'"
+                )
+                raise self._error(int(wrong.argmax()), f"is {cells.texts[codes[wrong.argmax()]]!r}; {remedy}")
+        if cells.doubt:
+            raise InvalidValueError(f"{self.table.origin}, {self.name!r}, {cells.doubt}")
+        if (huge := np.abs(values) > _LARGEST).any():
+            raise self._error(int(huge.argmax()), f"is {values[huge.argmax()]}; leave a missing cell empty")
+        return values
+
+    def levels(self) -> tuple[Codes, Texts]:
+        """Return each row's place among the different levels, and those; the level "" is an empty cell."""
+        import pandas as pd
+
+        if self.cells.codes is None or self.cells.texts is None:
+            return coded(pd.Series(self.cells.numbers[self.rows]))
+        codes, used = pd.factorize(self.cells.codes[self.rows])
+        names = ["" if text.lower() in NO_LEVEL else text for text in self.cells.texts[used]]
+        return codes, np.array(names, dtype=object)
+
+    def _error(self, at: int, what: str) -> InvalidValueError:
+        unit = self.table.units[self.rows][at]
+        return InvalidValueError(f"{self.table.origin}: {self.name!r} of {unit!r} {what}")
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Variables:
+    """A table's variables by name; `notes` say what of the table is none."""
+
+    table: ModalityTable
+    named: Mapping[str, Variable]
+    is_long: bool
+    notes: tuple[str, ...]
+
+    def find(self, name: str) -> Variable | None:
+        """Return the variable of this name; letter case does not matter where only one fits."""
+        if name in self.named:
+            return self.named[name]
+        return self.named.get(find_name(self.named, name) or "")
+
+    def differences(self, pinned: Sequence[str]) -> list[str]:
+        """Return the notes, with those on variables that only the table has, or only the settings."""
+        found = {name: self.find(name) for name in pinned}
+        used = {variable.name for variable in found.values() if variable}
+        notes, origin = list(self.notes), self.table.origin
+        if lacking := [name for name, variable in found.items() if variable is None]:
+            notes.append(f"{origin} lacks {listed(lacking)}, which the model takes as unknown")
+        if unused := [name for name in self.named if name not in used]:
+            notes.append(
+                f"{origin}: left out {listed(unused)}, not among the setting 'variables'. By default these are "
+                "the founder's numbers and categories, without free text and empty columns"
+            )
+        return notes
+
+    def require_any(self, pinned: Sequence[str]) -> None:
+        """Raise InvalidValueError if a wide table has none of the pinned variables: it is another table."""
+        if not self.is_long and not any(map(self.find, pinned)):
+            raise InvalidValueError(
+                f"{self.table.origin} has none of the variables {listed(pinned)}, only {listed(self.named)}; "
+                "name the columns as the federation does"
+            )
+
+
+def variables_of(table: ModalityTable) -> Variables:
+    """Return the variables of a wide or a long table."""
+    frame = table.frame
+    names, values = (find_name(frame.columns, name) for name in ("variable", "value"))
+    if names is not None and values is not None:
+        return _long(table, names, values)
+    others = [n for n in frame.columns if frame[n].dtype.kind in "Mm" or plain(n).startswith(UNNAMED)]
+    named = {
+        label(name): Variable(label(name), table, slice(None), read_cells(column), column.dtype == "category")
+        for name, column in frame.items()
+        if name not in others
+    }
+    note = f"{table.origin}: left out {listed(others)}, which hold times or have no name"
+    return Variables(table, named, False, (note,) if others else ())
+
+
+def _long(table: ModalityTable, name_column: str, value_column: str) -> Variables:
+    codes, names = coded(table.frame[name_column])
+    order = np.argsort(codes.astype(np.min_scalar_type(len(names))), kind="stable")
+    rows = dict(
+        zip(names, np.split(order, np.cumsum(np.bincount(codes, minlength=len(names)))[:-1]), strict=True)
+    )
+    cells, notes = read_cells(table.frame[value_column]), []
+    if nameless := len(rows.pop("")):
+        notes.append(f"{table.origin}: left out {counted(nameless, 'row')} without {name_column!r}")
+    if others := [name for name in table.frame.columns if name not in (name_column, value_column)]:
+        notes.append(f"{table.origin}: left out {listed(others)}; a long table has 'variable' and 'value'")
+    named = {name: Variable(name, table, rows[name], cells) for name in sorted(rows)}
+    return Variables(table, named, True, tuple(notes))
