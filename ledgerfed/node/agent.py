@@ -9,22 +9,29 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 
-from ledgerfed.errors import ConflictError, NotFoundError, TransactionRevertedError, WaitTimeoutError
+from ledgerfed.errors import (
+    ConflictError,
+    FitError,
+    NotFoundError,
+    TransactionRevertedError,
+    WaitTimeoutError,
+)
 from ledgerfed.forecasting.personalisation import personalise
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.federation_file import Validators
 from ledgerfed.models import Family
 from ledgerfed.node.challenger import Challenger
 from ledgerfed.node.context import NodeContext, Ports
+from ledgerfed.node.forecast_task import NodeForecasting
 from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.messages import Statement
-from ledgerfed.node.min_cohort import SeriesBehind
 from ledgerfed.node.recovery import Recovery
 from ledgerfed.node.relayer import Relayer
 from ledgerfed.node.reporting import Progress
 from ledgerfed.node.round_trigger import News
 from ledgerfed.node.signing import SilentError
 from ledgerfed.node.statements import Statements
+from ledgerfed.node.task import NodeTask, TaskMaker
 from ledgerfed.node.trainer import Trainer
 from ledgerfed.node.validator import Validator
 from ledgerfed.node.witnesses import Witnesses, settled_transcript
@@ -36,7 +43,7 @@ from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.rounds import CertifiedRound
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import LocalModel, Reading
+from ledgerfed.training.local import LocalModel, PreparedSeries, Reading
 from ledgerfed.training.update import UpdateMaker, honest_update
 
 
@@ -48,7 +55,10 @@ class NodeAgent:
     rows now, and again when a round opens. `news_rows` new rows of a series make it worth while to train
     again; with 0 the node takes part in every round. `named` are the validators in the federation files
     (`node.witnesses`), `statement` returns the newest signed statement, or nothing (`node.statements`).
+    `for_task` makes the agent of a node with any other task.
     """
+
+    _rows: OwnRows | None = None
 
     def __init__(
         self,
@@ -64,20 +74,41 @@ class NodeAgent:
         named: Collection[Validators] = (),
         statement: Callable[[], bytes] = lambda: b"",
     ) -> None:
-        self.node = node = NodeContext(config, index, ports, deployed_in, on_progress)
+        node = NodeContext(config, index, ports, deployed_in, on_progress)
+        self._rows = OwnRows(node.chain, node.signing, node.reporter, rows, family)
+        task = NodeForecasting.of(node, self._rows, make_update=make_update, enough=news_rows)
+        self._assemble(node, task, named, statement)
+
+    @classmethod
+    def for_task(
+        cls,
+        config: FederationConfig,
+        index: int,
+        ports: Ports,
+        task: TaskMaker,
+        deployed_in: int,
+        on_progress: Callable[[Progress], None] = lambda _: None,
+        named: Collection[Validators] = (),
+        statement: Callable[[], bytes] = lambda: b"",
+    ) -> NodeAgent:
+        """Return the agent of a node whose task is what `task` makes of the node's shared parts."""
+        agent, node = cls.__new__(cls), NodeContext(config, index, ports, deployed_in, on_progress)
+        agent._assemble(node, task(node), named, statement)
+        return agent
+
+    def _assemble(
+        self, node: NodeContext, task: NodeTask, named: Collection[Validators], statement: Callable[[], bytes]
+    ) -> None:
+        self.node, self._task = node, task
         chain, inbox, timing, signing = node.chain, node.inbox, node.timing, node.signing
-        publisher, reporter = node.publisher, node.reporter
-        self._rows = OwnRows(chain, signing, reporter, rows, family)
+        publisher, reporter, ports = node.publisher, node.reporter, node.ports
         self.witnesses = Witnesses(
             chain, inbox, timing, signing, publisher, reporter, ports.ledger, ports.transport, named
         )
         self._recovery = Recovery(
             chain, inbox, signing, publisher, node.archive, reporter, ports.transport, self.witnesses
         )
-        behind = SeriesBehind(chain, signing, reporter, self._rows)
-        self._news = News(
-            chain, inbox, signing, node.fetcher, node.archive, reporter, self._rows, behind, news_rows
-        )
+        self._news = News(chain, inbox, signing, reporter, task)
         self._statements = Statements(
             chain, inbox, signing, publisher, node.fetcher, reporter, ports.transport, ports.blobs, statement
         )
@@ -91,14 +122,12 @@ class NodeAgent:
             reporter,
             ports.ledger,
             ports.blobs,
-            self._rows,
-            behind,
+            task,
             self.witnesses,
             self._statements,
-            make_update,
         )
         self._validator = Validator(
-            chain, inbox, timing, signing, publisher, node.fetcher, reporter, ports.blobs, self._rows
+            chain, inbox, timing, signing, publisher, node.fetcher, reporter, ports.blobs, task
         )
         self._relayer = Relayer(
             chain, inbox, timing, signing, publisher, node.listener, reporter, ports.ledger, self._validator
@@ -167,7 +196,7 @@ class NodeAgent:
 
     def local_model(self) -> LocalModel:
         """Return the model that the node has fitted to its first series; FitError: there is none."""
-        return self._rows.fits()[0][1]
+        return self._first_fit()[1]
 
     def reputations(self) -> tuple[Reputation, ...]:
         """Return the reputations in force, in registry order."""
@@ -187,11 +216,20 @@ class NodeAgent:
 
     def personal_model(self) -> Floats:
         """Return the coefficients of the node's first series with the global model as prior, float64 [d]."""
-        return personalise(*self._rows.fits()[0], self.base_model())
+        return personalise(*self._first_fit(), self.base_model())
 
     def receipts(self) -> tuple[Statement, ...]:
         """Return the receipts for this node's leaf in the current round."""
         return tuple(one for one in self.node.inbox.notebook.receipts.values() if one.index == self.index)
+
+    def is_finished(self) -> bool:
+        """Return whether further rounds would add nothing to the node's task, as after a fit converged."""
+        return self._task.is_finished()
+
+    def _first_fit(self) -> tuple[PreparedSeries, LocalModel]:
+        if self._rows is None:
+            raise FitError(f"node {self.index} was given a task of its own, and fits no series")
+        return self._rows.fits()[0]
 
     def _act(self) -> None:
         node = self.node
@@ -219,7 +257,7 @@ class NodeAgent:
         if node.chain.view.due:
             self._open_epoch()
             return
-        self._rows.renew()
+        self._task.renew()
         if node.chain.head >= node.chain.view.deadline:
             if self._news.reopens():
                 self._give_up()

@@ -61,10 +61,6 @@ class Archive:
             rows = config.genesis_reputations(view.founders)
         return (*rows, *(NEWCOMER,) * (len(view.members) - len(rows)))
 
-    def drift_declared(self, view: FederationState) -> bool:
-        """Return whether the last certified round declared a drift of the federation."""
-        return bool(view.certified) and self.manifest(view.certified[-1].manifest).drift.declared
-
     def history(self, config: FederationConfig, view: FederationState) -> tuple[PastUpdate, ...]:
         """Return the updates of earlier rounds that gate V6 compares the current round's with."""
         if self._history is None or self._history[0] != view.opened_at:

@@ -60,7 +60,7 @@ class NodeContext:
         deployed_in: int,
         on_progress: Callable[[Progress], None],
     ) -> None:
-        if config.exchange is not Exchange.INFORMATION:
+        if config.exchange is Exchange.PREDICTIONS:
             raise ConfigurationError(
                 f"the members of {config.name!r} exchange {config.exchange}, which today's nodes do not "
                 "send; its history still verifies. Found one that exchanges information: it takes any family"

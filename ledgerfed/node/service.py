@@ -62,13 +62,16 @@ class NodeService:
     _failures: int = 0
 
     def run(self, last_round: int | None = None) -> None:
-        """Run until `stop` is set, or `last_round` is over and its documents are here."""
+        """Run until `stop` is set, or `last_round` is over and its documents are here.
+
+        A task that is finished, such as a fit that has converged, makes the last certified round the last.
+        """
         while not self.stop.is_set() and not self._has_read_chain():
             pass
         while not self.stop.is_set():
             busy = self._step(last_round)
             self._keep_documents()
-            over = last_round is not None and self.agent.view.round > last_round
+            over = last_round is not None and (self.agent.view.round > last_round or self.agent.is_finished())
             if over and not self._missing():
                 return
             if not busy:

@@ -1,4 +1,4 @@
-"""The trainer of a node: it fits the member's series, commits to an update, and opens it after the seal."""
+"""The trainer of a node: it commits to the update of the member's task, and opens it after the seal."""
 
 from __future__ import annotations
 
@@ -14,22 +14,24 @@ from ledgerfed.node.archive import Archive
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.evidence_pool import UNSIGNED
 from ledgerfed.node.inbox import Inbox
-from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.messages import PAYLOAD
-from ledgerfed.node.min_cohort import SeriesBehind
 from ledgerfed.node.publishing import Publisher
 from ledgerfed.node.reporting import Reporter
 from ledgerfed.node.signing import Signing
 from ledgerfed.node.statements import Statements
+from ledgerfed.node.task import NodeTask
 from ledgerfed.node.timing import Timing
 from ledgerfed.node.witnesses import Witnesses
 from ledgerfed.protocol.commitment import commit_to_payload
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.payload import Update, encode_update
+from ledgerfed.protocol.payload import Update
+from ledgerfed.protocol.update import write_payload
+from ledgerfed.released import keep_released
 from ledgerfed.replay.events import Sealed
-from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update, training_contexts
+from ledgerfed.training.task import RoundStart
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
@@ -38,6 +40,14 @@ if TYPE_CHECKING:
 COMMIT, DRAFT = "commit", "draft"
 _BOUND = struct.Struct("<32sQ")
 """The header of a draft, before the payload: base model and sample count, which the leaf binds."""
+
+
+def unless_refused(start: RoundStart, update: Update) -> Update:
+    """Return the update; InvalidValueError: a gate would refuse it, which costs reputation."""
+    reason = refusal(start.config, start.base, update)
+    if reason is not None:
+        raise InvalidValueError(f"the others would refuse the update: this member {reason.words}")
+    return update
 
 
 @dataclass(eq=False)
@@ -57,11 +67,9 @@ class Trainer:
     _reporter: Reporter
     _ledger: LedgerGateway
     _blobs: BlobStore
-    _rows: OwnRows
-    _behind: SeriesBehind
+    _task: NodeTask
     _witnesses: Witnesses
     _statements: Statements
-    _make_update: UpdateMaker
     _sat_out: bytes = b""
 
     def while_open(self) -> None:
@@ -157,46 +165,10 @@ class Trainer:
 
     def _draft(self) -> bytes:
         """Return base model, sample count and payload of this round's update, for the journal."""
-        self._rows.remember()
-        base, history = self._base()
-        update = self._behind.update(self._updates(base, history))
-        reason = refusal(self._chain.config, base, update) if self._make_update is honest_update else None
-        if reason is not None:
-            raise InvalidValueError(f"the others would refuse the update: this member {reason.words}")
-        return _BOUND.pack(update.base_model, update.n_samples) + encode_update(update)
-
-    def _updates(self, base: GlobalModel, history: tuple[PastUpdate, ...]) -> list[tuple[str, Update]]:
-        """Return each series' name and update; a series whose update does not fit a payload is left out."""
-        contexts = self._contexts(base, history)
-        updates = []
-        for context in contexts:
-            try:
-                updates.append((context.prepared.name, self._make_update(context)))
-            except InvalidValueError as error:
-                if len(contexts) == 1:
-                    raise
-                self._rows.leave_out(context.prepared, error)
-        return updates
-
-    def _contexts(self, base: GlobalModel, history: tuple[PastUpdate, ...]) -> list[TrainingContext]:
-        """Return what each series' update is made from; report a drift."""
-        view = self._chain.view
-        declared, fits = self._drift_declared(), self._rows.fits()
-        contexts = training_contexts(
-            fits,
-            base,
-            view.round,
-            self._chain.index,
-            history,
-            drift_share=self._chain.config.gates.drift_share,
-            declared=declared,
-        )
-        if any(context.drift for context in contexts):
-            self._reporter.report(
-                "drift",
-                "the newest rows differ from what the shared model expects: older ones count for less now",
-            )
-        return contexts
+        chain = self._chain
+        start = RoundStart(chain.config, chain.view.round, chain.index, *self._base(), self._last())
+        update = self._task.update(start)
+        return _BOUND.pack(update.base_model, update.n_samples) + write_payload(update)
 
     def _base(self) -> tuple[GlobalModel, tuple[PastUpdate, ...]]:
         """Return the model in force and the updates of earlier rounds.
@@ -215,16 +187,20 @@ class Trainer:
                     return self._archive.model(digest), ()
             raise
 
-    def _drift_declared(self) -> bool:
-        """Return whether the last round declared a drift; no if its manifest does not arrive in time."""
+    def _last(self) -> Manifest | None:
+        """Return the last certified round's manifest; None if there is none, or it does not come in time."""
+        certified = self._chain.view.certified
         try:
-            return self._archive.drift_declared(self._chain.view)
+            return self._archive.manifest(certified[-1].manifest) if certified else None
         except NotFoundError:
             if self._timing.should_wait(eighths=1):
                 raise
-            return False
+            return None
 
     def _committed(self) -> RoundEvidence | None:
         """Return this node's leaf and opening of this round from the journal; None if there is none."""
         data = self._signing.recalled(COMMIT, self._chain.view.opened_at)
         return RoundEvidence.from_bytes(data) if data is not None else None
+
+
+keep_released(__name__)

@@ -1,8 +1,8 @@
 """The validator of a node: it scores the updates, decides on its own, and signs only its own result.
 
 Rules:
-- scores are committed before any is revealed (threat V1); a validator with too few series gives none
-  (`node.min_cohort`);
+- scores are committed before any is revealed (threat V1); a validator whose task has too few data gives
+  none;
 - while fewer than a quorum of validators are here, no scores can be anchored, so a validator goes on waiting
   for missing updates, but only until the last eighth of the window (threat N6);
 - one certificate per scored transcript; its evidence is in the journal before the signature leaves, so after
@@ -29,12 +29,11 @@ from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.evidence_pool import UNSIGNED
 from ledgerfed.node.fetching import Fetcher
 from ledgerfed.node.inbox import Inbox
-from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.messages import SIGNATURE, Statement
-from ledgerfed.node.min_cohort import blurred
 from ledgerfed.node.publishing import Publisher
 from ledgerfed.node.reporting import Reporter
 from ledgerfed.node.signing import Signing
+from ledgerfed.node.task import NodeTask
 from ledgerfed.node.timing import Timing
 from ledgerfed.protocol.evidence import RoundEvidence, SignedScoreCommitment
 from ledgerfed.protocol.hashing import to_hex
@@ -42,7 +41,6 @@ from ledgerfed.protocol.manifest import Outcome, certified_transcript
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.typed_data import certificate_digest
-from ledgerfed.training.scoring import give_verdicts
 
 if TYPE_CHECKING:
     from ledgerfed.store.blobs import BlobStore
@@ -64,7 +62,7 @@ class Validator:
         fetcher: Fetcher,
         reporter: Reporter,
         blobs: BlobStore,
-        rows: OwnRows,
+        task: NodeTask,
     ) -> None:
         self._chain = chain
         self._inbox = inbox
@@ -74,7 +72,7 @@ class Validator:
         self._fetcher = fetcher
         self._reporter = reporter
         self._blobs = blobs
-        self._rows = rows
+        self._task = task
         self._scored_at = b""
         self._decided: dict[bytes, Outcome | None] = {}
         self._judged: dict[int, set[bytes]] = {}
@@ -102,7 +100,7 @@ class Validator:
         view = self._chain.view
         if self._chain.head < view.end or self._inbox.notebook.sealed is None:
             return
-        if len(self._rows.series) < self._chain.config.min_series:
+        if not self._task.may_score():
             return
         if self._timing.should_wait(spare=8) and not self._holds_everything():
             return
@@ -141,11 +139,7 @@ class Validator:
         evidence = self._inbox.notebook.evidence()
         held = {o.update_hash for o in evidence.openings if self._fetcher.has_payload(o.update_hash)}
         indices = frozenset(o.index for o in evidence.openings if o.update_hash in held)
-        scores = give_verdicts(
-            self._rows.series, self._chain.index, self._fetcher.round_input(evidence, held), indices
-        )
-        if self._chain.config.min_series > 1:
-            scores = blurred(scores, self._chain.index, self._signing.secret_salt("blur"))
+        scores = self._task.scores(self._chain.index, self._fetcher.round_input(evidence, held), indices)
         vector = ScoreVector(view.round, self._chain.index, scores, self._signing.secret_salt("scores"))
         commitment = vector.commitment(view.federation)
         signed = self._signing.signed(SignedScoreCommitment(self._chain.index, commitment, UNSIGNED))

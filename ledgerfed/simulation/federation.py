@@ -27,12 +27,14 @@ from ledgerfed.models import load_family
 from ledgerfed.network import InProcessTransport, Peer
 from ledgerfed.node import NodeAgent, Ports, Progress, run_rounds
 from ledgerfed.node.service import documents_of
+from ledgerfed.node.task import EveryRound
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.series import Panel, Split
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_place import remember_chain
 from ledgerfed.training.local import Reading, prepare
+from ledgerfed.training.task import Task
 from ledgerfed.training.update import UpdateMaker, honest_update
 
 
@@ -48,8 +50,17 @@ class Member:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
+class TaskMember:
+    """A node to simulate with any task; it sits out the rounds in which `task.update` raises."""
+
+    name: str
+    task: Task
+    signer: Signer
+
+
+@dataclass(frozen=True, slots=True, eq=False)
 class SimulatedFederation:
-    """The nodes of a federation as agents in one process, by registry index; made by `simulated_nodes`."""
+    """The nodes of a federation as agents in one process, by registry index."""
 
     file: FederationFile
     agents: tuple[NodeAgent, ...]
@@ -95,6 +106,50 @@ def simulated_nodes(
         ConfigurationError: the workspace belongs to another configuration.
         ChainUnreachableError: no chain at the URL, or not the one of the workspace.
     """
+
+    def agent(index: int, ports: Ports, deployed_in: int) -> NodeAgent:
+        member = members[index]
+        rows = Reading((prepare(member.panel, windows(member.panel), basis),))
+        own = load_family(member.family), deployed_in, member.make_update, on_progress
+        return NodeAgent(config, index, ports, lambda: rows, *own, news_rows=0)
+
+    named = [(member.panel.name, member.signer) for member in members]
+    with _workspace(directory, url, config, named, agent, transport) as federation:
+        yield federation
+
+
+@contextmanager
+def simulated_tasks(
+    directory: Path,
+    url: str,
+    config: FederationConfig,
+    members: Sequence[TaskMember],
+    on_progress: Callable[[Progress], None] = lambda _: None,
+    transport: InProcessTransport | None = None,
+) -> Iterator[SimulatedFederation]:
+    """Yield the federation of a workspace whose members bring their tasks; otherwise as `simulated_nodes`."""
+
+    def agent(index: int, ports: Ports, deployed_in: int) -> NodeAgent:
+        task = members[index].task
+        return NodeAgent.for_task(
+            config, index, ports, lambda node: EveryRound(node.chain, task), deployed_in, on_progress
+        )
+
+    named = [(member.name, member.signer) for member in members]
+    with _workspace(directory, url, config, named, agent, transport) as federation:
+        yield federation
+
+
+@contextmanager
+def _workspace(
+    directory: Path,
+    url: str,
+    config: FederationConfig,
+    members: Sequence[tuple[str, Signer]],
+    agent: Callable[[int, Ports, int], NodeAgent],
+    transport: InProcessTransport | None,
+) -> Iterator[SimulatedFederation]:
+    """Yield the federation of members with these names and keys; `agent` gets the block of the deployment."""
     directory.mkdir(parents=True, exist_ok=True)
     path, network = directory / FOUNDED, transport or InProcessTransport()
     file = read_federation_file(path) if path.exists() else _deploy(path, url, config, members)
@@ -104,38 +159,30 @@ def simulated_nodes(
         )
     remember_chain(directory, url)
 
-    def agent(index: int, member: Member) -> NodeAgent:
+    def ports(index: int) -> Ports:
         apart, place = directory / "nodes" / str(index), file.federation
         store = stack.enter_context(open_store(apart if index or apart.exists() else directory))
         ledger = LedgerGateway.connect(
             url, place.contract, store.outbox, chain_id=place.chain_id, mine_on_demand=True
         )
-        rows = Reading((prepare(member.panel, windows(member.panel), basis),))
-        return NodeAgent(
-            config,
-            index,
-            Ports(member.signer, ledger, network, store.journal, store.blobs),
-            lambda: rows,
-            load_family(member.family),
-            file.deployed_in,
-            member.make_update,
-            on_progress,
-            news_rows=0,
-        )
+        return Ports(members[index][1], ledger, network, store.journal, store.blobs)
 
     with ExitStack() as stack:
-        yield SimulatedFederation(file, tuple(agent(*numbered) for numbered in enumerate(members)))
+        agents = (agent(index, ports(index), file.deployed_in) for index in range(len(members)))
+        yield SimulatedFederation(file, tuple(agents))
 
 
-def _deploy(path: Path, url: str, config: FederationConfig, members: Sequence[Member]) -> FederationFile:
-    addresses = tuple(member.signer.address for member in members)
+def _deploy(
+    path: Path, url: str, config: FederationConfig, members: Sequence[tuple[str, Signer]]
+) -> FederationFile:
+    addresses = tuple(signer.address for _, signer in members)
     grant(JsonRpc(url), addresses)
     model, reputations = config.genesis_model().hash(), (config.genesis_reputation,) * len(members)
     root = reputation_tree(reputations, config.depth).root
-    made = deploy(url, members[0].signer, config, addresses, model, root)
+    made = deploy(url, members[0][1], config, addresses, model, root)
     place, block = made.federation, made.transaction.block_number
     ledger = LedgerGateway.connect(url, place.contract, chain_id=place.chain_id)
-    peers = tuple(Peer(member.signer.address, name=member.panel.name) for member in members)
+    peers = tuple(Peer(signer.address, name=name) for name, signer in members)
     file = FederationFile(place, block, ledger.transcript(block), config, peers)
     write_federation_file(path, file)
     return file

@@ -63,6 +63,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "node.reporting": "EVER",
         "node.signing": "SilentError",
     },
+    "node.trainer": {"training.update": "TrainingContext UpdateMaker honest_update"},
     "observer": {"observer.finality": "parse_finality=Finality.from_text"},
     "series": {
         "series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",

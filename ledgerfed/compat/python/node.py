@@ -15,9 +15,11 @@ from ledgerfed.exchange import Design
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.models import Family
 from ledgerfed.node.agent import NodeAgent
+from ledgerfed.node.archive import Archive
 from ledgerfed.node.context import Ports
 from ledgerfed.node.reporting import Progress
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.replay import FederationState
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import PreparedSeries, Reading
 from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update
@@ -106,6 +108,13 @@ class _Context:
         """The released name of `prepared`."""
         warn("TrainingContext.bench", "prepared")
         return self.prepared
+
+
+@amends(Archive)
+class _Archive:
+    def drift_declared(self: Any, view: FederationState) -> bool:
+        """Return whether the last certified round declared a drift of the federation."""
+        return bool(view.certified and self.manifest(view.certified[-1].manifest).drift.declared)
 
 
 @amends(FederationFile)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import wraps
 from inspect import signature
 from operator import attrgetter
@@ -10,6 +11,7 @@ from typing import Any, Final
 from ledgerfed.compat.notes import warn
 from ledgerfed.node.challenger import Challenger
 from ledgerfed.node.context import NodeContext
+from ledgerfed.node.forecast_task import NodeForecasting
 from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.min_cohort import SeriesBehind
 from ledgerfed.node.recovery import Recovery
@@ -19,6 +21,7 @@ from ledgerfed.node.statements import Statements
 from ledgerfed.node.trainer import Trainer
 from ledgerfed.node.validator import Validator
 from ledgerfed.node.witnesses import Witnesses
+from ledgerfed.training.update import UpdateMaker
 
 MEMBERS: Final = {
     "chain": "config view head obstacle is_validator rank",
@@ -40,6 +43,34 @@ _PLACES: Final = {
     **{port: f"ports.{port}" for port in ("ledger", "transport", "blobs")},
 }
 """Where a `NodeContext` has the argument of a role, by the parameter's name."""
+
+
+def _of_news(node: NodeContext, rows: OwnRows, behind: SeriesBehind, enough: int) -> tuple[object, ...]:
+    return (NodeForecasting.of(node, rows, behind, enough=enough),)
+
+
+def _of_validator(node: NodeContext, rows: OwnRows) -> tuple[object, ...]:
+    return (NodeForecasting.of(node, rows),)
+
+
+def _of_trainer(
+    node: NodeContext,
+    _rows: OwnRows,
+    _behind: SeriesBehind,
+    _witnesses: Witnesses,
+    _statements: Statements,
+    _make_update: UpdateMaker,
+    _sat_out: bytes = b"",
+) -> tuple[object, ...]:
+    return NodeForecasting.of(node, _rows, _behind, _make_update), _witnesses, _statements, _sat_out
+
+
+_WITH_TASK: Final[dict[type, Callable[..., tuple[object, ...]]]] = {
+    News: _of_news,
+    Validator: _of_validator,
+    Trainer: _of_trainer,
+}
+"""For each role that was given rows and is given a task today: today's arguments, from the released ones."""
 
 
 def keep_context() -> None:
@@ -71,6 +102,8 @@ def _take_context(role: Any) -> None:
         args = (*(named.pop(key) for key in ("node", "_node") if key in named), *args)
         if args and isinstance(args[0], NodeContext):
             warn(f"{role.__name__}(node)", f"the node's {', '.join(parts)}")
+            if role in _WITH_TASK:
+                args, named = (args[0], *_WITH_TASK[role](*args, **named)), {}
             args = (*attrgetter(*parts)(args[0]), *args[1:])
         today(self, *args, **named)
 

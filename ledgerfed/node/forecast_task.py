@@ -1,0 +1,147 @@
+"""Forecasting in a node: an update is the sum over the member's series, and new rows are news.
+
+Rules (ADR 24):
+- a node has news when at least `enough` rows have come since its last certified update, or it has none yet;
+- it has no news while its update would equal the last one, and neither sends nor scores while it has too few
+  series (`node.min_cohort`).
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from ledgerfed.consensus import RoundInput
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.node.chain_view import ChainView
+from ledgerfed.node.context import NodeContext
+from ledgerfed.node.fetching import Fetcher
+from ledgerfed.node.local_data import Newest, OwnRows
+from ledgerfed.node.min_cohort import SeriesBehind, blurred
+from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.signing import Signing
+from ledgerfed.node.trainer import unless_refused
+from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.payload import Update
+from ledgerfed.replay.rounds import CertifiedRound
+from ledgerfed.training.scoring import give_verdicts
+from ledgerfed.training.task import RoundStart
+from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update, training_contexts
+
+
+@dataclass(eq=False)
+class NodeForecasting:
+    """The `NodeTask` of a member that forecasts; with `_enough` 0 it takes part in every round."""
+
+    _chain: ChainView
+    _signing: Signing
+    _fetcher: Fetcher
+    _reporter: Reporter
+    _rows: OwnRows
+    _behind: SeriesBehind
+    _make_update: UpdateMaker
+    _enough: int
+    _found: Newest | None = None
+    _certified: tuple[CertifiedRound, ...] | None = None
+    _learnt: Newest | None = None
+
+    @classmethod
+    def of(
+        cls,
+        node: NodeContext,
+        rows: OwnRows,
+        behind: SeriesBehind | None = None,
+        make_update: UpdateMaker = honest_update,
+        enough: int = 1,
+    ) -> NodeForecasting:
+        """Return the task of a node with these rows; `enough` new rows of a series are news."""
+        behind = behind or SeriesBehind(node.chain, node.signing, node.reporter, rows)
+        return cls(node.chain, node.signing, node.fetcher, node.reporter, rows, behind, make_update, enough)
+
+    def renew(self) -> None:
+        self._rows.renew()
+
+    def may_send(self) -> bool:
+        return self._behind.are_enough()
+
+    def may_score(self) -> bool:
+        return len(self._rows.series) >= self._chain.config.min_series
+
+    def is_finished(self) -> bool:
+        return False
+
+    def news(self) -> object | None:
+        if not self._enough:
+            return self._chain.view.opened_at
+        learnt = self._last_learnt()
+        if learnt is not None and self._rows.newer_than(learnt) < self._enough:
+            return None
+        if not self._behind.have_news():
+            return None
+        if self._found is None or self._rows.newer_than(self._found) >= self._enough:
+            self._found = self._rows.newest()
+        return self._found
+
+    def without_news(self) -> str:
+        last = str(np.datetime64(max(self._rows.newest().values()), "s")).removesuffix("T00:00:00")
+        return f"no new rows since {last}; forecasting goes on with the last model"
+
+    def update(self, start: RoundStart) -> Update:
+        self._rows.remember()
+        update = self._behind.update(self._updates(start))
+        return unless_refused(start, update) if self._make_update is honest_update else update
+
+    def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
+        scores = give_verdicts(self._rows.series, index, given, held)
+        if self._chain.config.min_series == 1:
+            return scores
+        return blurred(scores, index, self._signing.secret_salt("blur"))
+
+    def _updates(self, start: RoundStart) -> list[tuple[str, Update]]:
+        """Return each series' name and update; a series whose update does not fit a payload is left out."""
+        contexts = self._contexts(start)
+        updates = []
+        for context in contexts:
+            try:
+                updates.append((context.prepared.name, self._make_update(context)))
+            except InvalidValueError as error:
+                if len(contexts) == 1:
+                    raise
+                self._rows.leave_out(context.prepared, error)
+        return updates
+
+    def _contexts(self, start: RoundStart) -> list[TrainingContext]:
+        """Return what each series' update is made from; report a drift."""
+        contexts = training_contexts(
+            self._rows.fits(),
+            start.base,
+            start.round,
+            start.index,
+            start.history,
+            drift_share=start.config.gates.drift_share,
+            declared=start.last is not None and start.last.drift.declared,
+        )
+        if any(context.drift for context in contexts):
+            self._reporter.report(
+                "drift",
+                "the newest rows differ from what the shared model expects: older ones count for less now",
+            )
+        return contexts
+
+    def _last_learnt(self) -> Newest | None:
+        """Return the newest row times behind the node's last certified update; None if there is none."""
+        view = self._chain.view
+        if self._certified is not view.certified:
+            drafted = ((done, self._rows.behind(done)) for done in reversed(view.certified))
+            known = (newest for done, newest in drafted if newest is not None and self._was_in(done))
+            self._learnt = next(known, None)
+            self._certified = view.certified
+        return self._learnt
+
+    def _was_in(self, done: CertifiedRound) -> bool:
+        """Return whether the node's update of a round was opened; yes if nobody has the manifest."""
+        if not self._fetcher.has(done.manifest):
+            return True
+        verdicts = self._fetcher.archive.manifest(done.manifest).verdicts
+        return verdicts[self._chain.index].reason not in (Reason.ABSENT, Reason.WITHHELD)
