@@ -44,7 +44,7 @@ class Autoregression:
         numbers = [name for name in variables if name not in levels]
         if not numbers or (levels and "variables" in chosen):
             raise InvalidValueError(
-                f"{table.origin}: {min(levels)!r} holds no numbers; choose the encoder 'window' for categories"
+                f"{table.origin}: {min(levels)!r} holds no numbers; for categories, take the encoder 'window'"
             )
         return {
             "variables": numbers,

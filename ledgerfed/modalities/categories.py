@@ -41,13 +41,11 @@ def pin_variables(found: Variables, options: Options) -> tuple[list[str], dict[s
         elif chosen or not np.isnan(variable.numbers()).all():
             names.append(name)
     if not any(map(found.find, names)):
+        if chosen:
+            options.refuse("variables", f"names among {listed(found.named)}", chosen)
         raise InvalidValueError(
-            f"{found.table.origin} has {listed(found.named) or 'no variable'}, but "
-            + (
-                f"none of {listed(chosen)}; correct the setting 'variables'"
-                if chosen
-                else f"no numbers, and no category with two levels of {LEAST_UNITS} units each; list them in the setting 'levels'"
-            )
+            f"{found.table.origin} has no numbers in {listed(found.named)}, and no two levels that "
+            f"{LEAST_UNITS} units have each; list the levels of its categories in the setting 'levels'"
         )
     return names, {name: levels[name] for name in names if name in levels}
 
@@ -58,15 +56,16 @@ def flag_features(name: str, levels: Sequence[str]) -> list[Feature]:
 
 
 def level_numbers(variable: Variable, levels: Sequence[str]) -> tuple[Floats, list[str]]:
-    """Return each row's place in `levels`, NaN if it is empty and -1 for another level; and a note on those."""
+    """Return each row's place in `levels`, NaN if it is empty and -1 for another level; a note on those."""
     codes, names = variable.levels()
     places = {level.casefold(): float(at) for at, level in enumerate(levels)} | {"": np.nan}
     known = np.array([places.get(name.casefold(), -1.0) for name in names])
     values = known[codes]
     if not (known < 0).any():
         return values, []
+    rows = counted(int((values < 0).sum()), "row")
     return values, [
-        f"{variable.table.origin}: {variable.name!r} is taken as unknown in {counted(int((values < 0).sum()), 'row')} "
+        f"{variable.table.origin}: {variable.name!r} is taken as unknown in {rows} "
         f"with {listed(names[known < 0])}; the federation's levels are {listed(levels)}"
     ]
 
@@ -96,8 +95,8 @@ def _common_levels(variable: Variable, *, asked: bool) -> list[str]:
     common = [level for level in ranked if units[level] >= LEAST_UNITS]
     if len(common) < 2 and asked:
         raise InvalidValueError(
-            f"{variable.table.origin}: {variable.name!r} has no two levels that {LEAST_UNITS} units have each, and "
-            "rarer ones are not published; list them in the setting 'levels', or leave the variable out"
+            f"{variable.table.origin}: {variable.name!r} has no two levels that {LEAST_UNITS} units have "
+            "each, and rarer ones are not published; list them in the setting 'levels', or leave it out"
         )
     is_free_text = 2 * sum(units[level] for level in common) < sum(units.values())
     return [] if len(common) < 2 or (is_free_text and not asked) else [common[0], *sorted(common[1:])]

@@ -24,7 +24,8 @@ class Cells:
     """The `numbers` of a column, NaN where there is none.
 
     A column of text also has `codes`: each cell's place among the different `texts`. `words` says which of
-    these are neither numbers nor empty, and `doubt` why the numbers cannot be trusted.
+    these are neither numbers nor empty, and `doubt` why the numbers cannot be trusted. `note` says how
+    numbers were read that could have been meant in another way.
     """
 
     numbers: Floats
@@ -32,9 +33,10 @@ class Cells:
     texts: Texts | None = None
     words: Flags | None = None
     doubt: str | None = None
+    note: str | None = None
 
 
-def read_cells(column: pd.Series) -> Cells:
+def read_cells(column: pd.Series, doubt: str | None = None) -> Cells:
     """Return a column of numbers, booleans or text; a text that spells a number is one."""
     if column.dtype.kind in "iufb":
         return Cells(column.to_numpy(dtype=np.float64, na_value=np.nan))
@@ -46,4 +48,4 @@ def read_cells(column: pd.Series) -> Cells:
     read = read_numbers({"": spelled}, ["a cell"] * len(spelled), separator, year_first=True)[""]
     numbers = np.full(len(texts), np.nan)
     numbers[numeric] = read.values
-    return Cells(numbers[codes], codes, texts, words, read.doubt)
+    return Cells(numbers[codes], codes, texts, words, doubt or read.doubt, read.note)

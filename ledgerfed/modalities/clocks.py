@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
 _ISO: Final = re.compile(r"\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?)?)?")
 _ZONE: Final = re.compile(r":\d\d(?:[.,]\d+)? ?(?:[ap]m)? ?(?:Z|UTC|GMT|[+-]\d\d:?(?:\d\d)?)$", re.IGNORECASE)
+_NO_TIME: Final = MISSING | {"nat"}
 _MICROSECONDS: Final = 1e6
 
 
@@ -40,12 +41,12 @@ class Timed(Protocol):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Times:
-    """The time of each row, NaN where it has none; `note` says how a doubtful column was understood."""
+    """The time of each row, NaN where it has none; `notes` say how a doubtful column was understood."""
 
     values: Floats
     clock: Clock
     zoned: bool | None = None
-    note: str | None = None
+    notes: tuple[str, ...] = ()
 
 
 def read_clock(column: pd.Series, place: str) -> Times:
@@ -60,13 +61,13 @@ def read_clock(column: pd.Series, place: str) -> Times:
         values = column.to_numpy(dtype=np.float64, na_value=np.nan)
         return Times(np.where(np.isfinite(values), values, np.nan), Clock.NUMBERS)
     codes, cells = coded(column)
-    filled = np.array([cell.lower() not in {*MISSING, "nat"} for cell in cells])
+    filled = np.array([cell.lower() not in _NO_TIME for cell in cells])
     first = pd.Series(codes).drop_duplicates()
     rows = dict(zip(first.tolist(), first.index.tolist(), strict=True))
     read = _read(cells[filled].tolist(), [f"row {rows[at] + 1}" for at in np.flatnonzero(filled)], place)
     values = np.full(len(cells), np.nan)
     values[filled] = read.values
-    return Times(values[codes], read.clock, read.zoned, read.note)
+    return Times(values[codes], read.clock, read.zoned, read.notes)
 
 
 def require_same_clock(one: Timed, name: str, other: Timed, other_name: str) -> None:
@@ -127,9 +128,10 @@ def _read(cells: Sequence[str], where: Sequence[str], place: str) -> Times:
             else f"{where[0]}: {cells[0]!r} is no time; write 2026-01-31 14:00, or a number"
         )
         raise InvalidValueError(f"{place}, {doubt}")
+    notes = (f"{place}: {column.note}",) if column.note else ()
     if column.values.dtype.kind != "M":
-        return Times(column.values, Clock.NUMBERS, None, column.note)
-    return Times(_seconds(pd.Series(column.values)), Clock.DATES, _is_zoned(cells, place), column.note)
+        return Times(column.values, Clock.NUMBERS, None, notes)
+    return Times(_seconds(pd.Series(column.values)), Clock.DATES, _is_zoned(cells, place), notes)
 
 
 def _is_zoned(cells: Sequence[str], place: str) -> bool:

@@ -76,6 +76,11 @@ def parse_duration(value: object, clock: Clock, what: str = "a duration", *, zer
     )
 
 
+def clock_of(value: object) -> Clock:
+    """Return the clock that a duration is written for; NONE if it is no duration."""
+    return _length(duration_text(value).lower())[1]
+
+
 def _length(text: str) -> tuple[float | None, Clock]:
     if count := _COUNT.fullmatch(text):
         return float(count[1]), Clock.NUMBERS

@@ -55,8 +55,8 @@ def encode(encoding: Encoding, table: ModalityTable, cases: Cases, work: Work = 
     with _one_line(encoding.encoder, table):
         if (weights := encoder.weights(encoding.settings)) != encoding.weights:
             raise ConfigurationError(
-                f"the encoder {encoding.encoder!r} of {encoding.name!r} has the weights {weights or 'none'} here, "
-                f"but the federation pinned {encoding.weights or 'none'}; install the founder's weights"
+                f"the encoder {encoding.encoder!r} of {encoding.name!r} has the weights {weights or 'none'} "
+                f"here, but the federation pinned {encoding.weights or 'none'}; install the same weights"
             )
         found = _checked(encoding.encoder, encoder.encode(table, cases, encoding.settings, work), cases)
     notes = (*notes, *found.notes, *_timing(table, cases, found))
@@ -110,8 +110,8 @@ def _unmatched(table: ModalityTable, cases: Cases) -> Iterator[str]:
     strangers = positions(list(set(cases.units)), table.units) < 0
     if strangers.all():
         raise InvalidValueError(
-            f"no id of {table.origin} is that of a case: it has such as {table.units[0]!r}, the cases such as "
-            f"{cases.units[0]!r}; write the ids alike in both tables"
+            f"no id of {table.origin} is that of a case: it has such as {table.units[0]!r}, "
+            f"the cases such as {cases.units[0]!r}; write the ids alike in both tables"
         )
     if strangers.any():
         rows, example = counted(int(strangers.sum()), "row"), table.units[strangers.argmax()]

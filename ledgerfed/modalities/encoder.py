@@ -5,8 +5,8 @@ A third party registers a class like `Encoder` under the entry point group `ledg
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
@@ -57,6 +57,7 @@ class ModalityTable:
 
     `frame` has the other columns. `origin` names the table in messages, and `folder` is where relative paths
     of recordings and images start. `notes` say what was not read as it stands. `zoned` is as in `Cases`.
+    `doubts` say of some columns why their cells must not be taken for numbers, such as an ambiguous 1.234.
     """
 
     origin: str
@@ -67,6 +68,7 @@ class ModalityTable:
     folder: Path = Path()
     notes: tuple[str, ...] = ()
     zoned: bool | None = None
+    doubts: Mapping[str, str] = field(default_factory=dict)
 
     def __getitem__(self, chosen: Flags | npt.NDArray[np.intp]) -> ModalityTable:
         frame = self.frame.iloc[chosen].reset_index(drop=True)

@@ -19,7 +19,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.clocks import require_same_clock
-from ledgerfed.modalities.durations import length_text, parse_duration
+from ledgerfed.modalities.durations import clock_of, length_text, parse_duration
 from ledgerfed.modalities.encoder import Cases, Clock, ModalityTable
 from ledgerfed.modalities.history import sort_keys
 from ledgerfed.modalities.labels import Codes, counted, listed, positions
@@ -43,7 +43,7 @@ def default_every(tables: Iterable[ModalityTable], horizon: str) -> str:
         InvalidValueError: the horizon is no duration on the tables' clock.
     """
     timed = [table for table in tables if table.clock is not Clock.NONE]
-    clock = timed[0].clock if timed else Clock.NUMBERS
+    clock = timed[0].clock if timed else clock_of(horizon)
     for table in timed:
         require_same_clock(table, table.origin, timed[0], timed[0].origin)
     steps = [step for step in map(_usual_step, timed) if step]
@@ -110,16 +110,16 @@ def _spans(log: Outcomes, tables: Sequence[ModalityTable]) -> tuple[pd.DataFrame
     spans = logged.agg({"time": "max", "closed": "any", "member": "first"})
     if not spans.index.isin(seen.index).any():
         raise InvalidValueError(
-            f"no id of {log.origin} is in a modality: it has such as {spans.index[0]!r}, {tables[0].origin} such "
-            f"as {seen.index[0]!r}; write the ids alike in both tables"
+            f"no id of {log.origin} is in a modality: it has such as {spans.index[0]!r}, "
+            f"{tables[0].origin} such as {seen.index[0]!r}; write the ids alike in both tables"
         )
     spans = pd.concat([spans, seen], axis=1).rename(columns={"min": "start"})
     spans["end"] = spans["time"].where(spans["closed"].eq(True), spans[["time", "max"]].max(axis=1))
+    homeless = spans["member"].isna() & (log.members is not None)
     reasons = {
         "with no observation that has a time": spans["start"].isna(),
-        "with no member; give each a closing row with the outcome 0": spans["member"].isna()
-        & (log.members is not None),
-        "whose time at risk ends before it begins": ~(spans["end"] > spans["start"]),
+        "with no member; give each a closing row with the outcome 0": homeless,
+        "whose time at risk ends no later than it begins": ~(spans["end"] > spans["start"]),
     }
     kept, notes = pd.Series(True, spans.index), []
     for reason, applies in reasons.items():
@@ -166,8 +166,8 @@ def _next_events(
 def _missed(log: Outcomes, rows: Codes) -> Iterator[str]:
     if len(rows):
         yield (
-            f"{log.origin}: {counted(len(rows), 'event')}, such as one of {log.cases.units[rows[0]]!r}, is the "
-            "outcome of no case: it is not after the first observation, or 'every' is too long for it"
+            f"{log.origin}: left out {counted(len(rows), 'event')} with no case within the horizon before, "
+            f"such as one of {log.cases.units[rows[0]]!r}; look at its time, or set 'every' shorter"
         )
 
 

@@ -15,7 +15,7 @@ import numpy.typing as npt
 
 from ledgerfed.modalities.encoder import Cases, Flags, ModalityTable
 from ledgerfed.modalities.labels import Codes, positions
-from ledgerfed.modalities.ranges import Ranges
+from ledgerfed.modalities.ranges import Origins, Ranges
 from ledgerfed.series.arrays import Floats
 
 _BATCH: Final = 1 << 16
@@ -104,7 +104,9 @@ class Alignment:
         if self._window is not None:
             low = np.searchsorted(keys, sort_keys(asked, self._until - self._window), side="right")
         filled = high > low
-        ranges = Ranges(low[filled], high[filled], starts[groups] if self._window is None else None)
+        ranges = Ranges(
+            low[filled], high[filled], Origins.of(groups, starts) if self._window is None else None
+        )
         now = np.broadcast_to(self._now, filled.shape)[filled]
         return History(tuple(batch), values, keys.imag, ranges, now, filled, known)
 

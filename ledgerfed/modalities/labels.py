@@ -32,7 +32,7 @@ def label(value: object) -> str:
 
 
 def coded(column: pd.Series) -> tuple[Codes, Texts]:
-    """Return for each cell its place among the different labels, and those; an empty cell has the label ""."""
+    """Return each cell's place among the different labels, and those; an empty cell has the label ""."""
     import pandas as pd
 
     codes, different = pd.factorize(column)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
@@ -97,6 +98,8 @@ def read_cases(
 ) -> tuple[Cases, Texts | None, pd.DataFrame]:
     """Return the cases, their members if the table has that column, and its own columns of ids and times.
 
+    Those of a frame are untouched. Of a file, ids are text, and times are dates or numbers.
+
     Raises:
         NotFoundError: there is no such file, or no column `id_col`.
         InvalidValueError: a row has no id, time or member, or a unit belongs to two members.
@@ -106,7 +109,10 @@ def read_cases(
         source, np.ones(len(source.frame), dtype=np.bool_), member_col, id_col, time_col
     )
     own = {found: name for name in (id_col, time_col) if (found := source.find(name)) is not None}
-    return cases, members, source.frame[list(own)].rename(columns=own)
+    frame = source.frame[list(own)].rename(columns=own)
+    if isinstance(data, str | os.PathLike) and time_col in frame and frame[time_col].dtype.kind == "O":
+        frame = frame.assign(**{time_col: time_column(cases.times, cases)})
+    return cases, members, frame
 
 
 def latest_cases(
@@ -178,7 +184,7 @@ def _cases(
             )
     if members is not None:
         _require_one_member(source.origin, units[needed], members[needed])
-    notes = [*source.notes, *([f"{source.origin}, {time_col!r}: {times.note}"] if times.note else [])]
+    notes = list(dict.fromkeys([*source.notes, *times.notes]))
     return Cases(units, times.values, times.clock, times.zoned), members, notes
 
 
@@ -187,8 +193,8 @@ def _require_one_member(origin: str, units: Texts, members: Texts) -> None:
     for unit, member in dict.fromkeys(zip(units, members, strict=True)):
         if seen.setdefault(unit, member) != member:
             raise InvalidValueError(
-                f"{origin}: {unit!r} belongs to both {seen[unit]!r} and {member!r}; a patient or machine has one "
-                "member. If these are two, give them different ids in all tables"
+                f"{origin}: {unit!r} belongs to both {seen[unit]!r} and {member!r}; a unit has one member. "
+                "If these are two patients or machines, give them different ids in all tables"
             )
 
 

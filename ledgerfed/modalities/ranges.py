@@ -12,12 +12,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from ledgerfed.modalities.labels import Codes
 from ledgerfed.series.arrays import Floats
+
+if TYPE_CHECKING:
+    import pandas as pd
 
 _Parts = tuple[Floats, ...]
 _Merge = Callable[[_Parts, _Parts, Any, int], _Parts]
@@ -25,15 +28,29 @@ _Merge = Callable[[_Parts, _Parts, Any, int], _Parts]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Ranges:
-    """The ranges [low, high) of an array, none of them empty.
+class Origins:
+    """For each value of an array: the place where its series `begins`, and the series as pandas groups by."""
 
-    `origins` has for each value the place where its series begins; it is given if all ranges begin there.
-    """
+    begins: Codes
+    series: pd.Categorical
+
+    @classmethod
+    def of(cls, series: Codes, starts: Codes) -> Origins:
+        """Return the origins of values with these numbers of `series`, which begin at `starts`."""
+        import pandas as pd
+
+        return cls(
+            starts[series], pd.Categorical.from_codes(series, pd.RangeIndex(len(starts)), validate=False)
+        )
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Ranges:
+    """The ranges [low, high) of an array, none empty; with `origins`, each begins where its series does."""
 
     low: Codes
     high: Codes
-    origins: Codes | None = None
+    origins: Origins | None = None
 
     @property
     def counts(self) -> Codes:
@@ -43,42 +60,46 @@ class Ranges:
     def least(self, x: Floats) -> Floats:
         """Return the minimum of each range."""
         if self.origins is not None:
-            return self._running(x, "cummin")
+            return self._running(self.origins, x, "cummin")
         return self._folded((x,), lambda a, b, _m, _n: (np.minimum(a[0], b[0]),))[0]
 
     def mean(self, x: Floats) -> Floats:
         """Return the mean of each range."""
         if self.origins is not None:
-            return x[self.low] + self._running(x - x[self.origins], "cumsum") / self.counts
+            return (
+                x[self.low] + self._running(self.origins, x - x[self.origins.begins], "cumsum") / self.counts
+            )
         return self._folded((x,), lambda a, b, m, n: (a[0] + (b[0] - a[0]) * (n / (m + n)),))[0]
 
     def comoment(self, x: Floats, y: Floats) -> Floats:
         """Return each range's sum of (x - mean of x)(y - mean of y)."""
         if self.origins is None:
             return self._folded((x, y, np.zeros(len(x))), _merged_moments)[2]
-        dx, dy = x - x[self.origins], y - y[self.origins]
-        sum_x, sum_y, products = (self._running(terms, "cumsum") for terms in (dx, dy, dx * dy))
+        dx, dy = x - x[self.origins.begins], y - y[self.origins.begins]
+        sum_x, sum_y, products = (self._running(self.origins, terms, "cumsum") for terms in (dx, dy, dx * dy))
         return products - sum_x * sum_y / self.counts
 
-    def _running(self, x: Floats, how: str) -> Floats:
+    def _running(self, origins: Origins, x: Floats, how: str) -> Floats:
         import pandas as pd
 
-        running: Floats = getattr(
-            pd.Series(x, copy=False).groupby(self.origins, sort=False), how
-        )().to_numpy()
+        grouped = pd.Series(x, copy=False).groupby(origins.series, observed=False)
+        running: Floats = getattr(grouped, how)().to_numpy()
         return running[self.high - 1]
 
     def _folded(self, blocks: _Parts, merge: _Merge) -> _Parts:
-        found, reached, left = tuple(part[self.low] for part in blocks), self.low + 1, self.counts - 1
+        low, counts = self.low, self.counts
+        if counts.sum() < len(blocks[0]):  # few cases: the values outside their ranges need no blocks
+            low = np.cumsum(counts) - counts
+            inside = np.repeat(self.low - low, counts) + np.arange(counts.sum())
+            blocks = tuple(part[inside] for part in blocks)
+        found, reached, left = tuple(part[low] for part in blocks), low + 1, counts - 1
         for level in range(int(left.max(initial=0)).bit_length()):
             size = 1 << level
             if half := size // 2:
                 blocks = merge(tuple(p[:-half] for p in blocks), tuple(p[half:] for p in blocks), half, half)
             due = np.flatnonzero(left & size)
             at = reached[due]
-            joined = merge(
-                tuple(p[due] for p in found), tuple(p[at] for p in blocks), at - self.low[due], size
-            )
+            joined = merge(tuple(p[due] for p in found), tuple(p[at] for p in blocks), at - low[due], size)
             for part, values in zip(found, joined, strict=True):
                 part[due] = values
             reached[due] = at + size

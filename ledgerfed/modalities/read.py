@@ -39,7 +39,7 @@ def read_modality(
             f"{source.origin} has only ids and times; add a column with what was measured"
         )
     lacking = {id_col: (names == "")[codes], time_col: np.isnan(times.values)}
-    notes = [*source.notes, *([f"{source.origin}, {time_col!r}: {times.note}"] if times.note else [])]
+    notes = list(dict.fromkeys([*source.notes, *times.notes]))
     for column, empty in lacking.items():
         if empty.any():
             rows = counted(int(empty.sum()), "row")
@@ -55,6 +55,7 @@ def read_modality(
         source.folder,
         tuple(notes),
         times.zoned,
+        source.doubts,
     )
     usable = ~(lacking[id_col] | lacking[time_col])
     if not usable.any():

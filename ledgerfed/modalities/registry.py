@@ -42,7 +42,7 @@ def load_encoder(name: str) -> Encoder:
     points = {point.value: point for point in _registered() if point.name == name}
     if not points:
         raise NotFoundError(
-            f"there is no encoder {name!r}, only {', '.join(encoder_names())}; install the package that has it"
+            f"there is no encoder {name!r}, only {', '.join(encoder_names())}; install its package"
         )
     if len(points) > 1:
         raise ConfigurationError(f"the encoder {name!r} is claimed by {list(points)}; uninstall all but one")

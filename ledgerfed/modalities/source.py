@@ -2,22 +2,28 @@
 
 from __future__ import annotations
 
+import csv
 import os
 import re
-from collections.abc import Collection, Iterable
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.modalities.clocks import Times, read_clock
+from ledgerfed.modalities.durations import DAY
 from ledgerfed.modalities.encoder import Clock
 from ledgerfed.modalities.labels import listed
-from ledgerfed.tables.read import PARQUET, read_table
-from ledgerfed.tables.table import Column, Kind
+from ledgerfed.modalities.large_files import has_codes, read_parquet, read_regular
+from ledgerfed.tables.numbers import MISSING, is_number
+from ledgerfed.tables.read import EXCEL, PARQUET, read_table
+from ledgerfed.tables.table import Column, Kind, Table
+from ledgerfed.tables.times import is_clock
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -25,8 +31,6 @@ if TYPE_CHECKING:
 
 Data: TypeAlias = "pd.DataFrame | IntoDataFrame | str | Path"
 """A pandas, polars or pyarrow frame, the path of a file, or the URL of a database."""
-_CODE: Final = re.compile(r"0\d+|[A-Za-z]+")
-"""Cells that are read as numbers, but may be levels of a category: 007, yes."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -37,6 +41,7 @@ class Source:
     frame: pd.DataFrame
     folder: Path = Path()
     notes: tuple[str, ...] = ()
+    doubts: Mapping[str, str] = field(default_factory=dict)
 
     def find(self, name: str | None) -> str | None:
         """Return the column of this name, as `find_name` does."""
@@ -57,7 +62,15 @@ class Source:
         found = self.find(name)
         if found is None:
             return Times(np.full(len(self.frame), without), Clock.NONE)
-        return read_clock(self.frame[found], f"{self.origin}, {found!r}")
+        place = f"{self.origin}, {found!r}"
+        if found in self.doubts:
+            raise InvalidValueError(f"{place}, {self.doubts[found]}")
+        times = read_clock(self.frame[found], place)
+        hours = [other for other, cells in self.frame.items() if is_clock(str(cells.iloc[0]))]
+        if not hours or times.clock is not Clock.DATES or (times.values % DAY > 0).any():
+            return times
+        note = f"{place} has days only, so a row counts from midnight; write the time in {hours[0]!r} into it"
+        return replace(times, notes=(*times.notes, note))
 
 
 def find_name(names: Iterable[str], name: str) -> str | None:
@@ -81,29 +94,48 @@ def open_source(
         NotFoundError: there is no such file.
         InvalidValueError: it is no table, or has no rows.
     """
+    keys = {*texts, time_col}
     if not isinstance(data, str | os.PathLike):
-        return _checked(Source(f"the table {name!r}", _pandas(name, data)), {*texts, time_col})
+        return _checked(Source(f"the table {name!r}", _pandas(name, data)), keys)
     place = os.fspath(data)
     if "://" in place:
-        return _read(place, query or name, Path(), texts, time_col)
+        return _from_table(read_table(place, query or name), Path(), texts, time_col)
     path = Path(place).expanduser()
-    if path.suffix.lower() in PARQUET and path.exists() and query is None:
-        return _checked(Source(place, _parquet(path), path.parent), {*texts, time_col})
-    return _read(str(path), query, path.parent, texts, time_col)
+    if query is None and path.is_file() and (frame := _directly(path, keys)) is not None:
+        return _checked(Source(str(path), frame, path.parent), keys)
+    return _from_table(read_table(str(path), query), path.parent, texts, time_col)
+
+
+def _directly(path: Path, keys: Collection[str | None]) -> pd.DataFrame | None:
+    """Return the files for which `read_table` is too slow, and a bare list of ids, which it refuses."""
+    import pandas as pd
+
+    if path.suffix.lower() in PARQUET:
+        return _pandas(path.stem, read_parquet(path))
+    if path.suffix.lower() in EXCEL:
+        return None
+    with (
+        suppress(OSError, UnicodeDecodeError, csv.Error),
+        path.open(encoding="utf-8-sig", newline="") as file,
+    ):
+        rows = filter(None, csv.reader(file, strict=True))
+        name, *others = next(rows, [""])
+        if not others and find_name(filter(None, keys), name):
+            return pd.DataFrame({name: [",".join(row) for row in rows]}, dtype=object)
+    return read_regular(path, lambda names: {find_name(names, key) for key in keys if key})
 
 
 def _checked(source: Source, keys: Collection[str | None]) -> Source:
     """Return the table with its named index as columns, unless it is empty or ambiguous."""
     frame = source.frame
     indexed = [name for name in frame.index.names if name and name in keys and name not in frame.columns]
-    frame = (frame.reset_index(indexed) if indexed else frame).reset_index(drop=True)
-    frame.columns = [str(name) for name in frame.columns]
+    frame = (frame.reset_index(indexed) if indexed else frame).reset_index(drop=True).rename(columns=str)
     if frame.columns.has_duplicates:
         twice = frame.columns[frame.columns.duplicated()][0]
         raise InvalidValueError(f"{source.origin} has two columns {twice!r}; rename one of them")
     if not len(frame):
         raise InvalidValueError(f"{source.origin} has no rows; fill it, or leave it out")
-    return Source(source.origin, frame, source.folder, source.notes)
+    return replace(source, frame=frame)
 
 
 def _pandas(name: str, data: Any) -> pd.DataFrame:
@@ -126,41 +158,28 @@ def _pandas(name: str, data: Any) -> pd.DataFrame:
     return pd.DataFrame(columns | zoned)
 
 
-def _parquet(path: Path) -> pd.DataFrame:
-    """Return a Parquet file column by column: `read_table` would make a Python object of each cell."""
-    import narwhals as nw
-
-    if not find_spec("pyarrow") and not find_spec("polars"):
-        raise InvalidValueError(f"{path} is a Parquet file; to read it: pip install pyarrow")
-    try:
-        found = nw.read_parquet(str(path), backend="pyarrow" if find_spec("pyarrow") else "polars")
-        return _pandas(path.stem, found.to_native())
-    except Exception as error:
-        reason = str(error).partition("\n")[0]
-        raise InvalidValueError(f"{path} cannot be read as Parquet, or is being written: {reason}") from error
-
-
-def _read(
-    place: str, query: str | None, folder: Path, texts: Collection[str | None], time_col: str
-) -> Source:
+def _from_table(table: Table, folder: Path, texts: Collection[str | None], time_col: str) -> Source:
+    """Return a table with its dates as text: `read_table` drops time zones and fractions of a second."""
     import pandas as pd
 
-    table = read_table(place, query)
     kept = {find_name(table.columns, name) for name in texts if name}
-    time = find_name(table.columns, time_col)
-    cells = {
-        name for name, c in table.columns.items() if name in kept or (name == time and c.kind is Kind.TIME)
-    }
-    columns = {name: _cells(c) if name in cells else _typed(c) for name, c in table.columns.items()}
-    notes = table.notes_on(name for name in columns if name not in cells)
-    return Source(table.place, pd.DataFrame(columns), folder, (*table.notes, *notes))
+    if (time := find_name(table.columns, time_col)) and table.columns[time].kind is Kind.TIME:
+        kept.add(time)
+    columns = {name: _cells(c) if name in kept else _typed(c) for name, c in table.columns.items()}
+    notes = table.notes_on(name for name in columns if name == time or name not in kept)
+    doubts = {name: c.doubt for name, c in table.columns.items() if c.doubt and _spells_numbers(c)}
+    return Source(table.place, pd.DataFrame(columns), folder, (*table.notes, *notes), doubts)
+
+
+def _spells_numbers(column: Column) -> bool:
+    return all(cell.lower() in MISSING or is_number(cell) for cell in set(column.cells))
 
 
 def _typed(column: Column) -> pd.Series:
     """Return a column's numbers or times; if they are in doubt, its text, for whoever uses it to judge."""
     import pandas as pd
 
-    if column.kind is Kind.TEXT or column.doubt or any(map(_CODE.fullmatch, set(column.cells))):
+    if column.kind is Kind.TEXT or column.doubt or has_codes(column.cells):
         return _cells(column)
     return pd.Series(column.values)
 

@@ -35,12 +35,9 @@ class Variable:
         if self.cells.codes is None or self.cells.words is None or self.cells.texts is None:
             return self.categorical
         used = np.unique(self.cells.codes[self.rows])
-        words = int(self.cells.words[used].sum())
-        numbers = sum(
-            text[:1].isdigit() or text[:1] in ("-", "+", ".")
-            for text in self.cells.texts[used[~self.cells.words[used]]]
-        )
-        return self.categorical or words >= max(numbers, 1)
+        words = self.cells.words[used]
+        numbers = sum(any(map(str.isdigit, text)) for text in self.cells.texts[used[~words]])
+        return self.categorical or int(words.sum()) >= max(numbers, 1)
 
     def numbers(self) -> Floats:
         """Return the value in each row, NaN for none; InvalidValueError: a cell is no finite number."""
@@ -97,8 +94,8 @@ class Variables:
             notes.append(f"{origin} lacks {listed(lacking)}, which the model takes as unknown")
         if unused := [name for name in self.named if name not in used]:
             notes.append(
-                f"{origin}: left out {listed(unused)}, not among the setting 'variables'. By default these are "
-                "the founder's numbers and categories, without free text and empty columns"
+                f"{origin}: left out {listed(unused)}, not among the setting 'variables'. By default these "
+                "are the founder's numbers and categories, without free text, rare levels and empty columns"
             )
         return notes
 
@@ -118,13 +115,15 @@ def variables_of(table: ModalityTable) -> Variables:
     if names is not None and values is not None:
         return _long(table, names, values)
     others = [n for n in frame.columns if frame[n].dtype.kind in "Mm" or plain(n).startswith(UNNAMED)]
+    cells = {name: read_cells(frame[name], table.doubts.get(name)) for name in frame if name not in others}
     named = {
-        label(name): Variable(label(name), table, slice(None), read_cells(column), column.dtype == "category")
-        for name, column in frame.items()
-        if name not in others
+        label(name): Variable(label(name), table, slice(None), read, frame[name].dtype == "category")
+        for name, read in cells.items()
     }
-    note = f"{table.origin}: left out {listed(others)}, which hold times or have no name"
-    return Variables(table, named, False, (note,) if others else ())
+    notes = [f"{table.origin}, {name!r}: {read.note}" for name, read in cells.items() if read.note]
+    if others:
+        notes.append(f"{table.origin}: left out {listed(others)}; times and unnamed columns are no variables")
+    return Variables(table, named, False, tuple(notes))
 
 
 def _long(table: ModalityTable, name_column: str, value_column: str) -> Variables:
@@ -133,7 +132,8 @@ def _long(table: ModalityTable, name_column: str, value_column: str) -> Variable
     rows = dict(
         zip(names, np.split(order, np.cumsum(np.bincount(codes, minlength=len(names)))[:-1]), strict=True)
     )
-    cells, notes = read_cells(table.frame[value_column]), []
+    cells = read_cells(table.frame[value_column], table.doubts.get(value_column))
+    notes = [f"{table.origin}, {value_column!r}: {cells.note}"] if cells.note else []
     if nameless := len(rows.pop("")):
         notes.append(f"{table.origin}: left out {counted(nameless, 'row')} without {name_column!r}")
     if others := [name for name in table.frame.columns if name not in (name_column, value_column)]:

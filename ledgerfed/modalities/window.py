@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
@@ -46,9 +46,7 @@ class _Window:
 
     @property
     def initial(self) -> Ranges:
-        return Ranges(
-            self.whole.low, np.minimum(self.whole.high, self.whole.low + self.size), self.whole.origins
-        )
+        return replace(self.whole, high=np.minimum(self.whole.high, self.whole.low + self.size))
 
     def std(self, ranges: Ranges) -> Floats:
         squares = np.maximum(ranges.comoment(self.values, self.values), 0.0)
@@ -64,7 +62,8 @@ _STATISTICS: Final[dict[str, Callable[[_Window], Floats]]] = {
     "first": lambda w: w.values[w.whole.low],
     "recent": lambda w: w.recent.mean(w.values),
     "initial": lambda w: w.initial.mean(w.values),
-    "change": lambda w: w.recent.mean(w.values) - Ranges(w.initial.low, w.initial.high).mean(w.values),
+    # Both means by the same arithmetic, so that a short history has changed by exactly 0.
+    "change": lambda w: w.recent.mean(w.values) - replace(w.initial, origins=None).mean(w.values),
     "mean": lambda w: w.whole.mean(w.values),
     "min": lambda w: w.whole.least(w.values),
     "max": lambda w: -w.whole.least(-w.values),
@@ -82,7 +81,7 @@ class WindowStatistics:
     name = "window"
 
     def settle(self, table: ModalityTable, chosen: Settings) -> Settings:
-        """Return all settings; InvalidValueError: one is malformed, or the table has no times or variables."""
+        """Return all settings; InvalidValueError: one is malformed, or the table has no times or values."""
         options = Options(self.name, _SETTINGS, chosen, table)
         _plan(options)
         variables, levels = pin_variables(variables_of(table), options)
