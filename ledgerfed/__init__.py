@@ -3,6 +3,7 @@
     import ledgerfed as lf
 
     fed = lf.simulate(df, h=7)           # every series of a table a member, on this machine
+    fed = lf.simulate_risk(outcomes, modalities={"labs": labs}, member_col="hospital")
     member = lf.open("ledgerfed-node")   # what a member of a real federation gets from its node
 
 `init`, `invite`, `join`, `approve` and `up` found, join and run a node as the commands of those names do.
@@ -44,6 +45,8 @@ _HOME = {
     "NotFoundError": "errors.NotFoundError",
     "Panel": "series.Panel",
     "Ports": "node.Ports",
+    "RiskMember": "runtime.risk_member.RiskMember",
+    "RiskSimulation": "simulation.risk.RiskSimulation",
     "RoundInput": "consensus.RoundInput",
     "Simulation": "simulation.simulated.Simulation",
     "TrustInputs": "audit.TrustInputs",
@@ -57,10 +60,11 @@ _HOME = {
     "join": "runtime.commands.join",
     "load_family": "models.load_family",
     "load_transit": "datasets.load_transit",
-    "open": "runtime.member.open_node",
+    "open": "runtime.risk_member.open_member",
     "open_store": "store.open_store",
     "run_rounds": "node.run_rounds",
     "simulate": "simulation.simulated.simulate",
+    "simulate_risk": "simulation.risk.simulate_risk",
     "split": "series.split",
     "up": "runtime.commands.up",
     "verify_bundle": "audit.verify_bundle",

@@ -14,10 +14,12 @@ from ledgerfed.models import Family, Fitted, load_family
 from ledgerfed.node import NodeAgent, Ports, run_rounds
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
 from ledgerfed.runtime import commands
-from ledgerfed.runtime.member import Member, open_node
+from ledgerfed.runtime.member import Member
 from ledgerfed.runtime.progress import NodeEvent
+from ledgerfed.runtime.risk_member import RiskMember, open_member
 from ledgerfed.series import Panel, split
 from ledgerfed.series.panel import Modality
+from ledgerfed.simulation.risk import RiskSimulation, simulate_risk
 from ledgerfed.simulation.simulated import Simulation, simulate
 from ledgerfed.store import open_store
 
@@ -44,6 +46,8 @@ __all__ = [
     "NotFoundError",
     "Panel",
     "Ports",
+    "RiskMember",
+    "RiskSimulation",
     "RoundInput",
     "Simulation",
     "TrustInputs",
@@ -56,6 +60,7 @@ __all__ = [
     "open_store",
     "run_rounds",
     "simulate",
+    "simulate_risk",
     "split",
     "verify_bundle",
     "write_bundle",
@@ -66,4 +71,4 @@ init = commands.init
 invite = commands.invite
 join = commands.join
 up = commands.up
-open = open_node  # noqa: A001
+open = open_member  # noqa: A001

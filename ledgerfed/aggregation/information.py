@@ -142,6 +142,13 @@ def pool(updates: Iterable[tuple[ExactInformation, int]], prior: int, width: int
     return Pooled(total.columns(0, width), moment, prior)
 
 
+def penalised(pooled: Pooled, ridge: Sequence[int]) -> Pooled:
+    """Return the sum with a Q16 ridge penalty added to each entry of its diagonal."""
+    penalty = Wide.of({PRODUCT_SCALE: np.diag(np.array(ridge, np.int64))})
+    matrix = weighted_sum(((pooled.matrix, 1), (penalty, 1)), 0, (len(ridge), len(ridge)))
+    return Pooled(matrix, pooled.moment, pooled.prior)
+
+
 def solve(pooled: Pooled, theta_scale: int) -> FixedVector:
     """Return the coefficients of pooled information, exactly solved and rounded half to even.
 

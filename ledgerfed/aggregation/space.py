@@ -50,7 +50,11 @@ PROBE: Final = Space(
     predictions.least_distances,
     lambda updates, _caps, _prior, base: predictions.gram_about(updates, base),
 )
-SPACES: Final[Mapping[str, Space]] = {Exchange.INFORMATION: COEFFICIENTS, Exchange.PREDICTIONS: PROBE}
+SPACES: Final[Mapping[str, Space]] = {
+    Exchange.INFORMATION: COEFFICIENTS,
+    Exchange.PREDICTIONS: PROBE,
+    Exchange.NEWTON: COEFFICIENTS,
+}
 
 
 def expand(update: AnyUpdate) -> Contribution:

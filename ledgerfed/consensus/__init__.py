@@ -2,7 +2,8 @@
 
 from ledgerfed.consensus.authenticate import authenticate
 from ledgerfed.consensus.decide import decide
-from ledgerfed.consensus.gates import PastUpdate, RoundInput, pass_gates
+from ledgerfed.consensus.gates import pass_gates
+from ledgerfed.consensus.round_input import PastUpdate, RoundInput
 from ledgerfed.released import keep_released
 
 __all__ = ["PastUpdate", "RoundInput", "authenticate", "decide", "pass_gates"]

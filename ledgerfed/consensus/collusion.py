@@ -20,7 +20,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations
 from math import comb
 
-from ledgerfed.consensus.gates import RoundInput, order_key
+from ledgerfed.consensus.round_input import RoundInput, order_key
 from ledgerfed.protocol.manifest import Conduct
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, lower_median
 
@@ -48,11 +48,14 @@ def has_revealed(given: RoundInput, index: int) -> bool:
     return any(reveal.index == index for reveal in given.evidence.reveals)
 
 
-def suspects(given: RoundInput) -> Mapping[int, Conduct]:
-    """Return the validators whose scores do not count because of their conduct, at most f of them."""
+def suspects(given: RoundInput, *, private: bool = True) -> Mapping[int, Conduct]:
+    """Return the validators whose scores do not count because of their conduct, at most f of them.
+
+    Unless scores come from `private` rows, honest validators agree, and agreement is no collusion.
+    """
     most = given.config.faults
     telling = tuple(said for index in range(len(given.reputations)) if (said := _telling(given, index)))
-    colluders = _colluders(given, telling)
+    colluders = _colluders(given, telling) if private else frozenset()
     if len(colluders) > most:
         colluders = frozenset()
     apart = _apart(given, [{j: s for j, s in said.items() if j not in colluders} for said in telling])

@@ -16,7 +16,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import lru_cache
 
-from ledgerfed.consensus.gates import COPY_OF, PastUpdate, decoded
+from ledgerfed.consensus.gates import COPY_OF, decoded
+from ledgerfed.consensus.round_input import PastUpdate
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence

@@ -34,6 +34,7 @@ _PENALTY: Mapping[Reason, int] = dict.fromkeys(Reason, HARD) | {
     Reason.OUTLIER: STATISTICAL,
     Reason.UNSCORED: STATISTICAL,
     Reason.LOW_SCORE: STATISTICAL,
+    Reason.CONTRADICTS: STATISTICAL,
 }
 """The bad evidence for each refusal."""
 

@@ -25,7 +25,7 @@ from dataclasses import dataclass
 
 from ledgerfed.consensus import reputation as rule
 from ledgerfed.consensus.collusion import has_revealed, scores_of, suspects
-from ledgerfed.consensus.gates import RoundInput
+from ledgerfed.consensus.round_input import RoundInput
 from ledgerfed.protocol.manifest import MAX_VOICE, Conduct, Scorer, Verdict
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, lower_median
@@ -57,9 +57,9 @@ def scorer_weight(reputation: Reputation) -> int:
     return MAX_VOICE if value >= COUNTS_TWICE else int(value >= COUNTS_ONCE)
 
 
-def weigh_scorers(given: RoundInput) -> ScorerWeights:
-    """Return the weights of the round's scorers."""
-    found = suspects(given)
+def weigh_scorers(given: RoundInput, *, private: bool = True) -> ScorerWeights:
+    """Return the weights of the round's scorers; `private`: scores come from each one's own rows."""
+    found = suspects(given, private=private)
     silenced = given.faulted | found.keys()
     return ScorerWeights(
         {

@@ -1,6 +1,6 @@
 """Computes the factors of an update's weight: caps, distance from the robust centre, influence.
 
-`decide.py` multiplies them with the share that `regret.py` leaves. Rules:
+`forecast.py` multiplies them with the share that `regret.py` leaves. Rules:
 - each update votes on the centre and on the medians with its author's influence: newcomers have none, and
   gain it over several rounds (threats N13, N14; docs/adr/0019). Under rules 1 all who have any vote alike;
 - if fewer than `min_updates` updates have influence, all get at least LEAST: an aborted round changes no
@@ -21,7 +21,9 @@ from ledgerfed.aggregation.information import ratio_cap
 from ledgerfed.aggregation.rules.weighing import weigh
 from ledgerfed.aggregation.whitened import damping, robust_centre
 from ledgerfed.consensus import reputation
-from ledgerfed.consensus.gates import Candidate, RoundInput, information_of, order_key
+from ledgerfed.consensus.round_input import Candidate, RoundInput, information_of, order_key
+from ledgerfed.errors import RoundAbortedError
+from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.score import ONE, weighted_median
 
 LEAST = ONE // 4
@@ -59,7 +61,7 @@ def standings(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int,
     if not survivors:
         return {}
     ordered = sorted(survivors, key=lambda c: order_key(given.evidence.opened_at, c.index))
-    influence = _influences(given, ordered)
+    influence = influences(given, ordered)
     votes = _votes(given, influence)
     voters = [c for c in ordered if votes[c.index]]
     heard = [votes[c.index] for c in voters]
@@ -109,7 +111,33 @@ def information_caps(given: RoundInput, survivors: Sequence[Candidate]) -> Mappi
     if not survivors:
         return {}
     traces = {c.index: information_of(c).trace for c in survivors}
-    return _ratio_caps(traces, given.config.gates.trace_cap, _votes(given, _influences(given, survivors)))
+    return _ratio_caps(traces, given.config.gates.trace_cap, _votes(given, influences(given, survivors)))
+
+
+def earned_by_samples(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, int]:
+    """Return per index the Q16 product of its author's influence and the cap on its claimed samples."""
+    if not survivors:
+        return {}
+    influence = influences(given, survivors)
+    numbers = {c.index: information_of(c).update.n_samples for c in survivors}
+    caps = _ratio_caps(numbers, given.config.gates.sample_cap, influence)
+    return {index: cap * influence[index] >> 16 for index, cap in caps.items()}
+
+
+def require_enough(given: RoundInput, votes: int) -> None:
+    """Raise RoundAbortedError if so many admitted updates with influence are too few."""
+    if votes < given.config.min_updates:
+        raise RoundAbortedError(
+            f"{votes} updates are good enough to count, {given.config.min_updates} are needed; "
+            "the round aborts"
+        )
+
+
+def require_weight(verdicts: tuple[Verdict, ...]) -> tuple[Verdict, ...]:
+    """Return the verdicts; RoundAbortedError: none has any weight."""
+    if not any(v.weight for v in verdicts):
+        raise RoundAbortedError("no verified update keeps any weight; the round aborts")
+    return verdicts
 
 
 def _caps(given: RoundInput, ordered: Sequence[Candidate], influence: Mapping[int, int]) -> Mapping[int, int]:
@@ -126,7 +154,8 @@ def _ratio_caps(claimed: Mapping[int, int], cap: int, influence: Mapping[int, in
     return {index: ratio_cap(value, cap, usual) for index, value in claimed.items()}
 
 
-def _influences(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, int]:
+def influences(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, int]:
+    """Return per index the Q16 influence of its author."""
     earned = {c.index: reputation.influence(given.reputations[c.index], given.rules) for c in survivors}
     if sum(value > 0 for value in earned.values()) >= given.config.min_updates:
         return earned

@@ -6,7 +6,8 @@ from dataclasses import dataclass
 
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.leaf import Opening
-from ledgerfed.protocol.payload import Update, encode_update, update_hash
+from ledgerfed.protocol.payload import Update, update_hash
+from ledgerfed.protocol.update import write_payload
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +27,7 @@ def make_leaf(
         federation,
         round_number,
         index,
-        encode_update(update),
+        write_payload(update),
         salt,
         base_model=update.base_model,
         n_samples=update.n_samples,

@@ -23,6 +23,7 @@ from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH
 from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.protocol.predictions import PREDICTIONS
 from ledgerfed.protocol.reputation import Reputation
+from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import Exchange
@@ -32,6 +33,7 @@ from ledgerfed.protocol.versions import (
     RULES_1,
     RULES_2,
     RULES_3,
+    RULES_4,
     Contract,
     Format,
     rules_of,
@@ -141,7 +143,8 @@ class FederationConfig(Document):
     number of series that a member's updates are summed over (ADR 29). `anchors` is the second chain to which
     certificates are written, None without one (ADR 46). With an `exchange` of predictions, `basis` is the
     document of the probe and `width` the number of predictions; such rounds are replayed, but today's nodes
-    send none. `predecessor` is the federation whose model and reputations this one begins with.
+    send none. With Newton steps, the task is risk prediction and `basis` is a `RiskBasis`. `predecessor` is
+    the federation whose model and reputations this one begins with.
     """
 
     CONSTANTS: ClassVar = {"protocol": PROTOCOL}
@@ -196,8 +199,15 @@ class FederationConfig(Document):
     @property
     def least_rules(self) -> int:
         """The first version of the rules, after the first release's, that allows this configuration."""
+        if self.exchange is Exchange.NEWTON:
+            return RULES_4.version
         usual = self.aggregation.is_default and self.exchange is EXCHANGE and self.predecessor is None
         return (RULES_2 if usual else RULES_3).version
+
+    @property
+    def risk(self) -> RiskBasis | None:
+        """The basis of a risk federation; None if the members forecast."""
+        return read_risk_basis(self.basis) if self.exchange is Exchange.NEWTON else None
 
     @property
     def schema(self) -> bytes:
@@ -217,7 +227,7 @@ class FederationConfig(Document):
     @property
     def model_kind(self) -> int:
         """The kind of the federation's models."""
-        return INFORMATION if self.exchange is Exchange.INFORMATION else PREDICTIONS
+        return PREDICTIONS if self.exchange is Exchange.PREDICTIONS else INFORMATION
 
     @property
     def min_samples(self) -> int:
@@ -277,7 +287,7 @@ class FederationConfig(Document):
     def document(self) -> dict[str, Any]:
         """Return the JSON object; fields with the values of `_USUAL` are left out."""
         found = Document.document(self) | {"basis": parse_canonical(self.basis), "prior": str(self.prior)}
-        if self.predecessor is not None:
+        if self.predecessor is not None or self.exchange is Exchange.NEWTON:
             found["rules"] = self.least_rules
         return {name: value for name, value in found.items() if name not in _USUAL or value != _USUAL[name]}
 
@@ -291,9 +301,11 @@ class FederationConfig(Document):
         """
         named = document if isinstance(document, dict) else {}
         require_known_protocol(named, "the configuration")
-        if named.get("predecessor") is not None:
-            if named.get("rules") != RULES_3.version:
-                raise InvalidValueError(f"a configuration with a predecessor names rules {RULES_3.version}")
+        of_risk = named.get("exchange") == Exchange.NEWTON
+        if of_risk or named.get("predecessor") is not None:
+            what, rules = ("Newton steps", RULES_4) if of_risk else ("a predecessor", RULES_3)
+            if named.get("rules") != rules.version:
+                raise InvalidValueError(f"a configuration with {what} names rules {rules.version}")
             document = {name: value for name, value in named.items() if name != "rules"}
         for name, usual in _USUAL.items():
             if name in named and named[name] == usual:
@@ -322,10 +334,14 @@ def _read_prior(text: object) -> int:
 
 @lru_cache(maxsize=64)
 def _shape_of(basis: bytes, width: int, exchange: Exchange) -> tuple[tuple[int, ...], int]:
-    """Return the lags and the number of columns; predictions are no autoregression, and have no lags."""
+    """Return the lags and the number of columns; only an autoregression has lags."""
     if exchange is Exchange.INFORMATION:
         return _lags_of(basis, width), width
-    return (), _probe_columns(basis, width)
+    if exchange is Exchange.PREDICTIONS:
+        return (), _probe_columns(basis, width)
+    if (columns := read_risk_basis(basis).width) != width:
+        raise InvalidValueError(f"the basis has {columns} columns, the width says {width}")
+    return (), width
 
 
 def _probe_columns(probe: bytes, width: int) -> int:

@@ -17,6 +17,7 @@ from ledgerfed.protocol.document import Document, Record, field_names
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import MAX_NUMBER, Hash, MemberIndex, RoundNumber, require_range
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.reputation import Reputation, reputation_tree, result_hash
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
@@ -40,6 +41,7 @@ class Reason(StrEnum):
     WRONG_SCHEMA = "V4:wrong-schema"
     WRONG_BASE = "V4:wrong-base"
     TOO_FEW_SAMPLES = "V5:too-few-samples"
+    TOO_FEW_EVENTS = "V5:too-few-events"
     INCONSISTENT_NOISE = "V5:inconsistent-noise"
     INCONSISTENT_INFORMATION = "V5:inconsistent-information"
     OUT_OF_RANGE = "V5:out-of-range"
@@ -49,6 +51,7 @@ class Reason(StrEnum):
     OUTLIER = "V7:outlier"
     UNSCORED = "V8:too-few-scores"
     LOW_SCORE = "V8:low-score"
+    CONTRADICTS = "V8:contradicts"
 
     @property
     def words(self) -> str:
@@ -76,6 +79,8 @@ _IN_WORDS = {
     Reason.OUTLIER: "sent a model that is far from everybody else's",
     Reason.UNSCORED: "was scored by too few members",
     Reason.LOW_SCORE: "sent a model that makes the others' forecasts worse",
+    Reason.TOO_FEW_EVENTS: "has too few events or non-events behind its update",
+    Reason.CONTRADICTS: "sent an update that contradicts the other members' outcomes",
 }
 
 
@@ -180,7 +185,7 @@ class Outcome:
 
     `stabilised` is the Q16 factor by which the roots of the model's autoregression were contracted, None if
     they lay inside the bound. `aggregation` is the robust rule with its number of tolerated hostile updates;
-    `scorers` judges each committee member, by ascending index.
+    `scorers` judges each committee member, by ascending index. `fit` is None unless the task is risk.
     """
 
     federation: Federation
@@ -195,6 +200,7 @@ class Outcome:
     stabilised: int | None = None
     aggregation: Aggregation = Aggregation()
     scorers: tuple[Scorer, ...] = ()
+    fit: Fit | None = None
 
     @property
     def reputation_root(self) -> bytes:
@@ -225,6 +231,7 @@ class Manifest(Document):
     stabilised: Annotated[int, 0, ONE - 1] | None = None
     aggregation: Aggregation = Aggregation()
     scorers: tuple[Scorer, ...] = ()
+    fit: Fit | None = None
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
@@ -232,6 +239,16 @@ class Manifest(Document):
             raise InvalidValueError("a manifest has one verdict per registry index, in order")
         if any(a.index >= b.index for a, b in pairwise(self.scorers)):
             raise InvalidValueError("the scorers of a manifest ascend")
+
+    def document(self) -> Any:
+        """Return the JSON object; it has the key `fit` only if there is one."""
+        return {key: value for key, value in Document.document(self).items() if key != "fit" or self.fit}
+
+    @classmethod
+    def from_document(cls, document: object) -> Manifest:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        has_fit = isinstance(document, dict) and document.get("fit") is not None
+        return cls.completed(document) if has_fit else cls.completed(document, fit=None)
 
 
 def certified_transcript(outcome: Outcome, scored_at: bytes) -> bytes:

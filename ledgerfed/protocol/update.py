@@ -5,17 +5,24 @@ from __future__ import annotations
 from enum import StrEnum
 
 from ledgerfed.protocol.leaf import Opening
-from ledgerfed.protocol.payload import Update, decode_update
+from ledgerfed.protocol.newton import NewtonUpdate, decode_newton, encode_newton
+from ledgerfed.protocol.payload import Update, decode_update, encode_update
 from ledgerfed.protocol.predictions import PredictionsUpdate, decode_predictions
 
 AnyUpdate = Update | PredictionsUpdate
 
 
 class Exchange(StrEnum):
-    """What nodes exchange: information on a shared basis, or predictions on a shared probe."""
+    """What nodes exchange: information on a shared basis, predictions on a shared probe, or Newton steps."""
 
     INFORMATION = "information"
     PREDICTIONS = "predictions"
+    NEWTON = "newton"
+
+
+def write_payload(update: Update) -> bytes:
+    """Return the payload of an update of either task."""
+    return encode_newton(update) if isinstance(update, NewtonUpdate) else encode_update(update)
 
 
 def read_payload(payload: bytes, opening: Opening, exchange: Exchange) -> AnyUpdate:
@@ -26,4 +33,6 @@ def read_payload(payload: bytes, opening: Opening, exchange: Exchange) -> AnyUpd
     """
     if exchange is Exchange.INFORMATION:
         return decode_update(payload, opening)
+    if exchange is Exchange.NEWTON:
+        return decode_newton(payload, opening)
     return decode_predictions(payload, opening)

@@ -60,7 +60,7 @@ class Format:
         return self.require(int(found[1]), source)
 
 
-RULES: Final = Format("rules", 3)
+RULES: Final = Format("rules", 4)
 CONTRACT: Final = Format("contract", 2)
 BUNDLE: Final = Format("audit bundle", 2)
 DIRECTORY: Final = Format("directory", 3)
@@ -95,6 +95,8 @@ RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
 RULES_2: Final = Rules(2, influence_grows=True, voids_scores=True)
 RULES_3: Final = Rules(3, influence_grows=True, voids_scores=True)
 """Rules 2 for configurations that these do not allow (`FederationConfig.least_rules`)."""
+RULES_4: Final = Rules(4, influence_grows=True, voids_scores=True)
+"""Rules 3 with the risk task."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,4 +132,4 @@ def rules_of(config: Configured, contract: Contract = NEWEST_CONTRACT) -> Rules:
     """Return the rules that decide a round under this configuration on this contract."""
     if contract.rules == RULES_1:  # they allow every aggregation rule and both kinds of update
         return RULES_1
-    return {RULES_2.version: RULES_2, RULES_3.version: RULES_3}[config.least_rules]
+    return {rules.version: rules for rules in (RULES_2, RULES_3, RULES_4)}[config.least_rules]

@@ -6,58 +6,53 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 
 from ledgerfed.consensus import PastUpdate, RoundInput, decide
 from ledgerfed.consensus.history import authors_of_copies, past_updates
-from ledgerfed.errors import RoundAbortedError
+from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
 from ledgerfed.protocol.commitment import Commitment, make_leaf
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, word
-from ledgerfed.protocol.manifest import Outcome
+from ledgerfed.protocol.manifest import Manifest, Outcome
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
+from ledgerfed.training.forecast_task import ForecastTask
 from ledgerfed.training.local import LocalModel, PreparedSeries
-from ledgerfed.training.scoring import give_verdicts
-from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update, training_contexts
+from ledgerfed.training.task import RoundStart, Task
+from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update
 
 NOWHERE = Federation(1, b"\x01" * 20)
 _UNSIGNED = bytes(SIGNATURE_BYTES)
 
 
-class DryRun:
-    """A federation in which all members take part in every round, and `makers` make some updates, by index.
+class TaskRun:
+    """A federation whose members, by index, take part in every round in which their task makes an update.
 
-    `models` and `reputations` are those after the last round, the genesis model first. Studies of attacks
-    override what hostile nodes do otherwise.
+    `models` are the certified ones, the genesis model first; `last` is the newest certified manifest, and
+    `reputations` are those after it.
     """
 
-    def __init__(
-        self,
-        config: FederationConfig,
-        series: Sequence[PreparedSeries],
-        locals_: Sequence[LocalModel],
-        makers: Mapping[int, UpdateMaker],
-    ) -> None:
-        self.config, self.series, self.locals_, self.makers = config, series, locals_, makers
+    def __init__(self, config: FederationConfig, tasks: Sequence[Task]) -> None:
+        self.config, self.tasks = config, tasks
         self.round = 0
         self.models = [config.genesis_model()]
-        self.reputations = (config.genesis_reputation,) * len(series)
+        self.last: Manifest | None = None
+        self.reputations = (config.genesis_reputation,) * len(tasks)
         self._decided: list[tuple[FederationConfig, RoundEvidence]] = []
         self._payloads: dict[bytes, bytes] = {}
         self._copies: dict[int, Mapping[int, int]] = {}
-        self._drifting = False
 
     def play(self) -> Outcome | RoundAbortedError:
         """Return the outcome of the next round, or its error; an aborted round changes nothing."""
         self.round += 1
         history = past_updates(self.config, self._decided, self._payloads, self.round, self._copies)
-        updates = self.updates([self.context(i, history, self.models[-1]) for i in range(len(self.series))])
-        made = [make_leaf(NOWHERE, self.round, i, u, self.salt(i)) for i, u in enumerate(updates)]
+        made = [make_leaf(NOWHERE, self.round, i, u, self.salt(i)) for i, u in self.sent(history).items()]
         payloads = {c.opening.update_hash: c.payload for c in made}
         self._payloads |= payloads
         earlier = tuple(model.hash() for model in reversed(self.models[:-1]))
@@ -79,20 +74,20 @@ class DryRun:
         self.reputations = outcome.reputations
         self._decided.append((self.config, given.evidence))
         self._copies[self.round] = authors_of_copies(outcome.verdicts)
-        self._drifting = outcome.drift.declared
+        self.last = outcome.manifest()
         return outcome
 
-    def context(self, index: int, history: tuple[PastUpdate, ...], base: GlobalModel) -> TrainingContext:
-        """Return what a member makes its update from."""
-        fits, share = [(self.series[index], self.locals_[index])], self.config.gates.drift_share
-        (context,) = training_contexts(
-            fits, base, self.round, index, history, drift_share=share, declared=self._drifting
-        )
-        return context
+    def sent(self, history: tuple[PastUpdate, ...]) -> Mapping[int, Update]:
+        """Return the round's updates by index; a member whose task has none sits the round out."""
+        updates = {}
+        for index, task in enumerate(self.tasks):
+            with suppress(FitError, InvalidValueError):  # the manifest shows it as absent
+                updates[index] = task.update(self.start(index, history, self.models[-1]))
+        return updates
 
-    def updates(self, contexts: Sequence[TrainingContext]) -> list[Update]:
-        """Return every member's update."""
-        return [self.makers.get(context.index, honest_update)(context) for context in contexts]
+    def start(self, index: int, history: tuple[PastUpdate, ...], base: GlobalModel) -> RoundStart:
+        """Return what a member knows when this round opens."""
+        return RoundStart(self.config, self.round, index, base, history, self.last)
 
     def evidence(self, made: Sequence[Commitment]) -> RoundEvidence:
         """Return the evidence of the round before anybody has scored."""
@@ -102,7 +97,7 @@ class DryRun:
 
     def reveals(self, given: RoundInput) -> tuple[ScoreVector, ...]:
         """Return the committee's scores."""
-        held = frozenset(range(len(self.series)))
+        held = frozenset(opening.index for opening in given.evidence.openings)
         return tuple(
             ScoreVector(self.round, index, self.scores(index, given, held), self.salt(index))
             for index in self.config.committee
@@ -110,7 +105,7 @@ class DryRun:
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         """Return the scores that a validator measures of the updates that it holds."""
-        return give_verdicts((self.series[index],), index, given, held)
+        return self.tasks[index].scores(index, given, held)
 
     def salt(self, index: int) -> bytes:
         """Return a member's salt in this round."""
@@ -124,3 +119,34 @@ class DryRun:
             for index in self.config.committee
         )
         return replace(evidence, commitments=commitments, reveals=reveals)
+
+
+class DryRun(TaskRun):
+    """A run of the forecast task with one series a member; `makers` make some updates, by index.
+
+    Studies of attacks override what hostile nodes do otherwise.
+    """
+
+    def __init__(
+        self,
+        config: FederationConfig,
+        series: Sequence[PreparedSeries],
+        locals_: Sequence[LocalModel],
+        makers: Mapping[int, UpdateMaker],
+    ) -> None:
+        self.series, self.locals_, self.makers = series, locals_, makers
+        self._members = [ForecastTask([fit]) for fit in zip(series, locals_, strict=True)]
+        super().__init__(config, self._members)
+
+    def sent(self, history: tuple[PastUpdate, ...]) -> Mapping[int, Update]:
+        """Return every member's update by index."""
+        contexts = [self.context(index, history, self.models[-1]) for index in range(len(self.series))]
+        return dict(enumerate(self.updates(contexts)))
+
+    def context(self, index: int, history: tuple[PastUpdate, ...], base: GlobalModel) -> TrainingContext:
+        """Return what a member makes its update from."""
+        return self._members[index].contexts(self.start(index, history, base))[0]
+
+    def updates(self, contexts: Sequence[TrainingContext]) -> list[Update]:
+        """Return every member's update."""
+        return [self.makers.get(context.index, honest_update)(context) for context in contexts]

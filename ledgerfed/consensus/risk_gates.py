@@ -1,0 +1,105 @@
+"""The gates V5 and V6 of the risk task. They refuse only what no real rows can give.
+
+Rules, for n cases, each of them a row in at most K intervals, and columns that are cut at L:
+- V5 the update declares at least `min_events` events and as many non-events, which sum to n, and votes on the
+  penalty of every group;
+- V5 a row's weight p(1 - p) is at most 1/4, so the information is at most nK/4 about an intercept and nKL^2/4
+  about any other column; no component of the gradient exceeds 2nKL;
+- V6 an update is a copy if its R points in the direction of another member's and its z lies within
+  `twin_distance` per coefficient, where members with rows of their own differ by about 2. An update near the
+  base model is none: at convergence all are.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from ledgerfed.aggregation.information import PRODUCT_SCALE, ExactInformation, aligned
+from ledgerfed.aggregation.space import Contribution
+from ledgerfed.consensus.copies import Copied, Shown, find_copies
+from ledgerfed.consensus.round_input import Candidate, RoundInput, measured
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.configuration import FederationConfig, Gates
+from ledgerfed.protocol.fixedpoint import FixedVector
+from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import NewtonUpdate, Summary
+from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
+from ledgerfed.protocol.score import ONE
+
+UNCUT: Final = 1 << 12
+"""L where the basis cuts no column."""
+SLACK: Final = ONE // 16
+"""By how much the information may exceed its bound, since R is rounded."""
+
+
+def step_of(candidate: Candidate) -> tuple[ExactInformation, Summary]:
+    """Return the information and the summary of a Newton step; InvalidValueError: the update is none."""
+    information = candidate.information
+    if not isinstance(information, ExactInformation) or not isinstance(information.update, NewtonUpdate):
+        raise InvalidValueError(f"update {candidate.index} is no Newton step")
+    return information, information.update.summary
+
+
+def check_values(config: FederationConfig, base: GlobalModel, candidate: Candidate) -> Candidate:
+    """Return the candidate with its measures, and with the reason if its own values fail V5."""
+    basis, (information, summary) = read_risk_basis(config.basis), step_of(candidate)
+    cases = information.update.n_samples
+    counts = {"events": summary.events, "samples": cases}
+    if min(summary.events, summary.non_events) < basis.min_events:
+        return replace(candidate, reason=Reason.TOO_FEW_EVENTS, measures=measured(counts))
+    if summary.events + summary.non_events != cases or not _fits(summary, basis):
+        return replace(candidate, reason=Reason.INCONSISTENT_INFORMATION, measures=measured(counts))
+    claimed, gradient = _claimed(information, basis), _gradient(information, basis, base.theta)
+    found = replace(candidate, measures=measured(counts | {"gradient": gradient, "information": claimed}))
+    if claimed > ONE + SLACK:
+        return replace(found, reason=Reason.INCONSISTENT_INFORMATION)
+    return replace(found, reason=Reason.OUT_OF_RANGE) if gradient > ONE else found
+
+
+def copies(
+    given: RoundInput, before: Sequence[Shown], now: Sequence[Shown], rank: Callable[[int], Any]
+) -> Mapping[int, Copied]:
+    """Return the members that show another's step, as `find_copies` does."""
+
+    def alike(ours: Sequence[Contribution], theirs: Sequence[Contribution]) -> list[list[int]]:
+        gates = given.config.gates
+        return [
+            [place for place, other in enumerate(theirs) if _are_twins(gates, one, other)] for one in ours
+        ]
+
+    return find_copies(before, now, alike, rank)
+
+
+def _fits(summary: Summary, basis: RiskBasis) -> bool:
+    return len(summary.ridge) == basis.groups and all(m < len(basis.encodings) for m in summary.absent)
+
+
+def _claimed(information: ExactInformation, basis: RiskBasis) -> int:
+    """Return the largest claimed information about a column as a share of its bound, Q16."""
+    rows, features = information.update.n_samples * basis.intervals, len(basis.columns)
+    diagonal, limit = information.products.diagonal(), basis.limit or UNCUT
+    largest = max(max(diagonal[:features]) // (limit * limit), *diagonal[features:])
+    return 4 * largest // (rows << PRODUCT_SCALE - 16)
+
+
+def _gradient(information: ExactInformation, basis: RiskBasis, theta: FixedVector) -> int:
+    """Return the largest component of R'(z - R theta) as a share of its bound, Q16."""
+    gradient = information.products.times([*(-value for value in theta.values), 1 << theta.scale])
+    bound = 2 * information.update.n_samples * basis.intervals * (basis.limit or UNCUT)
+    return max(map(abs, gradient)) // (bound << PRODUCT_SCALE + theta.scale - 16)
+
+
+def _are_twins(gates: Gates, one: Contribution, other: Contribution) -> bool:
+    if one is other:
+        return True
+    if not isinstance(one, ExactInformation) or not isinstance(other, ExactInformation):
+        return False
+    left = gates.twin_distance * one.width << PRODUCT_SCALE - 16
+    for ours, theirs in zip(one.z, other.z, strict=True):
+        left -= (ours - theirs) ** 2
+        if left < 0:
+            return False
+    return aligned(one, other, gates.copy_alignment_bits)

@@ -1,0 +1,88 @@
+"""Odds ratios of a certified risk model, with Wald confidence intervals from its precision."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import exp, sqrt
+from statistics import NormalDist
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.protocol.score import ONE
+from ledgerfed.series.arrays import Floats
+
+SWITCHED_OFF: Final = 1e7
+"""The penalty of a group of columns that held-out members do not support."""
+MEAN_DEVIATION: Final = 0.8
+"""What is subtracted from the size of a deviation, so that a missing value, 0, stands for a usual one."""
+_LARGEST_EXPONENT: Final = 700.0
+
+
+@dataclass(frozen=True, slots=True)
+class OddsRatio:
+    """One term of a risk model; an intercept has no `modality`.
+
+    `coefficient` and `std_error` are log odds for one unit of the feature as members record it, or of its
+    logarithm. `odds_ratio` and its interval from `lower` to `upper` are for a change by `per` such units:
+    the shared scale, or 1 for a flag. The interval is widened by the fit's design effect.
+    """
+
+    modality: str
+    feature: str
+    coefficient: float
+    std_error: float
+    per: float
+    odds_ratio: float
+    lower: float
+    upper: float
+
+
+def normal_quantile(level: float) -> float:
+    """Return the half width of a two-sided interval in standard errors; InvalidValueError: no percentage."""
+    if isinstance(level, bool) or not isinstance(level, int | float) or not 1 <= level < 100:
+        raise InvalidValueError(f"a level is a percentage such as 95, got {level!r}")
+    return NormalDist().inv_cdf(0.5 + level / 200)
+
+
+def odds_ratios(basis: RiskBasis, model: GlobalModel, fit: Fit, level: float = 95) -> list[OddsRatio]:
+    """Return the model's terms in the order of its columns, without those that are switched off.
+
+    The last is the intercept: the log odds where every feature, or its logarithm, is zero. Under a ridge,
+    estimates are shrunk, and an interval is that of the Gaussian posterior.
+    """
+    width = normal_quantile(level) * sqrt(fit.design_effect / ONE)
+    theta, upper = np.ldexp(model.theta.values, -model.theta.scale), np.zeros((model.width, model.width))
+    upper[np.triu_indices(model.width)] = np.ldexp(model.precision.values, -model.precision.scale)
+    natural = _to_natural_units(basis)
+    variances = np.einsum("ij,ji->i", natural, np.linalg.solve(upper + np.triu(upper, 1).T, natural.T))
+    named = [(c.modality, c.label, _per(c), fit.ridge[c.group] < SWITCHED_OFF * ONE) for c in basis.columns]
+    named += [("", f"interval {k}", 1.0, True) for k in range(2, basis.intervals + 1)]
+    terms = zip([*named, ("", "intercept", 1.0, True)], natural @ theta, np.sqrt(abs(variances)), strict=True)
+    return [
+        OddsRatio(modality, label, float(b), float(se), per, *_ratios(per * b, per * width * se))
+        for (modality, label, per, is_used), b, se in terms
+        if is_used
+    ]
+
+
+def _per(column: Column) -> float:
+    return 1.0 if column.flag else float(column.scale)
+
+
+def _ratios(log_odds: float, half_width: float) -> tuple[float, ...]:
+    return tuple(exp(min(log_odds + side * half_width, _LARGEST_EXPONENT)) for side in (0, -1, 1))
+
+
+def _to_natural_units(basis: RiskBasis) -> Floats:
+    """Return the matrix [d, d] that turns coefficients in shared units into those of recorded values."""
+    matrix = np.eye(basis.width)
+    for j, column in enumerate(basis.columns):
+        scale = float(column.scale)
+        matrix[j, j] = 1 / scale
+        matrix[-1, j] = -float(column.centre) / scale if column.shape is Shape.LINEAR else -MEAN_DEVIATION
+    return matrix

@@ -1,0 +1,63 @@
+"""The default configuration of a new risk federation."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from ledgerfed.membership.defaults import (
+    EARNED,
+    GATES,
+    MAX_COMMITTEE,
+    PRECISION_SCALE,
+    THETA_SCALE,
+    WINDOWS,
+    fewest_updates,
+    hostile_bound,
+)
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.payload import BITS_MAX, payload_size
+from ledgerfed.protocol.reputation import Reputation
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.rule import Aggregation
+from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.update import Exchange
+
+RISK_GATES: Final = replace(
+    GATES, stale_rounds=0, copy_memory=1, twin_distance=ONE >> 12, score_floor=-ONE // 2
+)
+"""A Newton step belongs to its base model. Of `Gates`, the task also reads `max_payload_bytes`,
+`copy_alignment_bits` and `sample_cap`."""
+PRIOR: Final = 1 << 6
+"""Precision of the zero model at PRECISION_SCALE, 1/1024: it only keeps the sum invertible."""
+SUMMARY_BYTES: Final = 1 << 12
+NO_CAP: Final = 1 << 40
+
+
+def risk_configuration(name: str, basis: RiskBasis, members: int) -> FederationConfig:
+    """Return the configuration of a new risk federation with so many members.
+
+    Without a ridge, every case counts fully, as it does in the maximum likelihood estimate on pooled rows.
+    """
+    committee = min(members, MAX_COMMITTEE)
+    gates = replace(
+        RISK_GATES,
+        max_payload_bytes=SUMMARY_BYTES + payload_size(basis.width, BITS_MAX),
+        sample_cap=RISK_GATES.sample_cap if basis.is_penalised else NO_CAP,
+    )
+    return FederationConfig(
+        name=name,
+        basis=basis.to_bytes(),
+        width=basis.width,
+        depth=max(1, (members - 1).bit_length()),
+        committee=tuple(range(committee)),
+        min_updates=fewest_updates(committee),
+        windows=WINDOWS,
+        gates=gates,
+        genesis_reputation=Reputation(EARNED, EARNED),
+        prior=PRIOR,
+        theta_scale=THETA_SCALE,
+        precision_scale=PRECISION_SCALE,
+        aggregation=Aggregation(hostile=hostile_bound(committee)),
+        exchange=Exchange.NEWTON,
+    )

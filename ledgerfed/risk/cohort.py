@@ -1,0 +1,95 @@
+"""A member's cases with their outcomes, in shared units: all that it trains and validates on."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Final
+
+import numpy as np
+import numpy.typing as npt
+
+from ledgerfed.modalities.encoder import Cases, Encoded, Flags, Work
+from ledgerfed.modalities.outcomes import Outcomes
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.checks import Variable, in_other_units, leaks, without
+from ledgerfed.risk.data import RiskData, encode_all, labelled, notes_of, read_tables
+from ledgerfed.risk.likelihood import RiskRows
+from ledgerfed.risk.units import Design, design_of
+from ledgerfed.series.arrays import Floats
+
+FOLDS: Final = 5
+_NO_WORK: Final = Work()
+
+
+@dataclass(frozen=True, eq=False)
+class Cohort:
+    """Cases with their `design`, outcome `y` [n], and the share of the horizon that each was `followed`.
+
+    `left_out` are the variables that this member seems to record in other units; they count as missing.
+    """
+
+    cases: Cases
+    design: Design
+    y: Floats
+    followed: Floats
+    left_out: frozenset[Variable] = frozenset()
+    notes: tuple[str, ...] = ()
+
+    def __len__(self) -> int:
+        return len(self.y)
+
+    def __getitem__(self, chosen: Flags) -> Cohort:
+        parts = self.cases[chosen], self.design[chosen], self.y[chosen], self.followed[chosen]
+        return Cohort(*parts, self.left_out, self.notes)
+
+    @property
+    def events(self) -> int:
+        """The number of cases with an event."""
+        return int(self.y.sum())
+
+    @property
+    def known(self) -> Flags:
+        """Which cases had an event, or were followed to the end of the horizon without one."""
+        return np.asarray((self.y == 1) | (self.followed >= 1))
+
+    @cached_property
+    def unit(self) -> npt.NDArray[np.intp]:
+        """The number of each case's patient or machine, from 0."""
+        return np.unique(self.cases.units.astype(str), return_inverse=True)[1]
+
+    @cached_property
+    def fold(self) -> npt.NDArray[np.intp]:
+        """Each case's fold: a unit's cases stay together, and units with events are spread evenly."""
+        order = np.argsort(np.bincount(self.unit, self.y) == 0, kind="stable")
+        return np.argsort(order)[self.unit] % FOLDS
+
+    def rows(self, basis: RiskBasis, X: Floats | None = None) -> RiskRows:
+        """Return the cases as rows of the likelihood, with other features `X` if they are given."""
+        return RiskRows.of(self.design.X if X is None else X, self.y, self.followed, basis.intervals)
+
+    def flipped(self) -> Cohort:
+        """Return the cohort with every outcome reversed, as a Byzantine member would train on it."""
+        return replace(self, y=1 - self.y)
+
+
+def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> Cohort:
+    """Read and encode a member's sources; InvalidValueError: one cannot be used."""
+    tables = read_tables(data.modalities, data.id_col, data.time_col)
+    outcomes = labelled(data, tables, basis.outcome, basis.horizon, basis.every)
+    encoded = encode_all(basis.encodings, tables, outcomes.cases, work)
+    origins = {name: table.origin for name, table in tables.items()}
+    found = cohort_of(basis, outcomes, encoded, origins)
+    notes = (*outcomes.notes, *notes_of(tables, encoded), *leaks(outcomes, encoded, origins), *found.notes)
+    return replace(found, notes=notes)
+
+
+def cohort_of(
+    basis: RiskBasis, outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[str, str]
+) -> Cohort:
+    """Return the cohort of one member's encoded cases; `origins` name its tables in notes."""
+    off = in_other_units(basis, encoded, origins)
+    design = design_of(basis, without(encoded, off.keys()), len(outcomes.y))
+    notes = [f"{doubt}; until then it counts as missing here" for doubt in off.values()]
+    return Cohort(outcomes.cases, design, outcomes.y, outcomes.followed, frozenset(off), tuple(notes))

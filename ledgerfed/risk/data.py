@@ -1,0 +1,65 @@
+"""A member's sources for risk prediction, and how they are read and encoded."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.modalities.encode import encode
+from ledgerfed.modalities.encoder import Cases, Encoded, ModalityTable, Work
+from ledgerfed.modalities.event_log import at_risk
+from ledgerfed.modalities.outcomes import Outcomes, read_outcomes
+from ledgerfed.modalities.read import Data, read_modality
+from ledgerfed.protocol.encoding import Encoding
+
+Tables = Mapping[str, ModalityTable]
+"""A member's modalities by name, as they were read."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class RiskData:
+    """A table of outcomes, or an event log, and the modalities by name; each a data frame, path or URL."""
+
+    outcomes: Data
+    modalities: Mapping[str, Data]
+    id_col: str = "unique_id"
+    time_col: str = "ds"
+
+
+def read_tables(modalities: Mapping[str, Data], id_col: str, time_col: str) -> Tables:
+    """Read each modality; InvalidValueError: there is none, or one cannot be read."""
+    if not isinstance(modalities, Mapping) or not modalities:
+        got = "none" if isinstance(modalities, Mapping | None) else f"a {type(modalities).__name__}"
+        raise InvalidValueError(f"a risk needs modalities by name, such as labs=labs.csv; got {got}")
+    return {
+        name: read_modality(name, data, id_col=id_col, time_col=time_col) for name, data in modalities.items()
+    }
+
+
+def labelled(
+    data: RiskData, tables: Tables, outcome: str, horizon: str, every: str, member_col: str | None = None
+) -> Outcomes:
+    """Return the cases with their outcomes; with a `horizon` they are made from an event log."""
+    columns = {"id_col": data.id_col, "time_col": data.time_col}
+    found = read_outcomes(data.outcomes, outcome=outcome, member_col=member_col, log=bool(horizon), **columns)
+    return at_risk(found, [*tables.values()], horizon, every) if horizon else found
+
+
+def encode_all(encodings: Sequence[Encoding], tables: Tables, cases: Cases, work: Work) -> dict[str, Encoded]:
+    """Return the features of each modality that there is a table of; InvalidValueError: one has no encoder."""
+    require_known(tables, [encoding.name for encoding in encodings])
+    return {e.name: encode(e, tables[e.name], cases, work) for e in encodings if e.name in tables}
+
+
+def require_known(named: Iterable[str], known: Sequence[str]) -> None:
+    """Raise InvalidValueError if a name is none of the known modalities."""
+    if strangers := [name for name in named if name not in known]:
+        raise InvalidValueError(f"there is no modality {strangers[0]!r}; name one of {', '.join(known)}")
+
+
+def notes_of(tables: Tables, encoded: Mapping[str, Encoded]) -> tuple[str, ...]:
+    """Return what reading and encoding have noted, each note once."""
+    return tuple(
+        dict.fromkeys(note for name in encoded for note in (*tables[name].notes, *encoded[name].notes))
+    )

@@ -1,0 +1,168 @@
+"""Predicts risks with their confidence intervals, each modality's contribution, and the main reasons."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+
+from ledgerfed.measures.odds_ratios import normal_quantile
+from ledgerfed.modalities.encoder import Encoded, Work
+from ledgerfed.modalities.outcomes import latest_cases, read_cases
+from ledgerfed.modalities.read import Data
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.checks import Variable, in_other_units, without
+from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.data import Tables, encode_all, notes_of, read_tables
+from ledgerfed.risk.imputation import completed, patterns
+from ledgerfed.risk.likelihood import intercepts, risk_of
+from ledgerfed.risk.local import LocalFit, fit_alone
+from ledgerfed.risk.personal import blend
+from ledgerfed.risk.reasons import reasons
+from ledgerfed.risk.shared_model import SharedModel, in_floats
+from ledgerfed.risk.units import Design, design_of, modality_of_columns
+from ledgerfed.series.arrays import Floats
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+_NO_WORK: Final = Work()
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Predictions:
+    """A row for each case, and notes on what of the input was not used."""
+
+    frame: pd.DataFrame
+    notes: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Predictor:
+    """The global model, or a member's blend of it with its own (`risk.personal`).
+
+    The log odds are those of `shared_part` [d] on features that the global model has completed, plus those
+    of `own_part` [d] on the features as they are. `covariance` [d, d] is that of their sum.
+    """
+
+    basis: RiskBasis
+    shared: SharedModel
+    shared_part: Floats
+    own_part: Floats
+    covariance: Floats
+    left_out: frozenset[Variable] = frozenset()
+
+    @classmethod
+    def of(
+        cls,
+        basis: RiskBasis,
+        model: GlobalModel,
+        fit: Fit,
+        own: Cohort | None = None,
+        weight: float = 0.0,
+        local: LocalFit | None = None,
+    ) -> Predictor:
+        """Return the predictor of a member with its `own` cases, which had this `weight` in the model.
+
+        `local` is the member's own model, if it is fitted already.
+        """
+        shared, effect = in_floats(model), fit.design_effect / ONE
+        if own is None or not len(own):
+            return cls(basis, shared, shared.theta, np.zeros(basis.width), effect * shared.covariance)
+        local, rows = local or fit_alone(own, basis), own.rows(basis)
+        share, offset, variance = blend(own, basis, shared, local, weight, effect)
+        theta, covariance = shared.theta.copy(), (1 - share**2) * effect * shared.covariance
+        theta[-1] += offset
+        covariance[-1, -1] += (1 - share) ** 2 * variance
+        precision = rows.information(rows.residuals(rows.log_odds(local.theta))[1])
+        covariance += share**2 * effect * np.linalg.inv(precision + np.diag(rows.penalty(local.ridge)))
+        return cls(basis, shared, (1 - share) * theta, share * local.theta, covariance, own.left_out)
+
+    def predict(
+        self,
+        cases: Data | None,
+        modalities: Mapping[str, Data],
+        level: float = 95,
+        work: Work = _NO_WORK,
+        id_col: str = "unique_id",
+        time_col: str = "ds",
+    ) -> Predictions:
+        """Return `columns` beside the cases' ids and times; without `cases`, of each unit at its newest time.
+
+        Raises:
+            InvalidValueError: a table cannot be used, or the level is no percentage.
+        """
+        normal_quantile(level)
+        tables = read_tables(modalities, id_col, time_col)
+        if cases is None:
+            found, frame = latest_cases([*tables.values()])
+        else:
+            found, _, frame = read_cases(cases, id_col=id_col, time_col=time_col)
+        encoded = encode_all(self.basis.encodings, tables, found, work)
+        columns = self.columns(encoded, len(found), level)
+        return Predictions(frame.assign(**columns), doubts(self.basis, tables, encoded))
+
+    def columns(self, encoded: Mapping[str, Encoded], cases: int, level: float) -> dict[str, Any]:
+        """Return the columns of so many cases by name: risk, its interval, contributions and reasons.
+
+        `baseline` and the contributions are log odds, and sum to those of the risk; with a horizon, to those
+        of the hazard in its first interval. A modality that a case lacks contributes 0.
+        """
+        basis, encoded = self.basis, without(encoded, self.left_out)
+        design = design_of(basis, encoded, cases)
+        terms, baseline = self._terms(design)
+        log_odds = self._log_odds(terms, baseline)
+        X = completed(design, basis, self.shared.precision)
+        X = np.c_[X, np.full((cases, basis.intervals - 1), 1 / basis.intervals), np.ones(cases)]
+        half = normal_quantile(level) * np.sqrt(np.maximum(np.sum(X @ self.covariance * X, 1), 0))[:, None]
+        owner = modality_of_columns(basis)
+        return {
+            "risk": risk_of(log_odds),
+            f"risk-lo-{level:g}": risk_of(log_odds - half),
+            f"risk-hi-{level:g}": risk_of(log_odds + half),
+            "baseline": baseline,
+            **{
+                f"contribution-{name}": terms[:, owner == m].sum(1) for m, name in enumerate(basis.modalities)
+            },
+            "reasons": reasons(basis, encoded, design, terms),
+        }
+
+    def risk(self, design: Design) -> Floats:
+        """Return the risks [n] alone."""
+        return risk_of(self._log_odds(*self._terms(design)))
+
+    def _log_odds(self, terms: Floats, baseline: Floats) -> Floats:
+        by_interval = intercepts((self.shared_part + self.own_part)[-self.basis.intervals :])
+        return (terms.sum(1) + baseline)[:, None] + by_interval - by_interval[0]
+
+    def _terms(self, design: Design) -> tuple[Floats, Floats]:
+        """Return each column's part of the log odds [n, p], and the rest [n].
+
+        The part of a modality that is filled in goes to the columns that it is filled in from.
+        """
+        features, theta = len(self.basis.columns), self.shared_part + self.own_part
+        terms, baseline = design.X * theta[:features], np.full(len(design.X), theta[-1])
+        for pattern in patterns(design, self.basis, self.shared.precision):
+            filled, known = (
+                self.shared_part[:features][pattern.missing],
+                np.ix_(pattern.cases, ~pattern.missing),
+            )
+            terms[known] += design.X[known] * (pattern.slopes @ filled)
+            baseline[pattern.cases] += pattern.intercepts @ filled
+        return terms, baseline
+
+
+def doubts(basis: RiskBasis, tables: Tables, encoded: Mapping[str, Encoded]) -> tuple[str, ...]:
+    """Return notes on the input of a prediction: what was not read, other units, cases without any data."""
+    origins = {name: table.origin for name, table in tables.items()}
+    notes = [*notes_of(tables, encoded), *in_other_units(basis, encoded, origins).values()]
+    if empty := int(np.sum(~np.any([modality.present for modality in encoded.values()], 0))):
+        notes.append(
+            f"{empty} cases have no data in any modality by their time, and get the usual risk; check their ids and ds"
+        )
+    return tuple(notes)

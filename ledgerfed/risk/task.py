@@ -1,0 +1,106 @@
+"""The risk task on a member's side: its Newton step, and its scores of the others'."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property, lru_cache
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.consensus import PastUpdate, RoundInput
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.exchange import family_tag, quantise
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.newton import NewtonUpdate, Summary
+from ledgerfed.protocol.payload import BITS_MAX, BITS_MIN, Update
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.disclosure import masked, shortage
+from ledgerfed.risk.imputation import completed
+from ledgerfed.risk.local import LocalFit, fit_alone
+from ledgerfed.risk.newton import newton_step, square_root
+from ledgerfed.risk.ridge import choose_ridge, first_ridge
+from ledgerfed.risk.shared_model import Step, in_floats
+from ledgerfed.risk.trust import score_steps
+from ledgerfed.risk.units import Design
+from ledgerfed.risk.validation import design_effect, held_out, validation
+from ledgerfed.training.task import RoundStart
+
+FAMILY: Final = "logistic"
+MANY_CASES: Final = 10_000
+"""From so many cases on, the rounding of 12-bit mantissas would no longer vanish beside a standard error."""
+MOST_ROUNDS: Final = 30
+"""After so many rounds on the same cases, a fit that has not converged is left as it is."""
+
+
+@dataclass(frozen=True, eq=False)
+class RiskTask:
+    """A member's cohort as a `training.task.Task`; without one it only scores."""
+
+    cohort: Cohort | None
+    basis: RiskBasis
+
+    def update(self, start: RoundStart) -> Update:
+        """Return the Newton step about the base model; InvalidValueError: it would disclose too few cases."""
+        cohort, basis = self._sendable(), self.basis
+        shared, limit = in_floats(start.base), basis.limit or np.inf
+        rows = cohort.rows(basis, np.clip(completed(self._masked, basis, shared.precision), -limit, limit))
+        effect, checked = ONE, None
+        if start.base.contributors:
+            effect = design_effect(cohort, rows, shared)
+            federated = held_out(cohort, rows, shared, weight_in(start.last, start.index))
+            checked = validation(cohort, basis, federated, self.local)
+        step = newton_step(rows, basis, shared.theta if start.base.contributors else None)
+        information = quantise(
+            square_root(step, len(cohort)),
+            schema=start.config.schema,
+            base_model=start.base.hash(),
+            family=family_tag(FAMILY),
+            bits=BITS_MIN if basis.is_penalised and len(cohort) < MANY_CASES else BITS_MAX,
+        )
+        absent = tuple(np.flatnonzero(~self._masked.present.any(0)).tolist())
+        vote = _ridge_vote(basis, start.history, start.last)
+        summary = Summary(cohort.events, len(cohort) - cohort.events, vote, effect, absent, checked)
+        return NewtonUpdate.of(information, summary)
+
+    def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
+        """Return the scores of `risk.trust`; a validator's score of its own update never counts."""
+        del index
+        return score_steps(given, held)
+
+    @cached_property
+    def local(self) -> LocalFit:
+        """The member's own model."""
+        return fit_alone(self._sendable(), self.basis)
+
+    @cached_property
+    def _masked(self) -> Design:
+        return masked(self._sendable().design, self.basis)
+
+    def _sendable(self) -> Cohort:
+        if self.cohort is None:
+            raise InvalidValueError("this member has no cases that it may send")
+        if short := shortage(self.cohort, self.basis):
+            raise InvalidValueError(short)
+        return self.cohort
+
+
+def weight_in(manifest: Manifest | None, index: int) -> float:
+    """Return the weight that a member's update had in a round's model, from 0 to 1."""
+    return manifest.verdicts[index].weight / ONE if manifest and index < len(manifest.verdicts) else 0.0
+
+
+@lru_cache(maxsize=1)
+def _ridge_vote(basis: RiskBasis, history: tuple[PastUpdate, ...], last: Manifest | None) -> tuple[int, ...]:
+    """Return the penalties that the last round's steps suggest, Q16; cached, as all members ask alike."""
+    if last is None or last.fit is None:
+        ridge = first_ridge(basis)
+    else:
+        weighed = ((past.update, weight_in(last, past.index)) for past in history if past.round == last.round)
+        steps = [
+            Step.of(update, weight) for update, weight in weighed if weight and isinstance(update, Update)
+        ]
+        ridge = choose_ridge(steps, basis, np.array(last.fit.ridge) / ONE, last.fit.design_effect / ONE)
+    return tuple(round(ONE * penalty) for penalty in ridge.tolist())

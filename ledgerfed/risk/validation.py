@@ -1,0 +1,88 @@
+"""How well the global model does on a member's own units, as if they had not been trained on."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ledgerfed.measures.metrics import all_measures, auroc, log_loss
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import MAX_BINS, MAX_DESIGN_EFFECT, RiskBin, Validation
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.imputation import completed
+from ledgerfed.risk.likelihood import RiskRows, risk_of
+from ledgerfed.risk.local import LocalFit, fit_alone
+from ledgerfed.risk.shared_model import SharedModel, in_floats
+from ledgerfed.series.arrays import Floats
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+TERMS: Final = 4
+
+
+def held_out(cohort: Cohort, rows: RiskRows, shared: SharedModel, weight: float) -> Floats:
+    """Return each case's log odds [n, K] under the global model without its fold.
+
+    The fold is taken out by one Newton step, with the `weight` that the member had in the model; the inverse
+    is the first TERMS of its Neumann series.
+    """
+    found = rows.log_odds(shared.theta)
+    for k in np.unique(cohort.fold) if weight else ():
+        fold = cohort.fold == k
+        own = rows[fold]
+        residuals, weights = own.residuals(found[fold])
+        move = np.zeros_like(residuals)
+        for _ in range(TERMS):
+            move = own.log_odds(weight * shared.covariance @ own.summed(residuals + weights * move))
+        found[fold] -= move
+    return found
+
+
+def design_effect(cohort: Cohort, rows: RiskRows, shared: SharedModel) -> int:
+    """Return by how much the gradient varies more between units than between independent cases, Q16."""
+    if cohort.unit.max() + 1 == len(cohort):
+        return ONE
+    by_case = rows.by_case(rows.residuals(rows.log_odds(shared.theta))[0])
+    by_unit = np.zeros((cohort.unit.max() + 1, rows.width))
+    np.add.at(by_unit, cohort.unit, by_case)
+    between, within = (np.sum(parts @ shared.covariance * parts) for parts in (by_unit, by_case))
+    return int(np.clip(ONE * between / max(within, 1e-300), ONE, MAX_DESIGN_EFFECT))
+
+
+def validation(cohort: Cohort, basis: RiskBasis, federated: Floats, local: LocalFit) -> Validation | None:
+    """Return what a member publishes of held-out log odds; None if too few outcomes are known.
+
+    A bin holds at least twice `min_events` cases.
+    """
+    y, ours, own = (
+        cohort.y[cohort.known],
+        risk_of(federated)[cohort.known],
+        risk_of(local.held_out)[cohort.known],
+    )
+    if min(y.sum(), (1 - y).sum()) < basis.min_events:
+        return None
+    parts = np.array_split(np.argsort(ours, kind="stable"), min(MAX_BINS, len(y) // (2 * basis.min_events)))
+    bins = tuple(RiskBin(len(part), int(y[part].sum()), round(ONE * ours[part].mean())) for part in parts)
+    figures = auroc(y, ours), log_loss(y, ours), auroc(y, own), log_loss(y, own)
+    area, loss, local_area, local_loss = (round(ONE * figure) for figure in figures)
+    return Validation(area, loss, local_area, local_loss, bins)
+
+
+def own_comparison(cohort: Cohort, basis: RiskBasis, model: GlobalModel, weight: float) -> pd.DataFrame:
+    """Return a row each for the member's `local` and the `federated` model, cross-validated by unit."""
+    import pandas as pd
+
+    shared = in_floats(model)
+    rows = cohort.rows(basis, completed(cohort.design, basis, shared.precision))
+    log_odds = {
+        "local": fit_alone(cohort, basis).held_out,
+        "federated": held_out(cohort, rows, shared, weight),
+    }
+    y, known = cohort.y[cohort.known], cohort.known
+    return pd.DataFrame(
+        [{"model": name, **all_measures(y, risk_of(v)[known])} for name, v in log_odds.items()]
+    )

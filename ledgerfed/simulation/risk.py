@@ -1,0 +1,330 @@
+"""`ledgerfed.simulate_risk`: a risk federation on one machine, from one table of everybody's outcomes."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import asdict, dataclass, replace
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+import pandas as pd
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.measures.odds_ratios import normal_quantile, odds_ratios
+from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
+from ledgerfed.modalities.encoder import Encoded, Flags, Texts, Work
+from ledgerfed.modalities.outcomes import Outcomes, latest_cases, read_cases
+from ledgerfed.modalities.read import Data
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.checks import leaks
+from ledgerfed.risk.cohort import Cohort, cohort_of
+from ledgerfed.risk.data import RiskData, Tables, encode_all, labelled, notes_of, read_tables
+from ledgerfed.risk.disclosure import shortage
+from ledgerfed.risk.founding import Survey, basis_of, survey
+from ledgerfed.risk.options import RiskOptions
+from ledgerfed.risk.predict import doubts
+from ledgerfed.risk.units import design_of
+from ledgerfed.simulation.risk_comparison import cross_validated, on_test_cases
+from ledgerfed.simulation.risk_federation import ATTACKS, Attack, RiskFederation
+
+SHOWN: Final = 8
+
+
+def simulate_risk(
+    outcomes: Data,
+    modalities: Mapping[str, Data],
+    member_col: str = "member",
+    *,
+    outcome: str = "y",
+    id_col: str = "unique_id",
+    time_col: str = "ds",
+    horizon: Any = "",
+    every: Any = "",
+    ridge: str | float = AUTO,
+    site_intercepts: bool = False,
+    nonlinear: bool = True,
+    min_events: int = 5,
+    min_units: int = 2,
+    encoders: Mapping[str, Mapping[str, Any]] | None = None,
+    units: Mapping[str, Mapping[str, tuple[float, float]]] | None = None,
+    attacks: Mapping[Any, str | Attack] | None = None,
+    cache: str | Path | None = None,
+    workspace: str | Path | None = None,
+    on_progress: Callable[[str], None] | None = None,
+) -> RiskSimulation:
+    """Train a risk model among the members that `member_col` names, with the rounds that real nodes run.
+
+    Args:
+        outcomes: `unique_id`, `ds` (the time of the prediction), `y` (0 or 1) and the member. With a
+            `horizon` it is an event log: `y` is 1 for an event at `ds`, 0 for the end of observation.
+        modalities: tables by name; a member or a case may lack any of them.
+        attacks: Byzantine members by name; "flip" reverses a member's outcomes.
+        cache: a folder for the encodings of recordings and images.
+        workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
+        on_progress: is told each step; by default a terminal shows them.
+
+    `risk.options.RiskOptions` explains the other arguments, docs/risk.md the method. The member with the most
+    cases is the founder, whose units are shared. Whatever is doubtful in the input is a warning and a note.
+    Raises:
+        InvalidValueError: the input cannot be used, or too few members have events enough.
+    """
+    chosen = outcome, horizon or "", every or "", ridge, site_intercepts, nonlinear, min_events, min_units
+    options, tell = RiskOptions(*chosen, encoders or {}, units or {}), on_progress or _on_terminal
+    work = Work(
+        cache if cache is None else Path(cache), lambda what, done, of: tell(f"{what}: {done} of {of}")
+    )
+    data = RiskData(outcomes, modalities, id_col, time_col)
+    found = survey(data, options, work, member_col)
+    members = _members(found.outcomes, member_col)
+    basis, left_out = basis_of(found, sorted(members.values(), key=lambda cases: -cases.sum()))
+    cohorts = {name: _cohort(basis, found, name, cases) for name, cases in members.items()}
+    origins = {name: table.origin for name, table in found.tables.items()}
+    doubtful = [
+        *found.outcomes.notes,
+        *leaks(found.outcomes, found.encoded, origins),
+        *_about(cohorts, basis),
+    ]
+    _warn(doubtful)
+    hostile = _attacks(attacks or {}, cohorts)
+    federation = RiskFederation.train(basis, cohorts, hostile, tell, Path(workspace) if workspace else None)
+    _warn(federation.rounds.notes)
+    notes = (*doubtful, *notes_of(found.tables, found.encoded), *left_out, *_lacking(cohorts, basis))
+    return RiskSimulation(
+        federation, data, member_col, hostile, work, tell, (*notes, *federation.rounds.notes)
+    )
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class RiskSimulation:
+    """A trained risk federation; made by `ledgerfed.simulate_risk`. `notes` say what was not used as given."""
+
+    _federation: RiskFederation
+    _data: RiskData
+    _member_col: str
+    _attacks: Mapping[str, Attack]
+    _work: Work
+    _tell: Callable[[str], None]
+    notes: tuple[str, ...]
+
+    def __repr__(self) -> str:
+        rounds = self._federation.rounds
+        return (
+            f"<risk federation of {len(self.members)} members: {rounds.fit.events} events in "
+            f"{rounds.fit.cases} cases, {self.basis.width} columns, {len(rounds.decided)} rounds>"
+        )
+
+    @property
+    def members(self) -> tuple[str, ...]:
+        """The members' names."""
+        return tuple(self._federation.cohorts)
+
+    @property
+    def basis(self) -> RiskBasis:
+        """The encoders and the columns in shared units, as the ledger pins them."""
+        return self._federation.basis
+
+    @property
+    def model_hash(self) -> str:
+        """The hash of the last certified model."""
+        return to_hex(self._federation.rounds.model.hash())
+
+    def predict(
+        self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None, level: float = 95
+    ) -> pd.DataFrame:
+        """Return a row for each case, in their order: risk, its interval, contributions and reasons.
+
+        A case with a member gets that member's personal model, any other the global one. Without `cases`,
+        every unit is predicted at its newest time; without `modalities`, those of the training are read.
+        `risk.predict.Predictor.columns` explains the columns.
+        """
+        normal_quantile(level)
+        tables, encoded, members, frame = self._encoded(cases, modalities)
+        _warn(doubts(self.basis, tables, encoded))
+        parts = []
+        for member, chosen in self._by_member(members, len(frame)):
+            columns = self._federation.predictor(member).columns(
+                _of(encoded, chosen), int(chosen.sum()), level
+            )
+            parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)))
+        if members is not None:
+            frame = frame.assign(**{self._member_col: members})
+        return frame.assign(
+            **{name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
+        )
+
+    def compare(
+        self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None
+    ) -> pd.DataFrame:
+        """Return AUROC, AUPRC, log loss and calibration of each member's local, federated and centralized model.
+
+        They are measured on `outcomes` of other units; if these name no member, every member is measured on
+        all of them, without the modalities that it lacks. By default the whole federation is cross-validated
+        in five folds, by unit.
+        """
+        federation, basis = self._federation, self.basis
+        if outcomes is None:
+            return cross_validated(federation, self._attacks, self._tell)
+        data, tables = replace(self._data, outcomes=outcomes), self._tables(modalities)
+        has_members = read_cases(outcomes, member_col=self._member_col, **self._columns)[1] is not None
+        member_col = self._member_col if has_members else None
+        found = labelled(data, tables, basis.outcome, basis.horizon, basis.every, member_col)
+        encoded = encode_all(basis.encodings, tables, found.cases, self._work)
+        _warn((*found.notes, *doubts(basis, tables, encoded), *self._seen(found)))
+        everybody = Cohort(found.cases, design_of(basis, encoded, len(found.y)), found.y, found.followed)
+        if found.members is None:
+            tests = {name: everybody.as_seen_by(own, basis) for name, own in federation.cohorts.items()}
+        else:
+            tests = {
+                name: everybody[own] for name, own in self._by_member(found.members, len(found.y)) if name
+            }
+        return on_test_cases(federation, tests)
+
+    def coefficients(self, level: float = 95) -> pd.DataFrame:
+        """Return the global model's odds ratios with confidence intervals (`measures.odds_ratios.OddsRatio`)."""
+        rounds = self._federation.rounds
+        return pd.DataFrame(map(asdict, odds_ratios(self.basis, rounds.model, rounds.fit, level)))
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds: admitted and refused updates, the step's size, and the model's hash."""
+        return pd.DataFrame(
+            {
+                "round": manifest.round,
+                "admitted": sum(verdict.admitted for verdict in manifest.verdicts),
+                "refused": "; ".join(
+                    f"{self.members[v.index]} {v.reason.words}" for v in manifest.verdicts if not v.admitted
+                ),
+                "step": manifest.fit.step / ONE,
+                "converged": manifest.fit.converged,
+                "model": to_hex(manifest.model),
+            }
+            for manifest in self._federation.rounds.decided
+            if manifest.fit is not None
+        )
+
+    def verdicts(self) -> pd.DataFrame:
+        """Return every round's verdict on every member, with the weight of its update from 0 to 1."""
+        return pd.DataFrame(
+            {
+                "round": m.round,
+                "member": self.members[v.index],
+                "reason": v.reason.value,
+                "weight": v.weight / ONE,
+            }
+            for m in self._federation.rounds.decided
+            for v in m.verdicts
+        )
+
+    def features(
+        self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None
+    ) -> pd.DataFrame:
+        """Return what the encoders make of the cases, as recorded and NaN where unknown, for other models."""
+        _, encoded, _, frame = self._encoded(cases, modalities)
+        names = [f"{name}/{feature.name}" for name, found in encoded.items() for feature in found.features]
+        values = np.hstack([found.values for found in encoded.values()])
+        return pd.concat([frame, pd.DataFrame(values, index=frame.index, columns=names)], axis=1)
+
+    @property
+    def _columns(self) -> dict[str, str]:
+        return {"id_col": self._data.id_col, "time_col": self._data.time_col}
+
+    def _tables(self, modalities: Mapping[str, Data] | None) -> Tables:
+        return read_tables(self._data.modalities if modalities is None else modalities, **self._columns)
+
+    def _encoded(
+        self, cases: Data | None, modalities: Mapping[str, Data] | None
+    ) -> tuple[Tables, dict[str, Encoded], Texts | None, pd.DataFrame]:
+        tables, members = self._tables(modalities), None
+        if cases is None:
+            found, frame = latest_cases([*tables.values()])
+        else:
+            found, members, frame = read_cases(cases, member_col=self._member_col, **self._columns)
+        return tables, encode_all(self.basis.encodings, tables, found, self._work), members, frame
+
+    def _by_member(self, members: Texts | None, cases: int) -> Iterator[tuple[str | None, Flags]]:
+        """Yield each member with its cases; None has those of nobody, or of a site that is no member."""
+        if members is None:
+            yield None, np.ones(cases, np.bool_)
+            return
+        yield from ((name, members == name) for name in self.members if (members == name).any())
+        if (others := ~np.isin(members, self.members)).any():
+            if named := [name for name in members[others] if name]:
+                _warn([f"{self._member_col} {named[0]!r} is no member, so its cases get the global model"])
+            yield None, others
+
+    def _seen(self, tested: Outcomes) -> Iterator[str]:
+        trained = {unit for cohort in self._federation.cohorts.values() for unit in cohort.cases.units}
+        if both := trained & {*tested.cases.units}:
+            yield (
+                f"{tested.origin}: {len(both)} units, such as {min(both)!r}, were trained on, which flatters "
+                "every model; compare on other patients or machines"
+            )
+
+
+def _members(outcomes: Outcomes, member_col: str) -> dict[str, Flags]:
+    """Return each member's cases, in the order of the table."""
+    events = int(outcomes.y.sum())
+    if not 0 < events < len(outcomes.y):
+        raise InvalidValueError(
+            f"{outcomes.origin}: all {len(outcomes.y)} outcomes are {int(events > 0)}; a risk model needs cases "
+            "with the event (1) and cases without it (0)"
+        )
+    names = [] if outcomes.members is None else [*dict.fromkeys(outcomes.members)]
+    if not FEWEST_MEMBERS <= len(names) <= MOST_FOUNDERS:
+        raise InvalidValueError(
+            f"{outcomes.origin}: {member_col!r} names {len(names)} members, and a federation is founded with "
+            f"{FEWEST_MEMBERS} to {MOST_FOUNDERS}; name the column of the sites with member_col"
+        )
+    return {name: outcomes.members == name for name in names}
+
+
+def _of(encoded: Mapping[str, Encoded], cases: Flags) -> dict[str, Encoded]:
+    return {name: replace(e, values=e.values[cases], present=e.present[cases]) for name, e in encoded.items()}
+
+
+def _cohort(basis: RiskBasis, found: Survey, member: str, cases: Flags) -> Cohort:
+    whole = found.outcomes
+    own = replace(
+        whole, cases=whole.cases[cases], y=whole.y[cases], followed=whole.followed[cases], members=None
+    )
+    origins = {name: f"{table.origin} of {member!r}" for name, table in found.tables.items()}
+    return cohort_of(basis, own, _of(found.encoded, cases), origins)
+
+
+def _about(cohorts: Mapping[str, Cohort], basis: RiskBasis) -> Iterator[str]:
+    for name, cohort in cohorts.items():
+        yield from cohort.notes
+        if short := shortage(cohort, basis):
+            yield f"{name!r} has {short}"
+        if empty := int((~cohort.design.present.any(1)).sum()):
+            yield f"{name!r} has {empty} cases without data in any modality by their time; check their ids and ds"
+
+
+def _lacking(cohorts: Mapping[str, Cohort], basis: RiskBasis) -> Iterator[str]:
+    for m, modality in enumerate(basis.modalities):
+        if names := [name for name, cohort in cohorts.items() if not cohort.design.present[:, m].any()]:
+            more = ", …" if len(names) > SHOWN else ""
+            yield f"{len(names)} members lack {modality!r}, and predict without it: {', '.join(names[:SHOWN])}{more}"
+
+
+def _attacks(named: Mapping[Any, str | Attack], cohorts: Mapping[str, Cohort]) -> dict[str, Attack]:
+    for member, attack in named.items():
+        if str(member) not in cohorts:
+            raise InvalidValueError(
+                f"attacks: {member!r} is no member; name one such as {next(iter(cohorts))!r}"
+            )
+        if isinstance(attack, str) and attack not in ATTACKS:
+            raise InvalidValueError(f"attacks: there is no attack {attack!r}; choose {', '.join(ATTACKS)}")
+    return {str(member): ATTACKS[a] if isinstance(a, str) else a for member, a in named.items()}
+
+
+def _warn(notes: Iterable[str]) -> None:
+    for note in notes:
+        warnings.warn(note, stacklevel=3)
+
+
+def _on_terminal(step: str) -> None:
+    pass

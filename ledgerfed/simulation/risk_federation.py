@@ -1,0 +1,120 @@
+"""A simulated risk federation on given cohorts, and the three models that its members could predict with."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.defaults import MAX_COMMITTEE, fewest_updates
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.disclosure import shortage
+from ledgerfed.risk.imputation import completed
+from ledgerfed.risk.likelihood import RiskRows, risk_of
+from ledgerfed.risk.local import LocalFit, fit_alone
+from ledgerfed.risk.newton import newton_step
+from ledgerfed.risk.predict import Predictor
+from ledgerfed.risk.ridge import choose_ridge, first_ridge
+from ledgerfed.risk.shared_model import SharedModel, penalty_matrix, total
+from ledgerfed.risk.task import MOST_ROUNDS, RiskTask, weight_in
+from ledgerfed.risk.units import Design
+from ledgerfed.series.arrays import Floats
+from ledgerfed.simulation.risk_rounds import RiskRounds, play_risk
+from ledgerfed.training.task import Task
+
+Attack = Callable[[RiskTask], Task]
+"""Turns a member's honest task into what it does as a Byzantine member."""
+MODELS: Final = ("local", "federated", "centralized")
+SETTLED: Final = 1e-4
+
+
+def flip_labels(honest: RiskTask) -> Task:
+    """Train on reversed outcomes."""
+    return RiskTask(honest.cohort and honest.cohort.flipped(), honest.basis)
+
+
+ATTACKS: Final[Mapping[str, Attack]] = {"flip": flip_labels}
+
+
+@dataclass(frozen=True, eq=False)
+class RiskFederation:
+    """Members by name with their cohorts and honest tasks, and the result of their rounds."""
+
+    basis: RiskBasis
+    cohorts: Mapping[str, Cohort]
+    tasks: Mapping[str, RiskTask]
+    rounds: RiskRounds
+    _predictors: dict[str | None, Predictor] = field(default_factory=dict)
+
+    @classmethod
+    def train(
+        cls,
+        basis: RiskBasis,
+        cohorts: Mapping[str, Cohort],
+        attacks: Mapping[str, Attack],
+        on_progress: Callable[[str], None],
+        workspace: Path | None = None,
+    ) -> RiskFederation:
+        """Run the rounds; InvalidValueError: too few members may send an update."""
+        able = sum(shortage(cohort, basis) is None for cohort in cohorts.values())
+        if able < (needed := fewest_updates(min(len(cohorts), MAX_COMMITTEE))):
+            raise InvalidValueError(
+                f"{able} of {len(cohorts)} members have {basis.min_events} events and as many non-events from "
+                f"{basis.min_units} patients or machines each, and a round needs {needed}; give more outcomes, "
+                "or lower min_events or min_units if the cases may be disclosed"
+            )
+        tasks = {name: RiskTask(cohort, basis) for name, cohort in cohorts.items()}
+        played = {name: attacks[name](task) if name in attacks else task for name, task in tasks.items()}
+        return cls(basis, cohorts, tasks, play_risk(basis, played, on_progress, workspace))
+
+    def predictor(self, member: str | None) -> Predictor:
+        """Return what a member predicts with; for None, the global model."""
+        if member not in self._predictors:
+            shared = self.basis, self.rounds.model, self.rounds.fit
+            if member is None:
+                self._predictors[member] = Predictor.of(*shared)
+            else:
+                weight = weight_in(self.rounds.decided[-1], [*self.cohorts].index(member))
+                self._predictors[member] = Predictor.of(
+                    *shared, self.cohorts[member], weight, self._local(member)
+                )
+        return self._predictors[member]
+
+    def risks(self, member: str, design: Design) -> Floats:
+        """Return the risks [MODELS, n] that a member would give these cases."""
+        pooled, cases, intervals = self._pooled, len(design.X), self.basis.intervals
+
+        def linear(X: Floats, theta: Floats) -> Floats:
+            return risk_of(RiskRows.of(X, np.zeros(cases), np.ones(cases), intervals).log_odds(theta))
+
+        central = linear(completed(design, self.basis, pooled.precision), pooled.theta)
+        return np.array(
+            [linear(design.X, self._local(member).theta), self.predictor(member).risk(design), central]
+        )
+
+    def _local(self, member: str) -> LocalFit:
+        cohort = self.cohorts[member]
+        return fit_alone(cohort, self.basis) if shortage(cohort, self.basis) else self.tasks[member].local
+
+    @cached_property
+    def _pooled(self) -> SharedModel:
+        """The same model on everybody's true rows in one place: no limits of disclosure, weights or rounding."""
+        basis, ridge, effect = self.basis, first_ridge(self.basis), self.rounds.fit.design_effect / ONE
+        model, theta = SharedModel(np.zeros(basis.width), np.eye(basis.width)), None
+        for _ in range(MOST_ROUNDS):
+            rows = (c.rows(basis, completed(c.design, basis, model.precision)) for c in self.cohorts.values())
+            steps = [newton_step(own, basis, theta) for own in rows]
+            ridge, whole = choose_ridge(steps, basis, ridge, effect), total(steps)
+            precision = whole.information + penalty_matrix(basis, ridge)
+            theta = np.linalg.solve(precision, whole.moment)
+            move, model = theta - model.theta, SharedModel(theta, precision)
+            if move @ precision @ move < SETTLED * basis.width:
+                break
+        return model

@@ -1,0 +1,104 @@
+"""Runs a risk federation's rounds until the fit converges, in memory or on a chain."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from time import time
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError, FitError, RoundAbortedError
+from ledgerfed.membership.risk_defaults import risk_configuration
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.task import MOST_ROUNDS
+from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.training.task import Task
+
+NAME: Final = "simulation"
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class RiskRounds:
+    """The last certified `model` with its `fit`, the certified manifests, and why the rounds ended early."""
+
+    model: GlobalModel
+    fit: Fit
+    decided: tuple[Manifest, ...]
+    notes: tuple[str, ...]
+
+
+def play_risk(
+    basis: RiskBasis,
+    tasks: Mapping[str, Task],
+    on_progress: Callable[[str], None],
+    workspace: Path | None = None,
+) -> RiskRounds:
+    """Return the result of the rounds among members by name; with a `workspace`, on a chain in it.
+
+    Raises:
+        FitError: no round is certified.
+        ConfigurationError: the workspace is not empty.
+    """
+    config = risk_configuration(NAME, basis, len(tasks))
+    if workspace is not None:
+        return _on_ledger(workspace, config, tasks, on_progress)
+    run = TaskRun(config, [*tasks.values()])
+
+    def play(_number: int) -> Manifest | str:
+        outcome = run.play()
+        return str(outcome) if isinstance(outcome, RoundAbortedError) else outcome.manifest()
+
+    return _until_converged(play, lambda: run.models[-1], on_progress)
+
+
+def _until_converged(
+    play: Callable[[int], Manifest | str],
+    model: Callable[[], GlobalModel],
+    on_progress: Callable[[str], None],
+) -> RiskRounds:
+    """Play rounds; `play` returns a round's manifest, or why it was aborted."""
+    decided, notes = (
+        list[Manifest](),
+        [f"the fit has not converged in {MOST_ROUNDS} rounds; choose a larger `ridge`"],
+    )
+    for number in range(1, MOST_ROUNDS + 1):
+        found = play(number)
+        on_progress(f"round {number} is over")
+        if isinstance(found, str):  # the same members would send the same again
+            notes = [f"round {number} was not certified: {found}"]
+            break
+        decided.append(found)
+        if found.fit is not None and found.fit.converged:
+            notes = []
+            break
+    if not decided or decided[-1].fit is None:
+        raise FitError(notes[0])
+    return RiskRounds(model(), decided[-1].fit, tuple(decided), tuple(notes))
+
+
+def _on_ledger(
+    workspace: Path, config: FederationConfig, tasks: Mapping[str, Task], on_progress: Callable[[str], None]
+) -> RiskRounds:
+    from ledgerfed.ledger.keys import demo_key
+    from ledgerfed.runtime.devnet import own_chain
+    from ledgerfed.simulation.federation import TaskMember, simulated_tasks
+
+    if workspace.exists() and any(workspace.iterdir()):
+        raise ConfigurationError(f"{workspace} is not empty; choose another directory")
+    members = [TaskMember(name, task, demo_key(0, place)) for place, (name, task) in enumerate(tasks.items())]
+    with (
+        own_chain(workspace, clock=lambda: int(time())) as url,
+        simulated_tasks(workspace, url, config, members) as federation,
+    ):
+
+        def play(number: int) -> Manifest | str:
+            federation.run(number)
+            certified = {manifest.round: manifest for manifest in federation.agents[0].manifests()}
+            return certified.get(number, "too few updates were admitted")
+
+        return _until_converged(play, federation.agents[0].base_model, on_progress)
