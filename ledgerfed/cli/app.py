@@ -26,6 +26,7 @@ from ledgerfed.cli.key import key_app
 from ledgerfed.cli.members import approve, invite, remove
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.peers import peers
+from ledgerfed.cli.predict import model, predict
 from ledgerfed.cli.pretrained import pretrained
 from ledgerfed.cli.process import INTERRUPTED
 from ledgerfed.cli.relay import relay
@@ -61,7 +62,7 @@ app.add_typer(statement_app, name="statement")
 for command in (
     *(init, up, invite, join, approve, remove),
     *(peers, relay, backup, restore, upgrade),
-    *(forecast, accuracy, pretrained, serve),
+    *(forecast, accuracy, predict, model, pretrained, serve),
     *(simulate, compare, evaluate, demo),
 ):
     app.command()(command)

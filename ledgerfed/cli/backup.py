@@ -52,6 +52,7 @@ def restore(
         typer.Option(help="HOST:PORT at which others can dial a partner's node now; default: as before."),
     ] = None,
     as_json: options.AsJson = False,
+    modality: options.Modalities = None,
 ) -> None:
     """Bring a node back from its backup, into a new directory.
 
@@ -59,9 +60,10 @@ def restore(
 
     Example: ledgerfed restore north.backup --dir ledgerfed-node
     """
+    from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.runtime.backup import DECISIONS, unpack_backup
 
-    address, names = unpack_backup(backup, directory, data, listen)
+    address, names = unpack_backup(backup, directory, data, listen, named_places(modality))
     decisions = _decisions_beside(directory, DECISIONS) if DECISIONS in names else None
     file = founded(directory)
     document = {

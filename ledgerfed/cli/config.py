@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -9,6 +10,8 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
+from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.risk_text import basis_lines
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.directory import BLOCK_SECONDS, founded
@@ -36,16 +39,28 @@ def config_show(
 
     Example: ledgerfed config show
     """
-    from ledgerfed.membership.settings_file import read_founder
-
     stands = founded(directory)
     if stands is not None:
         config, what = stands.config, f"on chain at 0x{stands.federation.contract.hex()}"
     else:
-        decisions = read_founder(file).decisions
-        config, what = decisions.configuration(decisions.members, BLOCK_SECONDS), "as it would be founded now"
+        config, what = _planned(file, directory)
     document = {"hash": f"0x{config.hash().hex()}", "founded": stands is not None, **config.document()}
     emit(document, as_json=as_json, lines=[f"{config.name}, {what}", *_lines(config)])
+
+
+def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
+    """Return the configuration that a founder's settings give, and what stands before the founding."""
+    from ledgerfed.membership.risk_settings import RiskDecisions
+    from ledgerfed.membership.settings_file import read_founder
+
+    founder, what = read_founder(file), "as it would be founded now"
+    decisions = founder.decisions
+    if isinstance(decisions, RiskDecisions):
+        from ledgerfed.runtime.risk_founding import shown_basis
+
+        decisions = replace(decisions, basis=shown_basis(directory, founder, Teller(as_json=False)))
+        what += "; all of this would be public"
+    return decisions.configuration(decisions.members, BLOCK_SECONDS), what
 
 
 @config_app.command("propose")
@@ -158,22 +173,30 @@ def shown_address(address: bytes) -> str | None:
 
 
 def _lines(config: FederationConfig) -> list[str]:
-    from ledgerfed.exchange.basis import Basis
-
     windows, anchors = config.windows, config.anchors
     anchored = f"after every {anchors.every} rounds, on chain {anchors.chain_id}" if anchors else ""
+    members = f"members      up to {config.capacity}; a round needs the updates of {config.min_updates}"
     return [
         f"hash         0x{config.hash().hex()}",
-        f"columns      {config.width}: {', '.join(Basis.from_bytes(config.basis).names)}",
-        f"members      up to {config.capacity}; a round needs the updates of {config.min_updates}",
-        f"series       {config.min_series} or more of a member's stand behind what it sends",
+        *(_of_forecasts(config, members) if config.risk is None else [members]),
         f"committee    members {', '.join(map(str, config.committee))}; {config.quorum} of them must sign, "
         f"{config.faults} may be faulty",
         f"windows      {windows.commit} blocks to commit, {windows.score} to score, "
         f"{windows.certify} to sign",
         f"aggregation  {config.aggregation.rule}",
         *([f"anchors      {anchored}"] if anchored else []),
+        *(() if config.risk is None else basis_lines(config.risk)),
         "all of it    ledgerfed config show --json",
+    ]
+
+
+def _of_forecasts(config: FederationConfig, members: str) -> list[str]:
+    from ledgerfed.exchange.basis import Basis
+
+    return [
+        f"columns      {config.width}: {', '.join(Basis.from_bytes(config.basis).names)}",
+        members,
+        f"series       {config.min_series} or more of a member's stand behind what it sends",
     ]
 
 

@@ -8,6 +8,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
+from ledgerfed.cli.progress import Teller
 from ledgerfed.released import keep_released
 
 
@@ -22,17 +23,30 @@ def init(
     members: Annotated[int, typer.Option(min=4, max=1024, help="The number of founding members.")] = 4,
     file: options.Decided = options.DEFAULT_FILE,
     as_json: options.AsJson = False,
+    task: options.Task = "forecast",
+    modality: options.Modalities = None,
+    horizon: Annotated[
+        str | None, typer.Option(help="Risk: the table logs events; predict one within, say, '30 days'.")
+    ] = None,
+    publish_units: Annotated[
+        bool, typer.Option("--publish-units", help="Risk: publish the centres and scales of your features.")
+    ] = False,
 ) -> None:
     """Profile your table, and write federation.toml.
 
     The file holds the federation's settings, as the table suggests them. Edit it before `ledgerfed up`.
 
     Example: ledgerfed init north.csv --target riders
+
+    Example: ledgerfed init outcomes.csv --task risk --modality labs=labs.csv --publish-units
     """
-    from ledgerfed.runtime.init import write_settings
+    from ledgerfed.membership.modality_tables import named_places
+    from ledgerfed.runtime.init import Wanted, write_task_settings
     from ledgerfed.tables.member import Source
 
-    written = write_settings(file, Source(table, target, time, series, query, keep_unusual), name, members)
+    source = Source(table, target, time, series, query, keep_unusual)
+    wanted = Wanted(task, named_places(modality), horizon, publish_units)
+    written = write_task_settings(file, source, name, members, wanted, Teller(as_json=False))
     lines = [
         *written.table_notes,
         *written.choices,

@@ -10,12 +10,13 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import Teller
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.released import keep_released
 
 
 def join(
     invitation: Annotated[str, typer.Argument(help="What the founder has sent.")],
-    data: Annotated[str, typer.Option(help="Your table: CSV, Excel, Parquet or a database URL.")],
+    data: Annotated[str | None, typer.Option(help="Your table, if it is not given as TABLE.")] = None,
     target: options.TargetColumn = None,
     time: options.TimeColumn = None,
     series: options.SeriesColumn = None,
@@ -46,20 +47,40 @@ def join(
     anchor_chain: Annotated[
         str | None, typer.Option(help="The anchors' chain by URL; default: what the founder names.")
     ] = None,
+    table: Annotated[
+        str | None, typer.Argument(help="Your series or outcomes: CSV, Excel, Parquet or a database URL.")
+    ] = None,
+    modality: options.Modalities = None,
 ) -> None:
     """Join a federation with your own table.
 
     It checks the table, makes a key, asks for admission and runs the node. Later, `ledgerfed up` resumes.
 
     Example: ledgerfed join lf1.… --data south.csv
+
+    Example: ledgerfed join lf1.… outcomes.csv --modality labs=labs.csv
     """
     from ledgerfed.membership.invitation import Invitation
+    from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.runtime.node import Run
     from ledgerfed.runtime.partner import Partner, run_partner
     from ledgerfed.tables.member import Source
 
-    asked, source = Invitation.from_text(invitation), Source(data, target, time, series, query, keep_unusual)
-    partner = Partner(asked, source, family, listen, tuple(peers or ()), rpc, anchor_chain, other_size)
+    place = data if table is None else table
+    if place is None or None not in (data, table):
+        raise ConfigurationError("name your table once: after the invitation, or with --data")
+    asked, source = Invitation.from_text(invitation), Source(place, target, time, series, query, keep_unusual)
+    partner = Partner(
+        asked,
+        source,
+        family,
+        listen,
+        tuple(peers or ()),
+        rpc,
+        anchor_chain,
+        other_size,
+        named_places(modality),
+    )
     node = partial(run_partner, directory, partner, Run(rounds, poll, page))
     raise typer.Exit(run_in_terminal(node, Teller(as_json=as_json), browser=page))
 

@@ -10,7 +10,9 @@ import typer
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.runtime import directory
 
-TargetColumn = Annotated[str | None, typer.Option(help="The column to forecast; default: detected.")]
+TargetColumn = Annotated[
+    str | None, typer.Option(help="The column to forecast, or of outcomes; default: detected.")
+]
 TimeColumn = Annotated[str | None, typer.Option(help="The column of timestamps; default: detected.")]
 SeriesColumn = Annotated[
     str | None, typer.Option(help="The column that names the series; `columns`: each column is one.")
@@ -19,6 +21,14 @@ Query = Annotated[str | None, typer.Option(help="The SQL query for a database UR
 KeepUnusual = Annotated[
     bool, typer.Option("--keep-unusual", help="Keep outliers: values many times as large as usual.")
 ]
+Task = Annotated[
+    str, typer.Option(help="forecast: a series' next values; risk: the probability of an event.")
+]
+Modalities = Annotated[
+    list[str] | None,
+    typer.Option("--modality", metavar="NAME=PATH", help="A modality's table, by name; repeatable."),
+]
+Level = Annotated[float, typer.Option(help="The level of confidence intervals, in per cent.")]
 AsJson = Annotated[bool, typer.Option("--json", help="Print JSON, one object a line.")]
 DEFAULT_NODE = directory.DEFAULT_NODE
 NodeDirectory = Annotated[Path, typer.Option("--dir", help="Your node's directory.", file_okay=False)]
@@ -48,7 +58,9 @@ Workspace = Annotated[
         file_okay=False,
     ),
 ]
-Rounds = Annotated[int | None, typer.Option(min=1, help="End after this round; default: never.")]
+Rounds = Annotated[
+    int | None, typer.Option(min=1, help="End after this round, or when a risk model has converged.")
+]
 Poll = Annotated[float, typer.Option(min=0.01, help="Seconds between polls of the chain.")]
 OpenPage = Annotated[bool, typer.Option("--open", help="Open this member's dashboard in your browser.")]
 Decided = Annotated[

@@ -22,7 +22,7 @@ PLAIN: Final = frozenset(
     {
         *("round", "forecast", "note", "no forecast", "no news", "old rows", "left out", "drift"),
         *("no update", "sit out", "abort", "trouble", "chain away", "stall", "unconfirmed"),
-        *("anchor", "no anchor", "rewritten"),
+        *("anchor", "no anchor", "rewritten", "newton step", "converged"),
     }
 )
 """The steps that a member hears of; programs hear of all."""
@@ -78,7 +78,7 @@ def step_teller(
     """
     if tell.as_json:
         return partial(tell_step, tell)
-    colours = {"forecast": "green", "trouble": "red", "chain away": "red"}
+    colours = {"forecast": "green", "converged": "green", "trouble": "red", "chain away": "red"}
 
     def show(progress: Progress) -> None:
         if progress.step not in PLAIN:

@@ -10,7 +10,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import aligned, emit
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import require_spared
 
 if TYPE_CHECKING:
@@ -23,7 +23,10 @@ _PRETRAINED = ", and without the pretrained one, which makes half of the forecas
 
 def simulate(
     files: options.Tables = None,
-    horizon: options.RowsAhead = 7,
+    horizon: Annotated[
+        str | None,
+        typer.Option(help="Steps ahead to forecast; default: 7. Risk: a time such as '30 days', for a log."),
+    ] = None,
     level: Annotated[
         list[float] | None, typer.Option(help="A prediction interval's level in per cent; repeatable.")
     ] = None,
@@ -34,13 +37,23 @@ def simulate(
         list[str] | None,
         typer.Option(help="MEMBER=ATTACK makes a member Byzantine: 'sign flip' or 'free rider'; repeatable."),
     ] = None,
-    rounds: Annotated[int, typer.Option(min=1, max=20, help="How many federated rounds to run.")] = 2,
+    rounds: Annotated[
+        int | None, typer.Option(min=1, max=20, help="How many rounds forecasts get; default: 2.")
+    ] = None,
     output: Annotated[
-        Path | None, typer.Option("--output", "-o", help="Write all forecasts to this CSV file.")
+        Path | None, typer.Option("--output", "-o", help="Write all forecasts or risks to this file.")
     ] = None,
     picture: options.Picture = None,
     keep_unusual: options.KeepUnusual = False,
     as_json: options.AsJson = False,
+    task: options.Task = "forecast",
+    modality: options.Modalities = None,
+    member_col: Annotated[
+        str | None, typer.Option(help="Risk: the column of the outcomes that names the member.")
+    ] = None,
+    cases: Annotated[
+        Path | None, typer.Option(help="Risk: a table of ids and times for which risks are wanted.")
+    ] = None,
 ) -> None:
     """Simulate federated learning on your own tables.
 
@@ -49,16 +62,65 @@ def simulate(
     Prints each member's forecast, and the errors of its local and its federated forecasts.
 
     Example: ledgerfed simulate north.csv south.csv east.csv west.csv --horizon 7 --plot forecasts.png
+
+    Example: ledgerfed simulate outcomes.csv --task risk --modality labs=labs.csv --member-col hospital
     """
+    from ledgerfed.membership.modality_tables import named_places
+    from ledgerfed.membership.risk_settings import RISK, require_task
+
+    places = named_places(modality)
+    if require_task(task) == RISK:
+        from ledgerfed.cli.simulate_risk import Asked, simulate_risk
+
+        _require_absent("forecast", hostile=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual)
+        asked = Asked(files or (), places, member_col, target, time, series, horizon, cases, level or ())
+        simulate_risk(asked, output, as_json=as_json)
+        return
+    _require_absent(RISK, modality=places, member_col=member_col, cases=cases)
+    settings = {
+        "hostile": dict(map(_attack, hostile or ())),
+        "rounds": rounds or 2,
+        "keep_unusual": keep_unusual,
+    }
+    _forecast(
+        files, (target, time, series), _steps(horizon), level, output, picture, settings, as_json=as_json
+    )
+
+
+def _require_absent(task: str, **given: object) -> None:
+    """Raise ConfigurationError if one of these options of another `task` is given."""
+    for name, value in given.items():
+        if value:
+            raise ConfigurationError(
+                f"--{name.replace('_', '-')} belongs to --task {task}; remove one of the two"
+            )
+
+
+def _steps(horizon: str | None) -> int:
+    text = "7" if horizon is None else str(horizon).strip()
+    if not text.isdecimal() or not 1 <= int(text[:9]) <= 1000:
+        raise ConfigurationError(f"--horizon of a forecast is 1 to 1000 steps, got {horizon!r}; see --help")
+    return int(text)
+
+
+def _forecast(
+    files: Sequence[Path] | None,
+    names: tuple[str | None, ...],
+    horizon: int,
+    level: list[float] | None,
+    output: Path | None,
+    picture: Path | None,
+    settings: Mapping[str, Any],
+    *,
+    as_json: bool,
+) -> None:
     from ledgerfed.forecasting.frame import for_people, forecast_columns
     from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
 
     _require_spared(files, output, picture)
     if output is not None:
         checked_ending(output)
-    attacks = dict(_attack(text) for text in hostile or ())
-    options = {"hostile": attacks, "rounds": rounds, "keep_unusual": keep_unusual}
-    found, own, federation = _trained(files, (target, time, series), horizon, **options)
+    found, own, federation = _trained(files, names, horizon, **settings)
     forecasts = federation.forecasts(level=level or [80])
     columns = forecast_columns(forecasts.found, found.names.series, found.names.time)
     headed = for_people(forecasts.found, found.names.series, found.names.time)

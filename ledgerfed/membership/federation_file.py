@@ -196,7 +196,8 @@ def own_index(members: Sequence[bytes], file: FederationFile, address: bytes) ->
     known = {peer.address: name for name, peer in zip(file.names, file.members, strict=True)}
     if address not in known:
         raise NotFoundError(f"{to_hex(address)} is no member of the federation; use the key of a member")
+    command = "forecast" if file.config.risk is None else "predict"
     raise NotFoundError(
-        f"{known[address]!r} has left the federation; `ledgerfed forecast` still works, with the last shared "
-        "model"
+        f"{known[address]!r} has left the federation; `ledgerfed {command}` still works, with the last "
+        "shared model"
     )

@@ -21,6 +21,7 @@ from ledgerfed.errors import (
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import Invitation, read_answer, write_question
 from ledgerfed.membership.join_server import ANSWER_KEYS, NO_ANCHOR_CHAIN, NO_CHAIN, PATH
+from ledgerfed.membership.risk_settings import RiskDecisions, decisions_class
 from ledgerfed.membership.settings import Decisions
 from ledgerfed.network import MAX_MESSAGE_BYTES
 from ledgerfed.protocol.canonical import fields
@@ -34,7 +35,7 @@ class Welcome:
     names none), and the federation file once the partner is a member."""
 
     state: str
-    decisions: Decisions
+    decisions: Decisions | RiskDecisions
     chain_url: str
     federation: FederationFile | None
 
@@ -61,14 +62,15 @@ def ask(invitation: Invitation, body: Mapping[str, Any] | None = None) -> Welcom
         kind = {403: VerificationError, 409: ConflictError}.get(status, InvalidValueError)
         raise kind(f"the founder refuses: {answer.decode('utf-8', 'replace').strip()[:500]}")
     said = read_answer(answer, question, invitation.founder)
-    if unknown := [*sorted(said.keys() - {*ANSWER_KEYS}), *Decisions.unknown_keys(said.get("decisions"))]:
+    decided = decisions_class(said.get("decisions"))
+    if unknown := [*sorted(said.keys() - {*ANSWER_KEYS}), *decided.unknown_keys(said.get("decisions"))]:
         raise NewerVersionError(
             f"the founder runs a later release, whose answer has {', '.join(unknown)}; upgrade ledgerfed"
         )
     fields("the founder's answer", said, ANSWER_KEYS)
     chain = "" if said["chain"] == NO_CHAIN else str(said["chain"])
     file = None if said["federation"] is None else FederationFile.from_text(json.dumps(said["federation"]))
-    return Welcome(str(said["state"]), Decisions.from_document(said["decisions"]), chain, file)
+    return Welcome(str(said["state"]), decided.from_document(said["decisions"]), chain, file)
 
 
 @cache

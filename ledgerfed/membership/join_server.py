@@ -25,6 +25,7 @@ from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import read_node, read_question, write_answer
 from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.settings import Decisions
 from ledgerfed.network.peer import twin_at
 from ledgerfed.network.web_server import listen, web_server
@@ -51,7 +52,7 @@ class Host:
 
     signer: Signer
     book: GuestBook
-    decisions: Decisions
+    decisions: Decisions | RiskDecisions
     chain_url: str
     federation: Callable[[], FederationFile | None]
     public_anchor_chain: str | None = None

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import MISSING, dataclass, fields, replace
 from math import ceil
-from typing import Final
+from typing import Any, Final, Self
 
 from ledgerfed.errors import InvalidValueError, shown_url
 from ledgerfed.exchange import Basis
@@ -17,7 +17,7 @@ from ledgerfed.ledger.endpoint import is_endpoint
 from ledgerfed.membership.defaults import WINDOWS, configuration
 from ledgerfed.network.links import DEGREE, FULL, Links
 from ledgerfed.protocol.configuration import MAX_SERIES, FederationConfig, Windows
-from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.document import Record, field_names
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.tables.dataframe import KNOWN
 
@@ -36,8 +36,73 @@ FEWEST_BLOCKS: Final = 12
 """The shortest window: a transaction may take several blocks."""
 
 
+class Terms(Record):
+    """The decisions that federations of every task have: on members, network and chains."""
+
+    __slots__ = ()
+    name: str
+    target: str
+    members: int
+    most: int
+    topology: str
+    degree: int
+    anchor_every: int
+    anchor_chain: str
+    fork_depth: int
+    closed: bool
+    leaves_on_chain: bool
+
+    def require_terms(self) -> None:
+        """Raise InvalidValueError unless these decisions are valid."""
+        for what in ("name", "target"):
+            value = getattr(self, what)
+            if not isinstance(value, str) or not value.strip() or len(value) > 64:
+                raise InvalidValueError(f"{what} is a text of 1 to 64 characters, got {value!r}")
+        for what in ("closed", "leaves_on_chain"):
+            if not isinstance(getattr(self, what), bool):
+                raise InvalidValueError(f"{what} is true or false, got {getattr(self, what)!r}")
+        require_range("fork_depth", self.fork_depth, 1, DEEPEST_FORK)
+        Links(self.topology, self.degree)
+        require_range("anchor_every", self.anchor_every, 0, 1 << 16)
+        url = self.anchor_chain
+        if not isinstance(url, str) or is_endpoint(url) != bool(self.anchor_every):
+            raise InvalidValueError(
+                "anchor_chain is the URL of a chain if anchor_every is not 0, else empty; got "
+                f"{shown_url(str(url))!r}"
+            )
+        if not FEWEST_MEMBERS <= self.members <= MOST_FOUNDERS:
+            raise InvalidValueError(
+                f"a federation is founded with {FEWEST_MEMBERS} to {MOST_FOUNDERS} members, got "
+                f"{self.members}; with fewer, nobody can tell which one is faulty, and more can join later"
+            )
+        require_range("most", self.most, FEWEST_MEMBERS, MOST_MEMBERS)
+
+    def applied(self, config: FederationConfig, block_seconds: float) -> FederationConfig:
+        """Return a default configuration with these decisions, on a chain with this block time."""
+        wanted = max((self.most - 1).bit_length(), config.depth + ROOM)
+        return replace(
+            config,
+            depth=min(wanted, (MOST_MEMBERS - 1).bit_length()),
+            windows=windows(block_seconds, self.fork_depth),
+            leaves_on_chain=self.leaves_on_chain,
+        )
+
+    @classmethod
+    def unknown_keys(cls, document: object) -> list[str]:
+        """Return the keys of a JSON object that are no decisions; a later release may know them."""
+        known = {*field_names(cls), *cls.CONSTANTS}
+        return sorted(document.keys() - known) if isinstance(document, dict) else []
+
+    @classmethod
+    def from_document(cls, document: object) -> Self:
+        """Read a JSON object, in which keys with a default may be missing."""
+        record: Any = cls
+        usual = {field.name: field.default for field in fields(record) if field.default is not MISSING}
+        return cls.completed(usual | document if isinstance(document, dict) else document)
+
+
 @dataclass(frozen=True, slots=True)
-class Decisions(Record):
+class Decisions(Terms):
     """The founder's decisions, as `federation.toml` explains them (`founding.file`); times are in seconds.
 
     The reasons are in ADR 25, ADR 29 (`min_series`), ADR 46 (`anchor_every`) and docs/forecasting.md.
@@ -66,10 +131,7 @@ class Decisions(Record):
     leaves_on_chain: bool = False
 
     def __post_init__(self) -> None:
-        for what in ("name", "target"):
-            value = getattr(self, what)
-            if not isinstance(value, str) or not value.strip() or len(value) > 64:
-                raise InvalidValueError(f"{what} is a text of 1 to 64 characters, got {value!r}")
+        self.require_terms()
         if self.magnitude is not None:
             require_range("magnitude", self.magnitude, -30, 30)
         require_range("step", self.step, 1, 366 * 86_400)
@@ -77,24 +139,8 @@ class Decisions(Record):
         require_range("horizon", self.horizon, 1, 1000)
         require_range("every", self.every, 1, 10 * 366 * 86_400)
         require_range("min_series", self.min_series, 1, MAX_SERIES)
-        for what in ("logarithm", "closed", "leaves_on_chain"):
-            if not isinstance(getattr(self, what), bool):
-                raise InvalidValueError(f"{what} is true or false, got {getattr(self, what)!r}")
-        require_range("fork_depth", self.fork_depth, 1, DEEPEST_FORK)
-        Links(self.topology, self.degree)
-        require_range("anchor_every", self.anchor_every, 0, 1 << 16)
-        url = self.anchor_chain
-        if not isinstance(url, str) or is_endpoint(url) != bool(self.anchor_every):
-            raise InvalidValueError(
-                "anchor_chain is the URL of a chain if anchor_every is not 0, else empty; got "
-                f"{shown_url(str(url))!r}"
-            )
-        if not FEWEST_MEMBERS <= self.members <= MOST_FOUNDERS:
-            raise InvalidValueError(
-                f"a federation is founded with {FEWEST_MEMBERS} to {MOST_FOUNDERS} members, got "
-                f"{self.members}; with fewer, nobody can tell which one is faulty, and more can join later"
-            )
-        require_range("most", self.most, FEWEST_MEMBERS, MOST_MEMBERS)
+        if not isinstance(self.logarithm, bool):
+            raise InvalidValueError(f"logarithm is true or false, got {self.logarithm!r}")
         for what in ("columns", "flags"):
             if not all(isinstance(name, str) and name for name in getattr(self, what)):
                 raise InvalidValueError(f"{what} is a list of column names, got {getattr(self, what)!r}")
@@ -116,27 +162,8 @@ class Decisions(Record):
 
     def configuration(self, members: int, block_seconds: float) -> FederationConfig:
         """Return the configuration for `members` founding members on a chain with this block time."""
-        config = configuration(self.name, self.basis(), members)
-        wanted = max((self.most - 1).bit_length(), config.depth + ROOM)
-        depth = min(wanted, (MOST_MEMBERS - 1).bit_length())
-        return replace(
-            config,
-            depth=depth,
-            windows=windows(block_seconds, self.fork_depth),
-            min_series=self.min_series,
-            leaves_on_chain=self.leaves_on_chain,
-        )
-
-    @classmethod
-    def unknown_keys(cls, document: object) -> list[str]:
-        """Return the keys of a JSON object that are no decisions; a later release may know them."""
-        return sorted(document.keys() - {f.name for f in fields(cls)}) if isinstance(document, dict) else []
-
-    @classmethod
-    def from_document(cls, document: object) -> Decisions:
-        """Read a JSON object, in which keys with a default may be missing."""
-        usual = {field.name: field.default for field in fields(cls) if field.default is not MISSING}
-        return cls.completed(usual | document if isinstance(document, dict) else document)
+        config = self.applied(configuration(self.name, self.basis(), members), block_seconds)
+        return replace(config, min_series=self.min_series)
 
 
 def windows(block_seconds: float, fork_depth: int = WINDOWS.challenge) -> Windows:

@@ -9,19 +9,28 @@ data = "north.csv"
 
 from __future__ import annotations
 
-import json
 import re
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, shown_url
 from ledgerfed.files import read_toml, write_whole
 from ledgerfed.ledger.endpoint import is_endpoint
+from ledgerfed.membership.modality_tables import (
+    ModalitySettings,
+    Places,
+    modality_text,
+    read_modalities,
+    spelled,
+)
+from ledgerfed.membership.risk_settings import FORECAST, RISK, RiskDecisions, RiskPlan, require_task
 from ledgerfed.membership.settings import Decisions
 from ledgerfed.network import Links
 from ledgerfed.network.links import contact
+from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.series_rows import step_in_words
 
@@ -29,9 +38,7 @@ _UNITS: Final = {"second": 1, "minute": 60, "hour": 3_600, "day": 86_400, "week"
 _DURATION: Final = re.compile(r"(\d+) (second|minute|hour|day|week)s?")
 _PUBLIC: Final = ("public_rpc", "public_anchor_chain")
 _LATER: Final = "; correct the unknown keys, or upgrade ledgerfed if a later release wrote them"
-_TEXT: Final = """\
-# What the founders of this federation decide. Everything else follows: `ledgerfed config show`.
-name = {name}
+_FORECAST: Final = """\
 target = {target}  # the column that every member forecasts
 unit = {unit}  # what it counts, such as "riders"; the same for everybody
 {magnitude}logarithm = {logarithm}  # true: ups and downs grow with the level, as sales do; false: they do not
@@ -41,10 +48,32 @@ flags = {flags}  # the same, for columns of 0 and 1 such as holidays
 rows = {rows}  # how many rows an ordinary member has
 horizon = {horizon}  # how many rows ahead members forecast after each round
 every = {every}  # there is a round when so much is new
-members = {members}  # the federation is founded with so many; others can join later
-most = {most}  # how many members it can ever have, 1024 at most; nobody can change that later
+"""
+_MIN_SERIES: Final = """\
 min_series = {min_series}  # who has fewer series sends nothing; 5 or more where each is a person
-topology = {topology}  # who links to whom: full, ring, random or dynamic; messages reach everybody
+"""
+_RISK: Final = """\
+task = "risk"
+target = {target}  # the column of outcomes, 0 or 1
+horizon = {horizon}  # such as "30 days": outcomes are a log of events, and the risk is that of one so soon
+every = {every}  # with a horizon: the time between two cases of a patient or machine; "": it follows from it
+ridge = {ridge}  # the penalty on the coefficients; "auto": the members vote; "0": none
+site_intercepts = {site_intercepts}  # true: each member has its own base rate, as unlike sites need
+nonlinear = {nonlinear}  # true: the size of a deviation is a feature too, where held-out units support it
+# Members share units: the centre and scale of each feature in YOUR files. They become public with the rules;
+# `ledgerfed config show` lists them. Allow that here, or give each modality units = {{"age" = [60, 15]}}.
+publish_units = {publish_units}
+"""
+_MIN_EVENTS: Final = """\
+min_events = {min_events}  # so many events, and non-events, stand behind an update and any change of it
+min_units = {min_units}  # from so many patients or machines; who has fewer gets the model, but sends nothing
+"""
+_TEXT: Final = """\
+# What the founders of this federation decide. Everything else follows: `ledgerfed config show`.
+name = {name}
+{of_task}members = {members}  # the federation is founded with so many; others can join later
+most = {most}  # how many members it can ever have, 1024 at most; nobody can change that later
+{least}topology = {topology}  # who links to whom: full, ring, random or dynamic; messages reach everybody
 degree = {degree}  # with random and dynamic, how many members each one dials
 anchor_every = {anchor_every}  # after so many rounds one payment on another chain makes them final; 0: none
 anchor_chain = {anchor_chain}  # that chain, such as "https://rpc.example"
@@ -69,9 +98,10 @@ class Founder:
     address, the addresses of further nodes to connect to (`peers`), and the model family of its node.
 
     `public_rpc` and `public_anchor_chain` are what partners are told (`ledger.endpoint.for_partners`).
+    `modalities` are the `[modalities.NAME]` tables; only a risk federation has a `plan`.
     """
 
-    decisions: Decisions
+    decisions: Decisions | RiskDecisions
     member: str
     source: Source
     host: str
@@ -80,6 +110,13 @@ class Founder:
     family: str = "ar"
     public_rpc: str | None = None
     public_anchor_chain: str | None = None
+    modalities: Mapping[str, ModalitySettings] = field(default_factory=dict)
+    plan: RiskPlan | None = None
+
+    @property
+    def places(self) -> Places:
+        """The founder's own file of each modality."""
+        return {name: one.data for name, one in self.modalities.items()}
 
     @property
     def links(self) -> Links:
@@ -97,57 +134,95 @@ class Founder:
         return f"{host}:{self.port + further}"
 
 
-def write_founder(path: Path, founder: Founder, size: int | None = None) -> None:
+def require_new(path: Path) -> None:
+    """Raise ConfigurationError if a founder's file exists."""
+    if path.exists():
+        raise ConfigurationError(f"{path} exists; edit it, or move it away to begin anew")
+
+
+def write_founder(
+    path: Path, founder: Founder, size: int | None = None, encodings: Sequence[Encoding] = ()
+) -> None:
     """Write a new `federation.toml`, with a comment on each decision.
 
     `size` is the power of ten of the founder's values; it is written as a comment, which partners do not see.
+    `encodings` are those of the founder's modalities.
     """
-    if path.exists():
-        raise ConfigurationError(f"{path} exists; edit it, or move it away to begin anew")
-    values = founder.decisions.document() | {
-        "step": step_in_words(founder.decisions.step),
-        "every": step_in_words(founder.decisions.every),
-        "member": founder.member,
-        "data": founder.source.place,
-        "address": founder.at(0),
-        "peers": list(founder.peers),
-    }
-    # a JSON text, list or number is one of TOML too
-    spelled = {name: json.dumps(value, ensure_ascii=False) for name, value in values.items()}
-    told = founder.decisions.magnitude
-    spelled["magnitude"] = _SIZE.format(told, told) if told is not None else ""
-    if told is None and size is not None:
-        spelled["magnitude"] = f"# {_SIZE.format(size, size)}"
-    text = _TEXT.format(**spelled)
-    source = founder.source
-    for name in ("time", "series", "query"):
-        if (value := getattr(source, name)) is not None:
-            text += f"{name} = {json.dumps(value, ensure_ascii=False)}\n"
-    for name in _PUBLIC:
-        if (value := getattr(founder, name)) is not None:
-            text += f"{name} = {json.dumps(value, ensure_ascii=False)}\n"
+    require_new(path)
+    source, own = founder.source, {"member": founder.member, "address": founder.at(0), "peers": founder.peers}
+    values = founder.decisions.document() | own | {"data": source.place}
+    values = {name: spelled(value) for name, value in values.items()}
+    of_task, least = _of_task(founder, values, size)
+    text = _TEXT.format(**values, of_task=of_task, least=least)
+    optional = {name: getattr(source, name) for name in ("time", "series", "query")}
+    optional |= {name: getattr(founder, name) for name in _PUBLIC}
+    text += "".join(f"{name} = {spelled(value)}\n" for name, value in optional.items() if value is not None)
+    text += "".join(modality_text(encoding, founder.places[encoding.name]) for encoding in encodings)
+    has_url = any("://" in place for place in (source.place, *founder.places.values()))
     try:
-        write_whole(path, text.encode(), private="://" in source.place)  # a URL may hold a password
+        write_whole(path, text.encode(), private=has_url)  # a URL may hold a password
     except OSError as error:
         raise ConfigurationError(f"cannot write {path}: {error.strerror}") from error
+
+
+def _of_task(founder: Founder, values: Mapping[str, str], size: int | None) -> tuple[str, str]:
+    """Return the lines on the model, and those on the least data behind an update."""
+    decisions = founder.decisions
+    if isinstance(decisions, RiskDecisions):
+        plan = {name: spelled(value) for name, value in asdict(founder.plan or RiskPlan()).items()}
+        return _RISK.format(**values, **plan), _MIN_EVENTS.format(**plan)
+    told = decisions.magnitude
+    magnitude = _SIZE.format(told, told) if told is not None else ""
+    if told is None and size is not None:
+        magnitude = f"# {_SIZE.format(size, size)}"
+    spans = {name: spelled(step_in_words(getattr(decisions, name))) for name in ("step", "every")}
+    return _FORECAST.format_map({**values, **spans, "magnitude": magnitude}), _MIN_SERIES.format(**values)
 
 
 def read_founder(path: Path) -> Founder:
     """Read `federation.toml`; NotFoundError: there is none."""
     document = read_toml(path, "`ledgerfed init TABLE --target COLUMN` writes it")
+    own, tables, task = (
+        document.pop("own", {}),
+        document.pop("modalities", {}),
+        document.pop("task", FORECAST),
+    )
     try:
-        own = document.pop("own", {})
-        spans = {name: _seconds(name, document[name]) for name in ("step", "every") if name in document}
-        decisions = Decisions.from_document(document | spans)
+        modalities, plan = read_modalities(tables, path), None
+        decisions: Decisions | RiskDecisions
+        if require_task(task) == RISK:
+            plan, decisions = RiskPlan.taken_from(document), _risk_decisions(document, modalities)
+        else:
+            decisions = _forecast_decisions(document, modalities)
         host, port = _address(own)
         names = {name: own.get(name) for name in ("time", "series", "query")}
         member = str(own.get("member") or "founder")
         source = Source(_data(own, path), decisions.target, **names)
-        family, public = str(own.get("family", "ar")), [public_url(name, own.get(name)) for name in _PUBLIC]
-        return Founder(decisions, member, source, host, port, _peers(own), family, *public)
+        family = str(own.get("family", "ar"))
+        rpc, anchors = (public_url(name, own.get(name)) for name in _PUBLIC)
+        return Founder(
+            decisions, member, source, host, port, _peers(own), family, rpc, anchors, modalities, plan
+        )
     except InvalidValueError as error:
-        later = _LATER if Decisions.unknown_keys(document) else ""
-        raise ConfigurationError(f"{path}: {error}{later}") from error
+        known = (
+            (*field_names(RiskDecisions), *field_names(RiskPlan)) if task == RISK else field_names(Decisions)
+        )
+        raise ConfigurationError(f"{path}: {error}{_LATER if document.keys() - {*known} else ''}") from error
+
+
+def _forecast_decisions(document: dict[str, Any], modalities: Mapping[str, ModalitySettings]) -> Decisions:
+    if modalities:
+        raise InvalidValueError(f'[modalities.{next(iter(modalities))}] needs task = "{RISK}"')
+    spans = {name: _seconds(name, document[name]) for name in ("step", "every") if name in document}
+    return Decisions.from_document(document | spans)
+
+
+def _risk_decisions(document: dict[str, Any], modalities: Mapping[str, ModalitySettings]) -> RiskDecisions:
+    if not modalities:
+        raise InvalidValueError('a risk model needs a modality, such as [modalities.labs] data = "labs.csv"')
+    if "basis" in document:
+        raise InvalidValueError("basis is no setting: it follows from the modalities; remove it")
+    return RiskDecisions.from_document({"task": RISK, "target": "y"} | document)
 
 
 def public_url(name: str, url: object) -> str | None:

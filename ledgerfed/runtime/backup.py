@@ -24,9 +24,10 @@ from pathlib import Path, PurePosixPath
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError, NotFoundError
+from ledgerfed.membership.modality_tables import Places, resolved_places
 from ledgerfed.network.peers_note import FILE as PEERS
 from ledgerfed.protocol.versions import BACKUP
-from ledgerfed.runtime.directory import JOINED, KEY, remember, remembered
+from ledgerfed.runtime.directory import ENCODINGS, JOINED, KEY, remember, remembered
 from ledgerfed.runtime.member import remembered as member_data
 from ledgerfed.store import open_store
 from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
@@ -38,7 +39,7 @@ FIRST_RELEASED: Final = 2
 """No release wrote backups of an earlier version."""
 ABOUT, HOME, DECISIONS = "backup.json", "home/", "federation.toml"
 DATABASE, CHAIN = "ledgerfed.sqlite", f"{OWN_CHAIN}/chain.sqlite"
-_LEFT_OUT: Final = ("blobs", "bundles", "locks", OWN_CHAIN, CHAIN_COPY, PEERS)
+_LEFT_OUT: Final = ("blobs", "bundles", "locks", ENCODINGS, OWN_CHAIN, CHAIN_COPY, PEERS)
 """What a new node makes or gets from others; the chain's database is copied in its own way."""
 _SALTS: Final = slice(16, 24)
 """Of the head of a write-ahead log: random numbers that change when it begins anew."""
@@ -70,10 +71,13 @@ def write_backup(output: Path, home: Path, address: str, decisions: Path) -> lis
     return [name.removeprefix(HOME) for name in archive.namelist()[1:]]
 
 
-def unpack_backup(backup: Path, home: Path, data: str | None, listen: str | None) -> tuple[str, list[str]]:
+def unpack_backup(
+    backup: Path, home: Path, data: str | None, listen: str | None, modalities: Places | None = None
+) -> tuple[str, list[str]]:
     """Make a node's directory from a backup; return the address of its key, and the names of its files.
 
     `data` and `listen` are where a partner's table and its node are now, None if they are where they were.
+    `modalities` are those of its files that have moved.
     """
     if (home / KEY).exists():
         raise ConfigurationError(f"{home} holds a key, which is never overwritten; choose another with --dir")
@@ -89,7 +93,7 @@ def unpack_backup(backup: Path, home: Path, data: str | None, listen: str | None
                 draft = Path(scratch, "home")
                 draft.mkdir(mode=0o700)
                 names = _unpacked(archive, draft)
-                _settle(draft, data, listen)
+                _settle(draft, data, listen, resolved_places(modalities))
                 if home.exists():
                     home.rmdir()
                 draft.rename(home)
@@ -129,11 +133,11 @@ def _files(home: Path, scratch: Path) -> Iterator[tuple[str, Path]]:
 
 
 def _newest_model(home: Path) -> Iterator[tuple[str, Path]]:
-    """Yield the model that the node forecasts with, so that it can before it has met the others again."""
+    """Yield the last model, and a risk node's manifests: it needs them before it has met the others again."""
     with suppress(NotFoundError):
-        model = member_data(home).model
-        if model is not None:
-            name = model.removeprefix("0x")
+        data = member_data(home)
+        for digest in filter(None, (data.model, *data.manifests.values())):
+            name = digest.removeprefix("0x")
             path = f"blobs/{name[:2]}/{name[2:4]}/{name}"
             if (home / path).exists():
                 yield path, home / path
@@ -205,7 +209,7 @@ def _unpacked(archive: zipfile.ZipFile, place: Path) -> list[str]:
     return names
 
 
-def _settle(draft: Path, data: str | None, listen: str | None) -> None:
+def _settle(draft: Path, data: str | None, listen: str | None, moved: Places) -> None:
     """Mark the journal, and note where a partner's table and its node are now."""
     has_chain = (draft / CHAIN).exists()
     with open_store(draft) as store:
@@ -214,12 +218,15 @@ def _settle(draft: Path, data: str | None, listen: str | None) -> None:
         (draft / BEHIND).touch()
     startup = remembered(draft)
     if startup is None:
+        if moved:
+            raise ConfigurationError(f"--modality is for partners; a founder's files stand in {DECISIONS}")
         if data or listen:
             raise ConfigurationError(
                 f"--data and --listen are for partners; a founder's table and address stand in {DECISIONS}"
             )
         return
     source = startup.source if data is None else replace(startup.source, place=data).resolved()
-    remember(draft, replace(startup, source=source, address=listen or startup.address))
+    places = {**startup.modalities, **moved}
+    remember(draft, replace(startup, source=source, address=listen or startup.address, modalities=places))
     with suppress(NotFoundError):
-        replace(member_data(draft), source=source).write(draft)
+        replace(member_data(draft), source=source, modalities=places).write(draft)

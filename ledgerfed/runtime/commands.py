@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import os
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
@@ -21,7 +21,7 @@ from ledgerfed.membership.invitation import Invitation
 from ledgerfed.runtime.admission import approve_partners, invite_partners
 from ledgerfed.runtime.control import Control, Stopped
 from ledgerfed.runtime.directory import DEFAULT_FILE, DEFAULT_NODE, make_private
-from ledgerfed.runtime.init import write_settings
+from ledgerfed.runtime.init import Wanted, write_task_settings
 from ledgerfed.runtime.node import Run
 from ledgerfed.runtime.partner import Partner, run_partner
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent
@@ -44,9 +44,14 @@ def init(
     name: str | None = None,
     members: int = 4,
     file: Place = DEFAULT_FILE,
+    task: str = "forecast",
+    modalities: Mapping[str, Place] | None = None,
+    horizon: str | None = None,
+    publish_units: bool = False,
 ) -> tuple[str, ...]:
     """Write the founder's settings from its table, a file or a database URL; return notes on what was chosen.
 
+    With the `task` "risk", the table has the outcomes, and `modalities` maps names to further tables.
     Raises:
         ConfigurationError: the `file` exists, or cannot be written.
         InvalidValueError: the table holds no series that can be forecast.
@@ -54,7 +59,8 @@ def init(
     """
     source = Source(os.fspath(table), target, time, series, query, keep_unusual)
     with _file_errors():
-        written = write_settings(Path(file), source, name, members)
+        wanted = Wanted(task, _places(modalities), None if horizon is None else str(horizon), publish_units)
+        written = write_task_settings(Path(file), source, name, members, wanted)
     return *written.table_notes, *written.choices
 
 
@@ -115,6 +121,7 @@ def join(
     rpc: str | None = None,
     anchor_chain: str | None = None,
     other_size: bool = False,
+    modalities: Mapping[str, Place] | None = None,
     rounds: int | None = None,
     poll: float = 1.0,
     stop: threading.Event | None = None,
@@ -122,7 +129,8 @@ def join(
 ) -> None:
     """Join a federation with a table, and run the node until the round `rounds` is over or `stop` is set.
 
-    The event `key` has the fingerprint that the founder approves.
+    The event `key` has the fingerprint that the founder approves. In a risk federation, `data` has the
+    outcomes, and the node also ends before the round `rounds` once the fit has converged.
     Raises:
         InvalidValueError: the invitation is damaged, or the table does not fit the federation.
         ConfigurationError: the node runs already, or the directory is another member's.
@@ -130,7 +138,9 @@ def join(
     """
     asked, run = Invitation.from_text(invitation), _run(rounds, poll)
     source = Source(os.fspath(data), target, time, series, query, keep_unusual)
-    partner = Partner(asked, source, family, listen, tuple(peers), rpc, anchor_chain, other_size)
+    partner = Partner(
+        asked, source, family, listen, tuple(peers), rpc, anchor_chain, other_size, _places(modalities)
+    )
     with _controlled(stop, on_event) as control:
         run_partner(_private(directory), partner, run, control)
 
@@ -168,6 +178,15 @@ def up(
             anchor_chain=anchor_chain,
             keep_unusual=keep_unusual,
         )
+
+
+def _places(modalities: Mapping[str, Place] | None) -> dict[str, str]:
+    for name, place in (modalities or {}).items():
+        if not isinstance(place, str | os.PathLike):
+            raise InvalidValueError(
+                f"a node reads {name!r} from a file, got a {type(place).__name__}; write it to one"
+            )
+    return {name: os.fspath(place) for name, place in (modalities or {}).items()}
 
 
 def _run(rounds: int | None, poll: float, following: Sequence[Place] = ()) -> Run:

@@ -7,12 +7,12 @@ import os
 import secrets
 import socket
 import stat
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from ipaddress import ip_address
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 from zlib import crc32
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
@@ -23,6 +23,7 @@ from ledgerfed.network.peer import peer_url
 if TYPE_CHECKING:
     from ledgerfed.ledger.keys import Signer
     from ledgerfed.membership.federation_file import FederationFile
+    from ledgerfed.membership.settings import Terms
     from ledgerfed.tables.member import Source
 
 DEFAULT_NODE: Final = Path("ledgerfed-node")
@@ -30,6 +31,8 @@ DEFAULT_FILE: Final = Path("federation.toml")
 KEY, PASSWORD, JOINED = "key.json", "key.password", "joined.json"
 EARLIER: Final = "federation.json"
 """Where the first release named the federation of a directory, instead of `FOUNDED`."""
+BASIS, ENCODINGS = "basis.json", "encodings"
+"""The basis that a risk federation's founder has made, and the cache of encoded recordings and images."""
 LOCK: Final = "member.lock"
 SEED_FILE: Final = "seed"
 """Marks the directory of a demonstration, and begins with the seed of its keys."""
@@ -38,6 +41,8 @@ FOUNDER_PORTS: Final = 3
 """A founder's machine listens for partners, for the other nodes, and for who asks its chain."""
 BLOCK_SECONDS: Final = 1.0
 """Between two blocks of the chain inside a founder's node."""
+_LATER: Final = ("modalities", "manifests", "index")
+"""Fields that earlier releases refuse; these still open a directory that needs none of them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +52,7 @@ class Startup:
     `rpc` is the chain's URL, `address` where others can dial the node (HOST:PORT; None: it only dials them),
     `news_rows` how many new rows make a round worth it, `horizon` how many rows ahead the node forecasts
     then, `links` whom it dials, `anchor_chain` the URL of the chain with the anchors, if there are any, and
-    `family` the model family that it fits.
+    `family` the model family that it fits. `modalities` has the member's file of each.
     """
 
     rpc: str
@@ -58,6 +63,7 @@ class Startup:
     links: Links
     anchor_chain: str = ""
     family: str = "ar"
+    modalities: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def url(self) -> str | None:
@@ -68,6 +74,14 @@ class Startup:
     def bind(self) -> str | None:
         """Where the node listens for them, as HOST:PORT."""
         return None if self.address is None else listening(self.address)
+
+
+def startup_of(decisions: Terms, rpc: str, address: str | None, source: Source, links: Links) -> Startup:
+    """Return what a node starts with under these decisions; only forecasts count rows."""
+    from ledgerfed.membership.settings import Decisions
+
+    rows = (decisions.news_rows, decisions.horizon) if isinstance(decisions, Decisions) else (1, 1)
+    return Startup(rpc, address, source, *rows, links, decisions.anchor_chain)
 
 
 def make_private(home: Path) -> None:
@@ -157,9 +171,27 @@ def require_founded(home: Path, rpc: str | None = None) -> FederationFile:
     return file
 
 
+def is_risk(directory: str | Path) -> bool:
+    """Return whether a directory belongs to a risk federation; false before the founding."""
+    from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+    from ledgerfed.store.directory_version import require_known
+
+    path = Path(directory) / FOUNDED
+    require_known(path.parent)
+    return path.is_file() and read_federation_file(path).config.risk is not None
+
+
+def write_record(path: Path, record: Any) -> None:
+    """Write a dataclass as a private JSON file, without the `_LATER` fields that are empty."""
+    found = {
+        name: value for name, value in asdict(record).items() if name not in _LATER or value not in ({}, None)
+    }
+    write_whole(path, json.dumps(found, indent=1).encode(), private=True)
+
+
 def remember(home: Path, startup: Startup) -> None:
     """Keep what a partner's node is started with, so that `ledgerfed up` starts it again."""
-    write_whole(home / JOINED, json.dumps(asdict(startup), indent=1).encode(), private=True)
+    write_record(home / JOINED, startup)
 
 
 def remembered(home: Path) -> Startup | None:

@@ -18,6 +18,7 @@ from ledgerfed.forecasting.accuracy import LEVELS, is_kept, keep
 from ledgerfed.node import NodeAgent, Progress
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.runtime.inputs import file_stamp
 from ledgerfed.runtime.member import Member, MemberData, remembered
 from ledgerfed.runtime.progress import round_in_words
 
@@ -40,7 +41,7 @@ class Renewing:
     _rested: float = 0.0
 
     def __post_init__(self) -> None:
-        self._stamp = _stamp(self._data.source.place)
+        self._stamp = file_stamp(Path(self._data.source.place))
 
     def after_round(self, manifest: Manifest) -> None:
         """Say how a certified round went, and forecast with its model."""
@@ -50,7 +51,7 @@ class Renewing:
 
     def look(self, agent: NodeAgent) -> None:
         """Forecast again some seconds after the table has changed."""
-        now, stamp = time.monotonic(), _stamp(self._data.source.place)
+        now, stamp = time.monotonic(), file_stamp(Path(self._data.source.place))
         if stamp != self._stamp:
             self._stamp, self._due = stamp, self._due or now + SETTLED_SECONDS
         if self._due is None or now < max(self._due, self._rested):
@@ -82,12 +83,3 @@ class Renewing:
 
     def _say(self, manifest: Manifest, step: str, detail: str) -> None:
         self._tell(Progress(manifest.round, 0, step, detail))
-
-
-def _stamp(place: str) -> tuple[int, int] | None:
-    """Return what changes when a file is written; None if it is no file."""
-    try:
-        found = Path(place).stat()
-    except OSError:
-        return None
-    return found.st_mtime_ns, found.st_size

@@ -10,7 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.errors import WaitTimeoutError, shown_url
+from ledgerfed.errors import ConfigurationError, WaitTimeoutError, shown_url
 from ledgerfed.ledger.anchors import found_anchors
 from ledgerfed.ledger.chain import block_number, read_header
 from ledgerfed.ledger.deployment import deploy
@@ -29,7 +29,8 @@ from ledgerfed.membership.federation_file import (
 from ledgerfed.membership.invitation import fingerprint
 from ledgerfed.membership.invitees import GuestBook
 from ledgerfed.membership.join_server import Host, reception, require_silent
-from ledgerfed.membership.settings import Decisions
+from ledgerfed.membership.risk_settings import RiskDecisions
+from ledgerfed.membership.settings import Terms
 from ledgerfed.membership.settings_file import Founder, public_url, read_founder
 from ledgerfed.models import load_family
 from ledgerfed.network import Peer
@@ -39,7 +40,7 @@ from ledgerfed.network.web_server import listen
 from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.runtime.control import Control, Pause
-from ledgerfed.runtime.directory import BLOCK_SECONDS, Startup, bound, founded, own_signer
+from ledgerfed.runtime.directory import BLOCK_SECONDS, bound, founded, own_signer, startup_of
 from ledgerfed.runtime.inputs import require_table_spared
 from ledgerfed.runtime.node import Run, await_chain, run_node
 from ledgerfed.runtime.progress import Reporter, tell_table
@@ -74,10 +75,12 @@ def run_founder(
     """
     founder, tell, pause = read_founder(decided), control.tell, control.pause
     public = founder.public_rpc if public_rpc is None else public_url("--public-rpc", public_rpc)
-    require_table_spared(home, founder.source.place)
+    require_table_spared(home, founder.source.place, *founder.places.values())
     load_family(founder.family)  # before anybody joins, say if there is none of that name
-    decisions, source = founder.decisions, replace(founder.source, keep_unusual=keep_unusual)
-    tell_table(tell, read_member(source, decisions.basis()), decisions.min_series)
+    founder = _checked(
+        home, replace(founder, source=replace(founder.source, keep_unusual=keep_unusual)), tell
+    )
+    decisions = founder.decisions
     signer, book, file = own_signer(home), GuestBook(home), founded(home)
     if file is not None:  # before a copy of the chain runs beside the chain
         require_silent(founder.url, file.federation, signer.address)
@@ -95,18 +98,30 @@ def run_founder(
             guests = _await_partners(book, decisions.members - 1, tell, pause)
             pace = BLOCK_SECONDS if by_url is None else _block_seconds(JsonRpc(rpc), pause)
             found(home, founder, rpc, pace, guests, tell, pause)
-        startup = Startup(
-            rpc,
-            founder.at(NODE_PORT),
-            source,
-            decisions.news_rows,
-            decisions.horizon,
-            founder.links,
-            decisions.anchor_chain,
-            founder.family,
-        )
+        startup = startup_of(decisions, rpc, founder.at(NODE_PORT), founder.source, founder.links)
+        startup = replace(startup, family=founder.family, modalities=founder.places)
         duties = partial(_let_in, home, book, rpc)
         run_node(home, startup, run, control, duties)
+
+
+def _checked(home: Path, founder: Founder, tell: Reporter) -> Founder:
+    """Say what the founder's files hold; return its settings, those of a risk federation with the basis."""
+    decisions, file = founder.decisions, founded(home)
+    if file is not None and (file.config.risk is None) == isinstance(decisions, RiskDecisions):
+        raise ConfigurationError(
+            f"{home} belongs to {file.config.name!r}, which has another task than the settings name; choose "
+            "another directory with --dir"
+        )
+    if not isinstance(decisions, RiskDecisions):
+        tell_table(tell, read_member(founder.source, decisions.basis()), decisions.min_series)
+        return founder
+    from ledgerfed.runtime.cohort_files import told_files
+    from ledgerfed.runtime.risk_founding import settled_basis
+
+    basis = settled_basis(home, founder, tell)
+    if file is None:  # a node that cannot read its files would end after the founding
+        told_files(home, founder.source, founder.places, basis, tell)
+    return replace(founder, decisions=replace(decisions, basis=basis))
 
 
 def _tell_withheld(host: Host, rpc: str, tell: Reporter) -> None:
@@ -212,7 +227,7 @@ def found(
 
 
 def _found_anchors(
-    decisions: Decisions, signer: Signer, members: Sequence[Peer], tell: Reporter, pause: Pause
+    decisions: Terms, signer: Signer, members: Sequence[Peer], tell: Reporter, pause: Pause
 ) -> AnchorPlace | None:
     """Create the contract for the anchors if there are to be any; the founder must be able to pay there."""
     if not decisions.anchor_every:

@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections import Counter
+from dataclasses import dataclass, field
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
 from ledgerfed.membership.first_settings import FEWEST_PEOPLE, are_people, decide, own_name
 from ledgerfed.membership.log_transform import in_logarithms
-from ledgerfed.membership.settings_file import Founder, write_founder
+from ledgerfed.membership.modality_tables import ModalitySettings, Places, resolved_places
+from ledgerfed.membership.risk_settings import FORECAST, RISK, RiskDecisions, RiskPlan, require_task
+from ledgerfed.membership.settings_file import Founder, require_new, write_founder
 from ledgerfed.runtime.directory import FOUNDER_PORTS, free_ports
+from ledgerfed.runtime.progress import Reporter
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import Survey, survey
 from ledgerfed.tables.read import files_of
@@ -22,6 +28,27 @@ class Written:
     founder: Founder
     table_notes: tuple[str, ...]
     choices: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Wanted:
+    """The options of `init` that choose the task; `horizon` and `publish_units` are those of `RiskPlan`."""
+
+    task: str = FORECAST
+    modalities: Places = field(default_factory=dict)
+    horizon: str | None = None
+    publish_units: bool = False
+
+
+def write_task_settings(
+    file: Path, source: Source, name: str | None, members: int, wanted: Wanted, tell: Reporter | None = None
+) -> Written:
+    """Write the settings for the task that is `wanted`; it raises what `write_settings` raises."""
+    if require_task(wanted.task) == RISK:
+        return _write_risk(file, source, name, members, wanted, tell)
+    if wanted != Wanted():
+        raise ConfigurationError("--modality, --horizon and --publish-units belong to --task risk; add it")
+    return write_settings(file, source, name, members)
 
 
 def write_settings(file: Path, source: Source, name: str | None, members: int) -> Written:
@@ -42,9 +69,61 @@ def write_settings(file: Path, source: Source, name: str | None, members: int) -
     choices = (
         *([in_logarithms(found.target)] if decisions.logarithm else []),
         *_about_people(found, decisions.min_series, file),
-        f"the other members will know you as {own!r} (`member` in {file})",
+        _known_as(own, file),
     )
     return Written(founder, tuple(found.notes), choices)
+
+
+def _write_risk(
+    file: Path, source: Source, name: str | None, members: int, wanted: Wanted, tell: Reporter | None
+) -> Written:
+    from ledgerfed.runtime.cohort_files import cohort_in_words, own_cohort, work_in
+    from ledgerfed.runtime.risk_founding import proposed
+
+    places, target = wanted.modalities, source.target or "y"
+    if not places:
+        raise ConfigurationError("a risk model needs a modality; add one such as --modality labs=labs.csv")
+    inputs = [path for place in (source.place, *places.values()) for path in files_of(place)]
+    require_spared(inputs, [file], "choose another --file")
+    require_new(file)
+    own = own_name(source, f"{target} outcomes events")
+    if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
+        source, places = source.resolved(), resolved_places(places)
+    founder = Founder(
+        RiskDecisions(name or ("risk" if target == "y" else target), target, members),
+        *(own, source, "127.0.0.1", free_ports(FOUNDER_PORTS, file)),
+        modalities={modality: ModalitySettings(place) for modality, place in places.items()},
+        plan=RiskPlan(horizon=wanted.horizon or "", publish_units=wanted.publish_units),
+    )
+    with TemporaryDirectory() as scratch:  # there is no node's directory yet
+        work = work_in(Path(scratch), tell)
+        basis, notes = proposed(founder, work)
+        held = cohort_in_words(own_cohort(source, places, basis, work), places, basis)
+    write_founder(file, founder, encodings=basis.encodings)
+    counts = Counter(column.modality for column in basis.columns)
+    choices = (
+        *(
+            f"{one.name}: {counts[one.name]} features by the encoder {one.encoder!r}"
+            for one in basis.encodings
+        ),
+        _about_units(file, published=wanted.publish_units),
+        _known_as(own, file),
+    )
+    return Written(founder, tuple(dict.fromkeys((*held, *notes))), choices)
+
+
+def _known_as(own: str, file: Path) -> str:
+    return f"the other members will know you as {own!r} (`member` in {file})"
+
+
+def _about_units(file: Path, *, published: bool) -> str:
+    what = "the centre and scale of each of your features"
+    if published:
+        return f"{what} will be public as the shared units; `ledgerfed config show` lists them"
+    return (
+        f"members need shared units: {what}. `ledgerfed config show` lists them; set `publish_units = true` "
+        f"in {file} to publish them"
+    )
 
 
 def _about_people(found: Survey, least: int, file: Path) -> list[str]:

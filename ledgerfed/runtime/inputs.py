@@ -10,16 +10,16 @@ from typing import Any, Final
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml, require_spared
-from ledgerfed.runtime.directory import DEFAULT_FILE
+from ledgerfed.runtime.directory import BASIS, DEFAULT_FILE, ENCODINGS
 
 _FILES: Final = (
     *("key.json", "key.password", "cursor.key", "readers.json", "guests.json", "statement.json"),
     *("founded.json", "federation.json", "joined.json", "member.json", "names.json", "peers.json"),
-    *("chain.url", "chain.behind", "directory.version", "page.port", "seed"),
+    *("chain.url", "chain.behind", "directory.version", "page.port", "seed", BASIS),
     *("member.lock", "key.lock", "guests.lock"),
     *("ledgerfed.sqlite", "ledgerfed.sqlite-wal", "ledgerfed.sqlite-shm"),
 )
-_FOLDERS: Final = ("devnet", "founders-chain", "blobs", "locks", "owner", "nodes")
+_FOLDERS: Final = ("devnet", "founders-chain", "blobs", "locks", "owner", "nodes", ENCODINGS)
 """All in them is the node's. Elsewhere in its directory people may keep backups, bundles and reports."""
 
 
@@ -44,14 +44,22 @@ def node_inputs(directory: Path, decided: Path = DEFAULT_FILE) -> list[Path]:
     ]
 
 
-def require_table_spared(directory: Path, place: str) -> None:
+def require_table_spared(directory: Path, place: str, *others: str) -> None:
     """Raise ConfigurationError if a member's table is one of the files that its node writes."""
     from ledgerfed.tables.read import files_of
 
+    files = [file for one in (place, *others) for file in files_of(one)]
     for own in _own_files(directory):
-        require_spared(
-            files_of(place), [own], "the node writes it, so move the table or choose another --dir"
-        )
+        require_spared(files, [own], "the node writes it, so move the table or choose another --dir")
+
+
+def file_stamp(path: Path) -> tuple[int, int] | None:
+    """Return what changes when a file is written; None if there is no such file."""
+    try:
+        found = path.stat()
+    except OSError:
+        return None
+    return found.st_mtime_ns, found.st_size
 
 
 def _own_files(directory: Path) -> list[Path]:
@@ -59,19 +67,32 @@ def _own_files(directory: Path) -> list[Path]:
 
 
 def _tables(directory: Path, decisions: tuple[Path, ...]) -> Iterator[str]:
-    """Yield each place that a node's settings name for its table."""
+    """Yield each place that a node's settings name for its table, or for a modality."""
     for name in ("member.json", "joined.json"):
-        if place := _named(directory / name, lambda path: json.loads(path.read_bytes()), "source", "place"):
-            yield place
+        document = _settings(directory / name, lambda path: json.loads(path.read_bytes()))
+        yield from _texts(
+            _section(document, "source").get("place"), *_section(document, "modalities").values()
+        )
     for file in decisions:
-        if place := _named(file, lambda path: read_toml(path, ""), "own", "data"):
-            yield place if "://" in place else str(file.parent / place)
+        document = _settings(file, lambda path: read_toml(path, ""))
+        modalities = _section(document, "modalities")
+        tables = (_section(document, "own"), *(_section(modalities, name) for name in modalities))
+        for place in _texts(*(table.get("data") for table in tables)):
+            yield place if "://" in place else str(file.parent / os.path.expanduser(place))
 
 
-def _named(path: Path, read: Callable[[Path], Mapping[str, Any]], section: str, key: str) -> str | None:
-    """Return a text in a file of settings; a missing or damaged file names none, and stops no backup."""
+def _settings(path: Path, read: Callable[[Path], object]) -> object:
+    """Return what a file of settings says; a missing or damaged file says nothing, and stops no backup."""
     try:
-        found = read(path)[section][key]
-    except (LedgerFedError, OSError, ValueError, KeyError, TypeError):
+        return read(path)
+    except (LedgerFedError, OSError, ValueError):
         return None
-    return found if isinstance(found, str) else None
+
+
+def _section(document: object, name: str) -> Mapping[str, Any]:
+    found = document.get(name) if isinstance(document, dict) else None
+    return found if isinstance(found, dict) else {}
+
+
+def _texts(*values: object) -> list[str]:
+    return [value for value in values if isinstance(value, str) and value]

@@ -4,24 +4,25 @@ from __future__ import annotations
 
 import json
 import warnings
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import asdict, dataclass, replace
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.exchange import Basis
-from ledgerfed.files import write_whole
 from ledgerfed.forecasting.accuracy import accuracy, kept
 from ledgerfed.forecasting.frame import forecast_columns
 from ledgerfed.forecasting.plugins import added_models
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.result import Forecasts
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import adopt_model
+from ledgerfed.runtime.directory import is_risk, write_record
 from ledgerfed.store import BlobStore
 from ledgerfed.store.directory_version import from_fields, require_known
 from ledgerfed.tables.member import MemberRows, Source, read_member
@@ -41,16 +42,20 @@ class MemberData:
     """Where a member's rows are, and what its node has made of them.
 
     `round` and `model` are the last certified round and its model's hash, None before the first; `horizon` is
-    how many rows ahead the members forecast.
+    how many rows ahead the members forecast. `modalities` has the member's file of each. A risk node also
+    notes the hash of each round's manifest, and its `index` in the registry.
     """
 
     source: Source
     round: int | None = None
     model: str | None = None
     horizon: int = 7
+    modalities: Mapping[str, str] = field(default_factory=dict)
+    manifests: Mapping[str, str] = field(default_factory=dict)
+    index: int | None = None
 
     def write(self, directory: Path) -> None:
-        write_whole(directory / FILE, json.dumps(asdict(self), indent=1).encode(), private=True)
+        write_record(directory / FILE, self)
 
 
 def remembered(directory: Path) -> MemberData:
@@ -78,10 +83,10 @@ def continued(directory: Path, data: MemberData) -> MemberData:
 
     The table's path is made absolute, so that later commands work from any directory.
     """
-    data = replace(data, source=data.source.resolved())
+    data = replace(data, source=data.source.resolved(), modalities=resolved_places(data.modalities))
     if (directory / FILE).exists():
         before = remembered(directory)
-        data = replace(data, round=before.round, model=before.model)
+        data = replace(data, round=before.round, model=before.model, manifests=before.manifests)
     data.write(directory)
     return data
 
@@ -95,16 +100,22 @@ def signed_statement(directory: Path) -> bytes:
 
 
 def open_node(directory: str | Path) -> Member:
-    """Open a node's directory, whether the node runs or not.
+    """Open the directory of a node that forecasts, whether the node runs or not.
 
     Raises:
-        NotFoundError: no node has run there.
+        NotFoundError: no node has run there, or one that predicts risks.
         ConfigurationError: the directory's record is damaged.
     """
+    if is_risk(directory):
+        raise NotFoundError(
+            f"the federation of {directory} predicts risks, and has no forecasts; use `ledgerfed predict` "
+            "and `ledgerfed model`"
+        )
     return Member(Path(directory), remembered(Path(directory)))
 
 
-def _refused(manifest: Manifest, names: Sequence[str]) -> Iterator[str]:
+def refusals(manifest: Manifest, names: Sequence[str]) -> Iterator[str]:
+    """Yield who was not admitted to a round, and why."""
     for verdict in manifest.verdicts:
         if not verdict.admitted and verdict.index < len(names):
             yield f"{names[verdict.index]} {verdict.reason.words}"
@@ -194,6 +205,6 @@ class Member:
             {
                 **rounds.to_dict("list"),
                 "admitted": [sum(v.admitted for v in manifest.verdicts) for manifest in decided],
-                "refused": ["; ".join(_refused(manifest, names)) for manifest in decided],
+                "refused": ["; ".join(refusals(manifest, names)) for manifest in decided],
             }
         )

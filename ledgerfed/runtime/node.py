@@ -6,7 +6,7 @@ import os
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
@@ -29,8 +29,9 @@ from ledgerfed.models import Family, load_family
 from ledgerfed.network import Links
 from ledgerfed.network.peers_note import PeersNote
 from ledgerfed.network.zenoh_transport import ZenohTransport
-from ledgerfed.node import NodeAgent, NodeService, Ports
+from ledgerfed.node import NodeAgent, NodeService, Ports, Progress
 from ledgerfed.node.anchoring import Anchoring
+from ledgerfed.node.task import TaskMaker
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import NEWEST_CONTRACT
@@ -40,6 +41,7 @@ from ledgerfed.runtime.directory import Startup, own_signer
 from ledgerfed.runtime.forecast_refresh import Renewing
 from ledgerfed.runtime.member import MemberData, continued, signed_statement
 from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.risk_record import RiskRecord
 from ledgerfed.store import open_store
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
@@ -73,7 +75,8 @@ class Equipment:
     """What a node runs with; `of` takes it from a member's directory.
 
     `file` is the federation file at `path`, and `rows` reads the member's rows. With `data` the node keeps
-    forecasts and shows its page. The others are as in `Startup`.
+    forecasts and shows its page. A `task` stands in place of `rows` and `family`. The others are as in
+    `Startup`.
     """
 
     path: Path
@@ -88,17 +91,17 @@ class Equipment:
     links: Links | None = None
     anchor_chain: str = ""
     data: MemberData | None = None
+    task: TaskMaker | None = None
 
     @classmethod
     def of(cls, home: Path, startup: Startup) -> Equipment:
         """Return what the node of a directory that `up` or `join` has made runs with."""
         file, family = read_federation_file(home / FOUNDED), load_family(startup.family)
-        rows = partial(read_table, startup.source, Basis.from_bytes(file.config.basis))
         return cls(
             home / FOUNDED,
             file,
             own_signer(home),
-            rows,
+            lambda: read_table(startup.source, Basis.from_bytes(file.config.basis)),
             family,
             startup.rpc,
             startup.url,
@@ -106,7 +109,7 @@ class Equipment:
             startup.news_rows,
             startup.links,
             startup.anchor_chain,
-            MemberData(startup.source, horizon=startup.horizon),
+            MemberData(startup.source, horizon=startup.horizon, modalities=startup.modalities),
         )
 
 
@@ -125,6 +128,7 @@ def run_node(
     """
     say, stop = control.tell, control.stop
     own = startup if isinstance(startup, Equipment) else Equipment.of(home, startup)
+    own = _with_task(home, own, say)
     file, signer = own.file, own.signer
     following = following_files(run, file)
     require_key_fits_chain(signer, file.federation.chain_id)
@@ -163,18 +167,8 @@ def run_node(
             return {index: name for index, name in names().items() if index in agent.awaited()}
 
         tell = say.steps(lambda: agent.last_heard(), awaited)
-        agent = NodeAgent(
-            file.config,
-            index,
-            Ports(signer, ledger, transport, store.journal, store.blobs),
-            own.rows,
-            own.family,
-            file.deployed_in,
-            on_progress=tell,
-            news_rows=own.news_rows,
-            named=[f.validators for f in (file, *following)],
-            statement=partial(signed_statement, home),
-        )
+        ports = Ports(signer, ledger, transport, store.journal, store.blobs)
+        agent = _agent(home, own, index, ports, tell, following)
         book = AddressBook(transport, (own.path, *run.following))
         note = PeersNote(home, transport)
         extra = duties(ledger, signer)
@@ -194,7 +188,7 @@ def run_node(
             if transport.trouble is not None:
                 stop.set()
 
-        renewing = None if own.data is None else Renewing(home, continued(home, own.data), names, tell)
+        renewing = _keeper(home, own, index, names, tell)
         service = NodeService(agent, transport.wait, stop, run.poll, book.look, on_look=look)
         where = "dialling others" if transport.url is None else f"listening on {transport.url}"
         said = f"node {index} of {len(file.members)} in the federation {to_hex(contract)}, {where}"
@@ -209,6 +203,57 @@ def run_node(
         if stop.is_set():
             raise Stopped
         stop.wait(LINGER_SECONDS)
+
+
+def _with_task(home: Path, own: Equipment, tell: Reporter) -> Equipment:
+    """Return the equipment of a risk node with its task, once its files are read; any other as it is."""
+    basis = own.file.config.risk
+    if basis is None or own.data is None:
+        return own
+    from ledgerfed.node.risk_task import NodeRisk
+    from ledgerfed.runtime.cohort_files import told_files
+
+    files = told_files(home, own.data.source, own.data.modalities, basis, tell)
+    return replace(own, task=lambda node: NodeRisk(node, basis, files))
+
+
+def _agent(
+    home: Path,
+    own: Equipment,
+    index: int,
+    ports: Ports,
+    tell: Callable[[Progress], None],
+    following: Sequence[FederationFile],
+) -> NodeAgent:
+    file, statement = own.file, partial(signed_statement, home)
+    named, place = [one.validators for one in (file, *following)], (file.config, index, ports)
+    if own.task is not None:
+        return NodeAgent.for_task(*place, own.task, file.deployed_in, tell, named, statement)
+    return NodeAgent(
+        *place,
+        own.rows,
+        own.family,
+        file.deployed_in,
+        on_progress=tell,
+        news_rows=own.news_rows,
+        named=named,
+        statement=statement,
+    )
+
+
+def _keeper(
+    home: Path,
+    own: Equipment,
+    index: int,
+    names: Callable[[], dict[int, str]],
+    tell: Callable[[Progress], None],
+) -> Renewing | RiskRecord | None:
+    """Return what keeps the results of rounds in the directory; None for a node that keeps none."""
+    if own.data is None:
+        return None
+    if own.file.config.risk is None:
+        return Renewing(home, continued(home, own.data), names, tell)
+    return RiskRecord(home, continued(home, replace(own.data, index=index)), names, tell)
 
 
 def checked_members(ledger: LedgerGateway, file: FederationFile, path: Path) -> tuple[bytes, ...]:

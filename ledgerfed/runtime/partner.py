@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -15,6 +15,8 @@ from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
 from ledgerfed.membership.invitation import Invitation, fingerprint, node_document
 from ledgerfed.membership.join_client import Welcome
 from ledgerfed.membership.join_server import APPROVED
+from ledgerfed.membership.modality_tables import Places, resolved_places
+from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.settings import Decisions
 from ledgerfed.models import load_family
 from ledgerfed.network import Links, Peer
@@ -22,7 +24,17 @@ from ledgerfed.network.links import contact
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.directory import KEY, Startup, founded, held, own_signer, remember, remembered
+from ledgerfed.runtime.directory import (
+    KEY,
+    Startup,
+    founded,
+    held,
+    own_signer,
+    remember,
+    remembered,
+    require_founded,
+    startup_of,
+)
 from ledgerfed.runtime.inputs import require_table_spared
 from ledgerfed.runtime.node import Run, run_node
 from ledgerfed.runtime.progress import Reporter, tell_table
@@ -37,7 +49,7 @@ ASK_SECONDS: Final = 1.0
 class Partner:
     """What a partner joins with; the fields are the options of `ledgerfed join`.
 
-    None, or no `peers`, keeps what the directory remembers or the founder names.
+    None, or no `peers` or `modalities`, keeps what the directory remembers or the founder names.
     """
 
     invitation: Invitation
@@ -48,6 +60,7 @@ class Partner:
     rpc: str | None
     anchor_chain: str | None
     other_size: bool
+    modalities: Places = field(default_factory=dict)
 
 
 def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> None:
@@ -62,7 +75,7 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
         load_family(partner.family)  # before anybody is asked for anything, say if there is none of that name
     for url in filter(None, (partner.rpc, partner.anchor_chain)):
         require_endpoint(url)
-    require_table_spared(home, partner.source.place)
+    require_table_spared(home, partner.source.place, *partner.modalities.values())
     with held(home):
         _require_partners(home, partner.invitation)
         startup = remembered(home) or _admitted(home, partner, control)
@@ -75,7 +88,9 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
             source=partner.source.resolved(),
             links=replace(startup.links, contacts=contacts),
             family=partner.family or startup.family,
+            modalities=resolved_places(partner.modalities) or startup.modalities,
         )
+        _require_modalities_fit(home, startup)
         remember(home, startup)
         run_node(home, startup, run, control)
 
@@ -85,7 +100,7 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     invitation, listen, tell = partner.invitation, partner.listen, control.tell
     welcome = _patiently(partial(join_client.ask, invitation), control)
     rpc, anchor_chain = _endpoints(welcome, partner.rpc, partner.anchor_chain)
-    _check_table(partner.source, welcome.decisions, tell, other_size=partner.other_size)
+    _check_files(home, partner, welcome.decisions, tell)
     signer = own_signer(home)
     url = None if listen is None else peer_url(listen)
     node = Peer(signer.address, url, tls=TlsKey(signer).vouched)
@@ -95,8 +110,8 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     tell("asked", f"asked to join {decisions.name!r} as {invitation.name!r}", name=invitation.name)
     tell("key", f"tell the founder that your key is {shown}", key=shown)
     _await_seat(ask_to_join, home, control)
-    links, news, ahead = Links(decisions.topology, decisions.degree), decisions.news_rows, decisions.horizon
-    return Startup(rpc, listen, partner.source, news, ahead, links, anchor_chain)
+    startup = startup_of(decisions, rpc, listen, partner.source, Links(decisions.topology, decisions.degree))
+    return replace(startup, anchor_chain=anchor_chain)
 
 
 def _require_partners(home: Path, invitation: Invitation) -> None:
@@ -140,8 +155,36 @@ def _patiently(ask: Callable[[], Welcome], control: Control) -> Welcome:
             control.pause(ASK_SECONDS)
 
 
+def _require_modalities_fit(home: Path, startup: Startup) -> None:
+    """Raise ConfigurationError if a modality is named that the directory's federation does not have."""
+    if startup.modalities:
+        basis = require_founded(home).config.risk
+        _require_known(startup.modalities, () if basis is None else basis.modalities)
+
+
+def _require_known(places: Places, known: Sequence[str]) -> None:
+    for name in places:
+        if name not in known:
+            has = (
+                f"only {', '.join(known)}; use one of these names" if known else "nor any other; leave it out"
+            )
+            raise ConfigurationError(f"the federation has no modality {name!r}, {has}")
+
+
+def _check_files(home: Path, partner: Partner, decisions: Decisions | RiskDecisions, tell: Reporter) -> None:
+    """Hold the partner's files against what was decided, before anybody is asked for anything."""
+    if not isinstance(decisions, RiskDecisions):
+        _require_known(partner.modalities, ())
+        _check_table(partner.source, decisions, tell, other_size=partner.other_size)
+        return
+    from ledgerfed.runtime.cohort_files import told_files
+
+    basis = decisions.require_basis()
+    _require_known(partner.modalities, basis.modalities)
+    told_files(home, partner.source.resolved(), resolved_places(partner.modalities), basis, tell)
+
+
 def _check_table(source: Source, decisions: Decisions, tell: Reporter, *, other_size: bool) -> None:
-    """Hold the partner's table against what was decided, before anybody is asked for anything."""
     rows = read_member(source, decisions.basis())
     tell_table(tell, rows, decisions.min_series)
     usable(rows, decisions.basis())  # a node that cannot read its rows would end after the founding

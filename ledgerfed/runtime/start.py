@@ -44,7 +44,7 @@ def start_node(
             return
         if public_rpc is not None:
             raise ConfigurationError(f"--public-rpc is for the founder, and {directory} is a partner's node")
-        require_table_spared(directory, startup.source.place)
+        require_table_spared(directory, startup.source.place, *startup.modalities.values())
         if rpc or anchor_chain:
             startup = replace(
                 startup, rpc=rpc or startup.rpc, anchor_chain=anchor_chain or startup.anchor_chain

@@ -1,0 +1,111 @@
+"""`ledgerfed predict` and `ledgerfed model`: what a member gets out of a risk federation."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from ledgerfed.cli import options, risk_text
+from ledgerfed.cli.output import emit
+from ledgerfed.cli.progress import Teller
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.files import require_spared
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.runtime.inputs import node_inputs
+
+if TYPE_CHECKING:
+    from ledgerfed.runtime.risk_member import Certified, RiskMember
+
+
+def predict(
+    cases: Annotated[
+        str | None, typer.Argument(help="A table of ids and times; default: all ids, each at its newest.")
+    ] = None,
+    modality: options.Modalities = None,
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    level: options.Level = 95,
+    top: Annotated[
+        int | None, typer.Option(min=1, help="Only so many of the highest risks; default: 20 are printed.")
+    ] = None,
+    output: Annotated[
+        Path | None,
+        typer.Option("--output", "-o", help="Write them to this file: .csv, .xlsx, .json or .parquet."),
+    ] = None,
+    as_json: options.AsJson = False,
+) -> None:
+    """Rank a member's patients or machines by risk, with reasons.
+
+    It uses the last certified model, and the files that --modality names, or else the member's own.
+
+    Run it where the member's node runs, or ran; it needs neither the node nor the chain.
+
+    Example: ledgerfed predict cases.csv --modality labs=today.csv --top 10
+    """
+    from ledgerfed.membership.modality_tables import named_places
+    from ledgerfed.runtime.risk_member import open_risk
+    from ledgerfed.tables.read import files_of
+    from ledgerfed.tables.write import checked_ending
+
+    places = named_places(modality)
+    if output is not None:
+        given = (file for place in filter(None, (cases, *places.values())) for file in files_of(place))
+        require_spared([*node_inputs(directory), *given], [output])
+        checked_ending(output)
+    member = open_risk(directory, Teller(as_json=False))
+    last = member.certified()
+    found = member.predictions(cases, places, level, last)
+    every = risk_text.ranked(found.frame)
+    risks = every if top is None else every.head(top)
+    shown = (
+        risk_text.risk_lines(every, level, top)
+        if output is None
+        else [risk_text.written_risks(risks, output)]
+    )
+    document, heading = _about(member, last)
+    document |= {"notes": list(found.notes), "risks": risk_text.json_columns(risks)}
+    emit(document, as_json=as_json, lines=[heading, *found.notes, *shown, risk_text.NO_DEVICE])
+
+
+def model(
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    level: options.Level = 95,
+    as_json: options.AsJson = False,
+) -> None:
+    """Show a risk model: odds ratios, rounds, and your gain.
+
+    The gain is your local model against the federated one, on your own held-out patients or machines.
+
+    Example: ledgerfed model --dir ledgerfed-node
+    """
+    from ledgerfed.runtime.risk_member import open_risk
+
+    member = open_risk(directory, Teller(as_json=False))
+    document, heading = _about(member, member.certified())
+    ratios, rounds = member.coefficients(level), member.rounds()
+    document |= {"coefficients": risk_text.json_columns(ratios), "rounds": risk_text.json_columns(rounds)}
+    lines = [
+        heading,
+        "",
+        f"odds ratios with {level:g}% confidence intervals:",
+        *risk_text.table_lines(ratios),
+    ]
+    lines += ["", *risk_text.table_lines(rounds.drop(columns="model")), ""]
+    try:
+        compared = member.compare()
+    except LedgerFedError as error:
+        document |= {"compare": None, "notes": [str(error)]}
+        lines.append(f"no comparison with your local model: {error}")
+    else:
+        document |= {"compare": risk_text.json_columns(compared), "notes": []}
+        lines += ["on your own held-out patients or machines:", *risk_text.table_lines(compared)]
+    emit(document, as_json=as_json, lines=lines)
+
+
+def _about(member: RiskMember, last: Certified) -> tuple[dict[str, Any], str]:
+    """Return which model answers, as JSON keys and as a line."""
+    basis, digest, converged = member.basis, to_hex(last.model.hash()), last.fit.converged
+    keys = {"outcome": basis.outcome, "horizon": basis.horizon, "round": last.round, "model": digest}
+    line = f"the risk of {risk_text.outcome_in_words(basis)}, by the model of round {last.round} ({digest})"
+    return keys | {"converged": converged}, line + ("" if converged else ", which has not converged yet")

@@ -1,0 +1,96 @@
+"""Risks, odds ratios and a risk federation's basis, as lines for people and as columns for programs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from ledgerfed.cli.output import aligned
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from ledgerfed.protocol.risk_basis import RiskBasis
+
+SHOWN: Final = 20
+"""So many cases are printed, unless --top says otherwise."""
+NO_DEVICE: Final = "a statistical estimate, not a diagnosis; ledgerfed is no certified medical device"
+
+
+def ranked(risks: pd.DataFrame) -> pd.DataFrame:
+    """Return the cases by descending risk."""
+    return risks.sort_values("risk", ascending=False, kind="stable")
+
+
+def columns_of(frame: pd.DataFrame) -> dict[str, list[Any]]:
+    """Return a table's columns with None for what is unknown or infinite, which JSON cannot hold."""
+    known = frame.notna() & ~frame.isin([float("inf"), float("-inf")])
+    cells = frame.astype(object).where(known, None)
+    return {str(name): cells[name].tolist() for name in cells.columns}
+
+
+def json_columns(frame: pd.DataFrame) -> dict[str, list[Any]]:
+    """Return `columns_of` with times as text."""
+    from ledgerfed.tables.write import plain
+
+    return plain(columns_of(frame))
+
+
+def table_lines(frame: pd.DataFrame) -> list[str]:
+    """Return a table with three decimals, and a dash for what is unknown."""
+    return aligned({name: [_cell(value) for value in values] for name, values in json_columns(frame).items()})
+
+
+def risk_lines(risks: pd.DataFrame, level: float, top: int | None) -> Iterator[str]:
+    """Yield the `top` of the ranked cases, each with its risk, interval and reasons."""
+    first = json_columns(risks.head(top or SHOWN))
+    names, band = list(first), zip(first[f"risk-lo-{level:g}"], first[f"risk-hi-{level:g}"], strict=True)
+    keys = [name for name in names[: names.index("risk")] if any(v is not None for v in first[name])]
+    shown = {name: [str(value) for value in first[name]] for name in keys}
+    shown["risk"] = [f"{risk:.1%}" for risk in first["risk"]]
+    shown[f"{level:g}% interval"] = [f"{low:.1%} to {high:.1%}" for low, high in band]
+    for line, reasons in zip(aligned(shown), ["reasons", *first["reasons"]], strict=True):
+        yield f"{line}  {reasons or ''}".rstrip()
+    if len(risks) > len(first["risk"]):
+        yield f"the highest {len(first['risk'])} of {len(risks)} risks; --output FILE writes all"
+
+
+def written_risks(risks: pd.DataFrame, output: Path) -> str:
+    """Write the cases to a file, and return the line that says so."""
+    from ledgerfed.tables.write import write_table
+
+    write_table(output, columns_of(risks))
+    return f"wrote the risks of {len(risks)} cases to {output}"
+
+
+def outcome_in_words(basis: RiskBasis) -> str:
+    """Return what the risk is that of."""
+    return f"an event within {basis.horizon}" if basis.horizon else f"the outcome {basis.outcome!r}"
+
+
+def basis_lines(basis: RiskBasis) -> Iterator[str]:
+    """Yield all that a basis publishes of the founder's files: encoders' settings, centres and scales."""
+    from ledgerfed.membership.modality_tables import spelled
+
+    intercepts = "one for each member" if basis.site_intercepts else "shared"
+    yield f"task         the risk of {outcome_in_words(basis)}; ridge {basis.ridge}; intercept {intercepts}"
+    yield (
+        f"events       {basis.min_events} or more, of {basis.min_units} or more patients or machines, stand "
+        "behind what a member sends"
+    )
+    for one in basis.encodings:
+        weights = f", weights {one.weights}" if one.weights else ""
+        yield f"modality     {one.name}: encoder {one.encoder} {spelled(one.settings)}{weights}"
+    yield f"units        of {len(basis.columns)} columns:"
+    units = {
+        "column": [f"{column.modality}: {column.label}" for column in basis.columns],
+        "centre": [column.centre for column in basis.columns],
+        "scale": [column.scale for column in basis.columns],
+        "log shift": [column.log_shift or "-" for column in basis.columns],
+    }
+    yield from (f"  {line}" for line in aligned(units))
+
+
+def _cell(value: object) -> str:
+    return "-" if value is None else f"{value:.3f}" if isinstance(value, float) else str(value)

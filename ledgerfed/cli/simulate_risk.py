@@ -1,0 +1,91 @@
+"""`ledgerfed simulate --task risk`: what a risk federation would be worth for one's own tables."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from ledgerfed.cli import risk_text
+from ledgerfed.cli.output import emit
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.files import require_spared
+from ledgerfed.tables.read import files_of
+from ledgerfed.tables.write import checked_ending
+
+
+@dataclass(frozen=True, slots=True)
+class Asked:
+    """The options of `ledgerfed simulate` that a risk federation takes."""
+
+    files: Sequence[Path]
+    modalities: Mapping[str, str]
+    member_col: str | None
+    target: str | None
+    time: str | None
+    series: str | None
+    horizon: str | None
+    cases: Path | None
+    levels: Sequence[float]
+
+    def __post_init__(self) -> None:
+        if len(self.files) != 1:
+            raise ConfigurationError(
+                f"--task risk takes one table with the outcomes of all members, got {len(self.files)}"
+            )
+        if not self.modalities:
+            raise ConfigurationError(
+                "a risk model needs a modality; add one such as --modality labs=labs.csv"
+            )
+        if self.member_col is None:
+            raise ConfigurationError(f"name the column of members in {self.files[0]} with --member-col")
+        if len(self.levels) > 1:
+            raise ConfigurationError(f"a risk has one interval, got {len(self.levels)}; give --level once")
+
+
+def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
+    """Print each member's gain; with cases or an `output` also risks, by default those of all units."""
+    import ledgerfed as lf
+
+    tables = [file for place in asked.modalities.values() for file in files_of(place)]
+    require_spared([*asked.files, asked.cases, *tables], [output])
+    if output is not None:
+        checked_ending(output)
+    federation = lf.simulate_risk(
+        asked.files[0],
+        modalities=asked.modalities,
+        member_col=asked.member_col or "",
+        outcome=asked.target or "y",
+        horizon=asked.horizon or "",
+        id_col=asked.series or "unique_id",
+        time_col=asked.time or "ds",
+    )
+    level = next(iter(asked.levels), 95)
+    found = {
+        "compare": federation.compare(),
+        "coefficients": federation.coefficients(level),
+        "rounds": federation.rounds(),
+    }
+    notes, lines = list(federation.notes), []
+    if asked.cases is not None or output is not None:
+        with warnings.catch_warnings(record=True) as warned:
+            warnings.simplefilter("always", UserWarning)
+            risks = risk_text.ranked(
+                federation.predict(asked.cases, modalities=asked.modalities, level=level)
+            )
+        found["risks"], notes = risks, list(dict.fromkeys((*notes, *(str(one.message) for one in warned))))
+        shown = (
+            risk_text.risk_lines(risks, level, None)
+            if output is None
+            else [risk_text.written_risks(risks, output)]
+        )
+        lines = ["", *shown, risk_text.NO_DEVICE]
+    document = {"notes": notes, **{name: risk_text.json_columns(frame) for name, frame in found.items()}}
+    compared = [
+        "",
+        "on each member's held-out patients or machines:",
+        *risk_text.table_lines(found["compare"]),
+    ]
+    ended = f"{len(found['rounds'])} rounds; --json has them, and the odds ratios"
+    emit(document, as_json=as_json, lines=[*notes, *compared, ended, *lines])

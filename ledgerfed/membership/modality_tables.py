@@ -1,0 +1,120 @@
+"""The `[modalities.NAME]` tables of `federation.toml`, and the files that a member names for modalities."""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import re
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Final
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.tables.member import Source
+
+Places = Mapping[str, str]
+"""Maps the name of a modality to a member's own file, or database URL."""
+_BARE_KEY: Final = re.compile(r"[A-Za-z0-9_-]+")
+_HEAD: Final = """
+[modalities.{name}]
+data = {data}  # your own file; it stays on this machine
+encoder = {encoder}  # every member encodes its own file by this encoder, with the settings below
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class ModalitySettings:
+    """What the founder says of a modality: its own file, and the encoder with the settings that it `chose`.
+
+    `weights` is the hash that the encoder's weights must have, empty for any. `units` maps features to a
+    centre and a scale.
+    """
+
+    data: str
+    chosen: Mapping[str, Any] = field(default_factory=dict)
+    weights: str = ""
+    units: Mapping[str, tuple[float, float]] = field(default_factory=dict)
+
+
+def named_places(texts: Iterable[str] | None) -> dict[str, str]:
+    """Return the places that `--modality NAME=PATH` names; InvalidValueError: one is malformed or doubled."""
+    places: dict[str, str] = {}
+    for text in texts or ():
+        name, _, place = text.partition("=")
+        if not name.strip() or not place or "://" in name:
+            raise InvalidValueError(f"--modality wants NAME=PATH, such as labs=labs.csv, got {text!r}")
+        if name.strip() in places:
+            raise InvalidValueError(f"--modality names {name.strip()!r} twice; give each modality one table")
+        places[name.strip()] = place
+    return places
+
+
+def resolved_places(places: Mapping[str, str | os.PathLike[str]] | None) -> dict[str, str]:
+    """Return the places with absolute paths, so that later commands work from any directory."""
+    return {name: Source(_expanded(place)).resolved().place for name, place in (places or {}).items()}
+
+
+def read_modalities(tables: object, file: Path) -> dict[str, ModalitySettings]:
+    """Return what the key `modalities` of a file says; InvalidValueError: it is malformed."""
+    if not isinstance(tables, dict) or not all(isinstance(table, dict) for table in tables.values()):
+        raise InvalidValueError('each modality is a table such as [modalities.labs] with data = "labs.csv"')
+    return {name: _settings(name, dict(table), file) for name, table in tables.items()}
+
+
+def modality_text(encoding: Encoding, place: str) -> str:
+    """Return the table of a modality, with all settings of its encoder."""
+    text = _HEAD.format(name=_key(encoding.name), data=spelled(place), encoder=spelled(encoding.encoder))
+    text += "".join(f"{_key(name)} = {spelled(value)}\n" for name, value in encoding.settings.items())
+    if encoding.weights:
+        text += f"weights = {spelled(encoding.weights)}  # the hash of the encoder's pretrained weights\n"
+    return text
+
+
+def spelled(value: object) -> str:
+    """Return a value as TOML writes it; a JSON text, number or boolean is one of TOML too."""
+    if isinstance(value, Mapping):
+        return "{" + ", ".join(f"{_key(key)} = {spelled(item)}" for key, item in value.items()) + "}"
+    if isinstance(value, list | tuple):
+        return "[" + ", ".join(map(spelled, value)) + "]"
+    return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")
+
+
+def _key(name: str) -> str:
+    return name if _BARE_KEY.fullmatch(name) else spelled(name)
+
+
+def _expanded(place: str | os.PathLike[str]) -> str:
+    return os.path.expanduser(os.fspath(place))
+
+
+def _settings(name: str, table: dict[str, Any], file: Path) -> ModalitySettings:
+    where = f"[modalities.{_key(name)}]"
+    place, weights, units = table.pop("data", None), table.pop("weights", ""), table.pop("units", {})
+    if not isinstance(place, str) or not place:
+        raise InvalidValueError(f'data in {where} names your file, such as "{name}.csv"; got {place!r}')
+    if not isinstance(weights, str):
+        raise InvalidValueError(f"weights in {where} is a hash as text, got {weights!r}")
+    if not isinstance(units, dict):
+        raise InvalidValueError(f'units in {where} is a table such as {{"age" = [60, 15]}}, got {units!r}')
+    data = place if "://" in place else str(file.parent / _expanded(place))
+    return ModalitySettings(data, table, weights, _units(units, where))
+
+
+def _units(units: Mapping[str, Any], where: str, prefix: str = "") -> dict[str, tuple[float, float]]:
+    """Return the centre and scale of each feature; TOML nests a name with a dot unless it is quoted."""
+    found: dict[str, tuple[float, float]] = {}
+    for feature, pair in units.items():
+        if isinstance(pair, dict):
+            found |= _units(pair, where, f"{prefix}{feature}.")
+            continue
+        is_pair = isinstance(pair, list) and len(pair) == 2
+        if not is_pair or not all(type(v) in (int, float) and math.isfinite(v) for v in pair) or pair[1] <= 0:
+            raise InvalidValueError(
+                f"the unit of {prefix + feature!r} in {where} is a centre and a scale above zero, such as "
+                f"[60, 15]; got {pair!r}"
+            )
+        found[prefix + feature] = float(pair[0]), float(pair[1])
+    return found

@@ -1,0 +1,95 @@
+"""What the founder of a risk federation decides.
+
+`RiskPlan` is what the founder writes, and stays on its machine. The basis follows from the plan and the
+founder's files, and travels to partners in `RiskDecisions`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from typing import Any, ClassVar, Final
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.membership.defaults import WINDOWS
+from ledgerfed.membership.risk_defaults import risk_configuration
+from ledgerfed.membership.settings import Decisions, Terms
+from ledgerfed.network.links import DEGREE, FULL
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
+
+FORECAST, RISK = "forecast", "risk"
+_KINDS: Final = {bool: "true or false", int: "a whole number from 1 on", str: "a text"}
+
+
+@dataclass(frozen=True, slots=True)
+class RiskPlan:
+    """The model that the founder asks for; the fields are those of `risk.options.RiskOptions`.
+
+    With `publish_units`, the centres and scales of the founder's features become public.
+    """
+
+    horizon: str = ""
+    every: str = ""
+    ridge: str = AUTO
+    site_intercepts: bool = False
+    nonlinear: bool = True
+    min_events: int = 5
+    min_units: int = 2
+    publish_units: bool = False
+
+    def __post_init__(self) -> None:
+        for field in fields(self):
+            value, kind = getattr(self, field.name), type(field.default)
+            if type(value) is not kind or (kind is int and value < 1):
+                raise InvalidValueError(f"{field.name} is {_KINDS[kind]}, got {value!r}")
+
+    @classmethod
+    def taken_from(cls, document: dict[str, Any]) -> RiskPlan:
+        """Return the plan in a file's settings, and remove its keys; a number may stand for its text."""
+        given = {field.name: document.pop(field.name) for field in fields(cls) if field.name in document}
+        numbers = [name for name in ("horizon", "every", "ridge") if type(given.get(name)) in (int, float)]
+        return cls(**given | {name: str(given[name]) for name in numbers})
+
+
+@dataclass(frozen=True, slots=True)
+class RiskDecisions(Terms):
+    """The decisions that partners receive; `basis` is None until the founder's node has made it."""
+
+    CONSTANTS: ClassVar = {"task": RISK}
+    name: str
+    target: str
+    members: int
+    basis: RiskBasis | None = None
+    most: int = 64
+    topology: str = FULL
+    degree: int = DEGREE
+    anchor_every: int = 0
+    anchor_chain: str = ""
+    fork_depth: int = WINDOWS.challenge
+    closed: bool = False
+    leaves_on_chain: bool = False
+
+    def __post_init__(self) -> None:
+        self.require_terms()
+
+    def require_basis(self) -> RiskBasis:
+        """Return the basis; ConfigurationError: there is none yet."""
+        if self.basis is None:
+            raise ConfigurationError(f"{self.name!r} has no basis yet; the founder's `ledgerfed up` makes it")
+        return self.basis
+
+    def configuration(self, members: int, block_seconds: float) -> FederationConfig:
+        """Return the configuration for `members` founding members on a chain with this block time."""
+        return self.applied(risk_configuration(self.name, self.require_basis(), members), block_seconds)
+
+
+def decisions_class(document: object) -> type[Decisions] | type[RiskDecisions]:
+    """Return the class that reads the decisions in a JSON object."""
+    return RiskDecisions if isinstance(document, dict) and document.get("task") == RISK else Decisions
+
+
+def require_task(task: object) -> str:
+    """Return the name of a task; InvalidValueError: there is no such task."""
+    if task not in (FORECAST, RISK):
+        raise InvalidValueError(f'task is "{FORECAST}" or "{RISK}", got {task!r}')
+    return str(task)

@@ -1,0 +1,57 @@
+"""Decides from the certified rounds alone whether a risk federation needs another one; all nodes agree.
+
+Rules:
+- a round is due while the last fit has not converged, after the rules have changed, and while an admitted
+  member's influence is growing, since the next round gives it more weight;
+- a round is also due once a member that is missing from the last model offers an update;
+- none is due after MOST_ROUNDS certified rounds in a row without more cases.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from ledgerfed.consensus.reputation import influence
+from ledgerfed.node.archive import Archive
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.manifest import Manifest, Reason
+from ledgerfed.protocol.reputation import NEWCOMER
+from ledgerfed.replay import FederationState
+from ledgerfed.risk.task import MOST_ROUNDS
+
+
+@dataclass(frozen=True, slots=True)
+class Standing:
+    """Where the fit stands after the last certified round.
+
+    It is `unsettled` if another round would change the model, and `stalled` if it has had its MOST_ROUNDS.
+    `present` are the members that committed to an update in that round.
+    """
+
+    unsettled: bool = True
+    stalled: bool = False
+    present: frozenset[int] = frozenset()
+
+
+def standing(archive: Archive, config: FederationConfig, view: FederationState) -> Standing:
+    """Return where the fit stands; NotFoundError: a manifest has not arrived."""
+    if not view.certified:
+        return Standing()
+    recent = [archive.manifest(done.manifest) for done in view.certified[-MOST_ROUNDS:]]
+    last, cases = recent[-1], [manifest.fit.cases if manifest.fit else 0 for manifest in recent]
+    converged = last.fit is not None and last.fit.converged
+    has_new_rules = view.certified[-1].config_hash != config.hash()
+    return Standing(
+        not converged or has_new_rules or (len(recent) > 1 and _influence_grew(recent[-2], last)),
+        len(recent) == MOST_ROUNDS and max(cases) == cases[0],
+        frozenset(verdict.index for verdict in last.verdicts if verdict.reason is not Reason.ABSENT),
+    )
+
+
+def _influence_grew(before: Manifest, last: Manifest) -> bool:
+    earlier = dict(enumerate(before.reputations))
+    return any(
+        influence(last.reputations[verdict.index]) > influence(earlier.get(verdict.index, NEWCOMER))
+        for verdict in last.verdicts
+        if verdict.admitted
+    )

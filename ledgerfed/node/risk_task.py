@@ -1,0 +1,191 @@
+"""Risk prediction in a node: an update is a Newton step, and new outcomes are news.
+
+Rules:
+- the cases behind an update are in the journal before it leaves, and the next update is made from cases that
+  differ from all of them by enough events, or from the same (`risk.disclosure`);
+- a node has news while a round is due (`node.risk_rounds`), and when it may send other cases than those
+  behind its update in the last certified round;
+- a member with too few events sends nothing, but scores the others and receives the model;
+- an error in the member's files stops the node at its start; later it is reported, and the node goes on with
+  the cases that it read before.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from itertools import count, takewhile
+from typing import Final
+
+from ledgerfed.consensus import RoundInput
+from ledgerfed.errors import InvalidValueError, LedgerFedError
+from ledgerfed.node.context import NodeContext
+from ledgerfed.node.reporting import EVER
+from ledgerfed.node.risk_rounds import Standing, standing
+from ledgerfed.node.trainer import unless_refused
+from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.payload import Update
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.disclosure import Behind, sendable
+from ledgerfed.risk.task import MOST_ROUNDS, RiskTask
+from ledgerfed.training.task import RoundStart
+
+_CASES: Final = "cases"
+
+
+class CasesBehind:
+    """The journal's record of the cases behind each update.
+
+    A round has a numbered entry for each set of cases: after a crash or a fork, it may get a second update.
+    """
+
+    def __init__(self, node: NodeContext) -> None:
+        self._chain, self._signing = node.chain, node.signing
+        self._distinct: dict[bytes, Behind] | None = None
+
+    def so_far(self) -> tuple[Behind, ...]:
+        """Return the cases behind all earlier updates, each set once, the newest last."""
+        return tuple(self._read().values())
+
+    def of_round(self, number: int) -> bytes | None:
+        """Return the record of a round's update; None if the node made none."""
+        return next(reversed(self._entries(number)), None)
+
+    def add(self, record: bytes) -> None:
+        """Write the record of this round's update to the journal."""
+        entries = self._entries(self._chain.view.round)
+        if entries[-1:] != [record]:
+            self._signing.record(_CASES, len(entries).to_bytes(4), record)
+        _move_last(self._read(), record)
+
+    def _read(self) -> dict[bytes, Behind]:
+        if self._distinct is None:
+            distinct: dict[bytes, Behind] = {}
+            for number in range(1, self._chain.view.round + 1):
+                for record in self._entries(number):
+                    _move_last(distinct, record)
+            self._distinct = distinct
+        return self._distinct
+
+    def _entries(self, number: int) -> list[bytes]:
+        found = (self._signing.recalled(_CASES, place.to_bytes(4), number) for place in count())
+        return list(filter(None, takewhile(bool, found)))
+
+
+def _move_last(distinct: dict[bytes, Behind], record: bytes) -> None:
+    key = keccak(record)
+    distinct[key] = distinct.pop(key) if key in distinct else Behind.from_bytes(record)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _Offer:
+    """The task on the cases that may be sent, and their record; an empty one if none may."""
+
+    task: RiskTask
+    record: bytes
+
+
+class NodeRisk:
+    """The `NodeTask` of a member that predicts risks; `read` returns the same object for unchanged files."""
+
+    def __init__(self, node: NodeContext, basis: RiskBasis, read: Callable[[], Cohort]) -> None:
+        self._node, self._chain, self._reporter = node, node.chain, node.reporter
+        self._basis, self._read = basis, read
+        self._cohort = read()
+        self._behind = CasesBehind(node)
+        self._offered: _Offer | None = None
+        self._stood: tuple[bytes, Standing] | None = None
+        self._first_seen: int | None = None
+        self._trouble = ""
+
+    def renew(self) -> None:
+        before, self._trouble = self._trouble, ""
+        try:
+            cohort = self._read()
+        except LedgerFedError as error:
+            self._trouble = f"{error}; going on with the cases read before"
+            if self._trouble != before:
+                self._reporter.report("old rows", self._trouble)
+            return
+        if cohort is not self._cohort:
+            self._cohort, self._offered = cohort, None
+            self._reporter.report(
+                "note", f"the files have changed: {len(cohort)} cases, {cohort.events} events"
+            )
+            for note in cohort.notes:
+                self._reporter.note("note", note, EVER)
+
+    def may_send(self) -> bool:
+        return bool(self._offer().record)
+
+    def may_score(self) -> bool:
+        return True
+
+    def news(self) -> object | None:
+        if not self._is_due() and not self._has_new_cases():
+            return None
+        return len(self._chain.view.certified), self._offer().record
+
+    def without_news(self) -> str:
+        return "no new outcomes here; this member joins the round with the cases that it has sent before"
+
+    def is_finished(self) -> bool:
+        """Return whether no round is due; cases that were new at the start get a round first."""
+        rounds, stands = len(self._chain.view.certified), self._standing()
+        if self._first_seen is None:
+            self._first_seen = rounds
+        if stands is None or not rounds or self._is_due():
+            return False
+        return rounds > self._first_seen or not self._has_new_cases()
+
+    def update(self, start: RoundStart) -> Update:
+        offer = self._offer()
+        if not offer.record:
+            raise InvalidValueError("too few events stand behind an update of this member")
+        update = unless_refused(start, offer.task.update(start))
+        self._behind.add(offer.record)
+        return update
+
+    def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
+        return self._offer().task.scores(index, given, held)
+
+    def _offer(self) -> _Offer:
+        """Return what the next update is made from; say once what is held back, and why."""
+        if self._offered is None:
+            cases, note = sendable(self._cohort, self._basis, self._behind.so_far())
+            if note is not None:
+                self._reporter.note("no update" if cases is None else "note", note, EVER)
+            record = b"" if cases is None else Behind.of(cases).to_bytes()
+            self._offered = _Offer(RiskTask(cases, self._basis), record)
+        return self._offered
+
+    def _is_due(self) -> bool:
+        """Return whether all members have a reason for a round."""
+        stands = self._standing()
+        if stands is None:
+            return False
+        if stands.stalled and stands.unsettled:
+            said = (
+                f"the fit has not settled in {MOST_ROUNDS} rounds; the last model stays until new outcomes "
+                "come. A larger `ridge` or fewer features help"
+            )
+            self._reporter.note("stall", said, EVER)
+        missed = self._node.inbox.notebook.leaves.keys() - stands.present
+        return not stands.stalled and (stands.unsettled or bool(missed))
+
+    def _has_new_cases(self) -> bool:
+        """Return whether the last model lacks cases that this member may send."""
+        certified, stands, record = self._chain.view.certified, self._standing(), self._offer().record
+        if stands is None or not record:
+            return False
+        return self._chain.index not in stands.present or record != self._behind.of_round(certified[-1].round)
+
+    def _standing(self) -> Standing | None:
+        """Return where the fit stands; None while the manifests have not arrived."""
+        view = self._chain.view
+        if self._stood is None or self._stood[0] != view.opened_at:
+            if not all(self._node.fetcher.has(done.manifest) for done in view.certified[-MOST_ROUNDS:]):
+                return None
+            self._stood = view.opened_at, standing(self._node.archive, self._chain.config, view)
+        return self._stood[1]

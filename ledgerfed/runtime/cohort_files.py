@@ -1,0 +1,120 @@
+"""A member's files for risk prediction: they are read and encoded again only when they have changed."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError, LedgerFedError
+from ledgerfed.membership.modality_tables import Places
+from ledgerfed.modalities.encoder import Work
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.cohort import Cohort, read_cohort
+from ledgerfed.risk.data import RiskData
+from ledgerfed.risk.disclosure import shortage
+from ledgerfed.runtime.directory import ENCODINGS
+from ledgerfed.runtime.inputs import file_stamp
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.tables.member import Source
+from ledgerfed.tables.read import files_of
+
+SETTLED_SECONDS: Final = 3.0
+"""Files are read when they have stayed as they are for so long: a program may be writing several."""
+SERVER_SECONDS: Final = 600.0
+"""A database on a server does not say when it has changed, so it is read again after so long."""
+QUIET_SECONDS: Final = 2.0
+"""Between two reports of progress, and before the first."""
+
+
+def risk_data(source: Source, places: Places) -> RiskData:
+    """Return a member's tables; `source` has the outcomes, and names the columns of ids and times.
+
+    ConfigurationError: it has an option that only forecasts take.
+    """
+    if source.query is not None:
+        raise ConfigurationError(
+            "a risk federation takes no query: of a database it reads the table or view `outcomes`, and the "
+            "one with each modality's name"
+        )
+    return RiskData(source.place, places, source.series or "unique_id", source.time or "ds")
+
+
+def work_in(home: Path | None, tell: Reporter | None, clock: Callable[[], float] = time.monotonic) -> Work:
+    """Return what caches encodings in a node's directory, and reports the progress of long work."""
+    told = clock()
+
+    def on_progress(what: str, done: int, total: int) -> None:
+        nonlocal told
+        if tell is not None and clock() >= told + QUIET_SECONDS:
+            told = clock()
+            tell("progress", f"{what}: {done} of {total}", done=done, total=total)
+
+    return Work(None if home is None else home / ENCODINGS, on_progress)
+
+
+def own_cohort(source: Source, places: Places, basis: RiskBasis, work: Work) -> Cohort:
+    """Read a member's cases; its outcomes may stand in a column of another name than the founder's."""
+    return read_cohort(
+        risk_data(source, places), replace(basis, outcome=source.target or basis.outcome), work
+    )
+
+
+def cohort_in_words(cohort: Cohort, places: Places, basis: RiskBasis) -> Iterator[str]:
+    """Yield what a member has and lacks, and whether it has too few events to send anything."""
+    yield f"{len(cohort)} cases with {cohort.events} events"
+    yield from cohort.notes
+    for name in basis.modalities:
+        if name not in places:
+            yield f"this member lacks the modality {name!r}; if you have it, add --modality {name}=FILE"
+    if short := shortage(cohort, basis):
+        yield short
+
+
+class CohortFiles:
+    """Returns the member's cases when it is called: the same object, or error, until a file has changed."""
+
+    def __init__(
+        self,
+        source: Source,
+        places: Places,
+        basis: RiskBasis,
+        work: Work,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._read_cohort = partial(own_cohort, source, places, basis, work)
+        self._clock, self._began = clock, clock()
+        self._files = [files_of(place) for place in (source.place, *places.values())]
+        self._read = self._seen = self._stamp()
+        self._seen_at = clock()
+        self._cohort = self._read_cohort()
+        self._error: LedgerFedError | None = None
+
+    def __call__(self) -> Cohort:
+        now, stamp = self._clock(), self._stamp()
+        if stamp != self._seen:
+            self._seen, self._seen_at = stamp, now
+        elif stamp != self._read and now >= self._seen_at + SETTLED_SECONDS:
+            self._read, self._error = stamp, None
+            try:
+                self._cohort = self._read_cohort()
+            except LedgerFedError as error:
+                self._error = error
+        if self._error is not None:
+            raise self._error.with_traceback(None)
+        return self._cohort
+
+    def _stamp(self) -> list[object]:
+        period = (self._clock() - self._began) // SERVER_SECONDS
+        return [[file_stamp(file) for file in files] or period for files in self._files]
+
+
+def told_files(home: Path, source: Source, places: Places, basis: RiskBasis, tell: Reporter) -> CohortFiles:
+    """Read a member's files for its node, and say once what they hold."""
+    files = CohortFiles(source, places, basis, work_in(home, tell))
+    for line in cohort_in_words(files(), places, basis):
+        tell.once("table", line)
+    return files

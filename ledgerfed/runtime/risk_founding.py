@@ -1,0 +1,89 @@
+"""Makes the basis of a risk federation from the founder's plan and files, once.
+
+The basis is kept in the founder's directory with the settings that it was made from. New rows do not change
+it. Other settings do until the federation is founded, and never afterwards.
+"""
+
+from __future__ import annotations
+
+import json
+from contextlib import suppress
+from dataclasses import asdict, replace
+from pathlib import Path
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.files import write_whole
+from ledgerfed.membership.risk_settings import RiskPlan
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.modalities.encoder import Work
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.founding import propose_basis
+from ledgerfed.risk.options import RiskOptions
+from ledgerfed.runtime.cohort_files import risk_data, work_in
+from ledgerfed.runtime.directory import BASIS, founded
+from ledgerfed.runtime.progress import Reporter
+
+
+def proposed(founder: Founder, work: Work, *, publish: bool = True) -> tuple[RiskBasis, tuple[str, ...]]:
+    """Return the basis that the founder's files give now, and notes on it.
+
+    Raises:
+        InvalidValueError: the files cannot be used; or units are missing, and `publish` is false.
+        ConfigurationError: an encoder has other weights than the founder's settings name.
+    """
+    plan, modalities = asdict(founder.plan or RiskPlan()), founder.modalities
+    del plan["publish_units"]
+    options = RiskOptions(
+        outcome=founder.decisions.target,
+        encoders={name: one.chosen for name, one in modalities.items()},
+        units={name: one.units for name, one in modalities.items() if one.units},
+        **plan,
+    )
+    data = risk_data(founder.source, founder.places)
+    basis, notes = propose_basis(data, options, work, publish_units=publish)
+    for encoding in basis.encodings:
+        if (wanted := modalities[encoding.name].weights) not in ("", encoding.weights):
+            raise ConfigurationError(
+                f"[modalities.{encoding.name}] names the weights {wanted}, and its encoder has "
+                f"{encoding.weights or 'none'} here; install those weights, or remove the line"
+            )
+    return basis, tuple(notes)
+
+
+def shown_basis(home: Path, founder: Founder, tell: Reporter) -> RiskBasis:
+    """Return the basis that `ledgerfed up` would publish, if the founder allows it; nothing is kept."""
+    return _kept(home, founder) or proposed(founder, work_in(home if home.is_dir() else None, tell))[0]
+
+
+def settled_basis(home: Path, founder: Founder, tell: Reporter) -> RiskBasis:
+    """Return the federation's basis; the first time, make and keep it. Raises what `proposed` raises."""
+    file, kept = founded(home), _kept(home, founder)
+    if file is not None and file.config.risk is not None:
+        if kept is None and (home / BASIS).exists():
+            tell("note", "the model's settings have changed since the founding; those of the founding hold")
+        return file.config.risk
+    if kept is not None:
+        return kept
+    publish = founder.plan is not None and founder.plan.publish_units
+    basis, notes = proposed(founder, work_in(home, tell), publish=publish)
+    for note in notes:
+        tell.once("table", note)
+    document = {"settings": _settings(founder), "basis": basis.document()}
+    write_whole(home / BASIS, json.dumps(document, indent=1).encode(), private=True)
+    return basis
+
+
+def _kept(home: Path, founder: Founder) -> RiskBasis | None:
+    """Return the basis that was made from these settings; None if there is none, or it is damaged."""
+    with suppress(FileNotFoundError, ValueError, KeyError, TypeError, InvalidValueError):
+        document = json.loads((home / BASIS).read_bytes())
+        if document["settings"] == _settings(founder):
+            return RiskBasis.from_document(document["basis"])
+    return None
+
+
+def _settings(founder: Founder) -> str:
+    """Return all that the basis follows from, but for the files."""
+    modalities = {name: asdict(replace(one, data="")) for name, one in founder.modalities.items()}
+    plan = asdict(founder.plan or RiskPlan())
+    return json.dumps([founder.decisions.target, plan, modalities], sort_keys=True, default=str)

@@ -1,0 +1,199 @@
+"""What the directory of a risk node holds for its member: risks, odds ratios and the rounds behind them."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ledgerfed.errors import LedgerFedError, NotFoundError
+from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
+from ledgerfed.protocol.hashing import from_hex, to_hex
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.model import GlobalModel, adopt_model
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.runtime.directory import is_risk
+from ledgerfed.runtime.member import Member, MemberData, open_node, refusals, remembered
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.store import BlobStore
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from ledgerfed.modalities.source import Data
+    from ledgerfed.risk.cohort import Cohort
+    from ledgerfed.risk.predict import Predictions
+
+__all__ = ["Certified", "RiskMember", "is_risk", "open_member", "open_risk"]
+
+
+def open_member(directory: str | Path) -> Member | RiskMember:
+    """Open a node's directory, whether the node runs or not; a risk federation's gives a `RiskMember`.
+
+    Raises:
+        NotFoundError: no node has run there.
+        ConfigurationError: the directory's record is damaged.
+    """
+    return open_risk(directory) if is_risk(directory) else open_node(directory)
+
+
+def open_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember:
+    """Open the directory of a risk node; NotFoundError: no node has run there, or one that forecasts."""
+    remembered(Path(directory))
+    if not is_risk(directory):
+        raise NotFoundError(f"the federation of {directory} forecasts; use `ledgerfed forecast`")
+    return RiskMember(Path(directory), tell)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Certified:
+    """The last certified model; `weight` is that of the member's own update in it, from 0 to 1."""
+
+    round: int
+    model: GlobalModel
+    fit: Fit
+    weight: float
+
+
+@dataclass(frozen=True)
+class RiskMember:
+    """A member's risks, the odds ratios and the rounds behind them; made by `ledgerfed.open`.
+
+    Each call reads the member's files and the last certified model again; `tell` hears of long work.
+    Before the first certified round, those that need a model raise NotFoundError.
+    """
+
+    directory: Path
+    tell: Reporter | None = field(default=None, repr=False)
+
+    @property
+    def data(self) -> MemberData:
+        """Where the member's files are, and which rounds its node has seen."""
+        return remembered(self.directory)
+
+    @cached_property
+    def basis(self) -> RiskBasis:
+        """The outcome, encoders and columns of the shared model."""
+        basis = self._file().config.risk
+        if basis is None:
+            raise NotFoundError(f"the federation of {self.directory} forecasts; use `ledgerfed forecast`")
+        return basis
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Messages on what of the member's files is used, and what is not."""
+        from ledgerfed.runtime.cohort_files import cohort_in_words
+
+        return tuple(cohort_in_words(self.cohort(), self.data.modalities, self.basis))
+
+    def cohort(self) -> Cohort:
+        """Read the member's cases with their outcomes."""
+        from ledgerfed.runtime.cohort_files import own_cohort, work_in
+
+        data = self.data
+        return own_cohort(data.source, data.modalities, self.basis, work_in(self.directory, self.tell))
+
+    def manifests(self) -> tuple[Manifest, ...]:
+        """Return the manifests of the certified rounds, oldest first."""
+        return tuple(Manifest.from_bytes(self._blob(digest)) for digest in self.data.manifests.values())
+
+    def certified(self) -> Certified:
+        """Return the last certified model."""
+        data = self.data
+        last = Manifest.from_bytes(self._blob(data.manifests[str(data.round)])) if data.manifests else None
+        if last is None or last.fit is None:
+            raise NotFoundError("no round has been certified yet; the first risks come with the first model")
+        weight = next((verdict.weight for verdict in last.verdicts if verdict.index == data.index), 0)
+        model = adopt_model(self._blob(to_hex(last.model)), last.model)
+        return Certified(last.round, model, last.fit, weight / ONE)
+
+    def predictions(
+        self,
+        cases: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        level: float = 95,
+        last: Certified | None = None,
+    ) -> Predictions:
+        """Return what `predict` does with its notes beside it, by the model `last` if one is given."""
+        from ledgerfed.risk.predict import Predictions, Predictor
+        from ledgerfed.runtime.cohort_files import risk_data, work_in
+
+        last, data, own, notes = last or self.certified(), self.data, None, []
+        try:
+            own = self.cohort()
+        except LedgerFedError as error:
+            notes.append(
+                f"the risks are the shared model's alone, without the member's own outcomes: {error}"
+            )
+        tables = risk_data(data.source, data.modalities)
+        if unused := [name for name in data.modalities if modalities and name not in modalities]:
+            notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
+        found = Predictor.of(self.basis, last.model, last.fit, own, last.weight).predict(
+            cases,
+            modalities or tables.modalities,
+            level=level,
+            work=work_in(self.directory, self.tell),
+            id_col=tables.id_col,
+            time_col=tables.time_col,
+        )
+        return Predictions(found.frame, (*notes, *found.notes))
+
+    def predict(
+        self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None, level: float = 95
+    ) -> pd.DataFrame:
+        """Return each case's risk, its interval, each modality's contribution in log odds, and the reasons.
+
+        Without `cases`, they are all units at their newest times. Without `modalities`, the member's own
+        files are read. Warns of what was not used.
+        """
+        found = self.predictions(cases, modalities, level)
+        for note in found.notes:
+            warnings.warn(note, stacklevel=2)
+        return found.frame
+
+    def coefficients(self, level: float = 95) -> pd.DataFrame:
+        """Return the odds ratios of the shared model, with their confidence intervals."""
+        import pandas as pd
+
+        from ledgerfed.measures.odds_ratios import odds_ratios
+
+        last = self.certified()
+        return pd.DataFrame(map(asdict, odds_ratios(self.basis, last.model, last.fit, level)))
+
+    def compare(self) -> pd.DataFrame:
+        """Return the member's local model against the federated one, on its own held-out units."""
+        from ledgerfed.risk.validation import own_comparison
+
+        last = self.certified()
+        return own_comparison(self.cohort(), self.basis, last.model, last.weight)
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds: model, admitted and refused members, cases, and convergence.
+
+        `step` is the root mean square of the coefficients' moves, in standard errors.
+        """
+        import pandas as pd
+
+        names = self._file().names
+        rows = [
+            (
+                *(one.round, to_hex(one.model), sum(verdict.admitted for verdict in one.verdicts)),
+                "; ".join(refusals(one, names)),
+                *(one.fit.cases, one.fit.events, (one.fit.step / ONE) ** 0.5, one.fit.converged),
+            )
+            for one in self.manifests()
+            if one.fit is not None
+        ]
+        columns = ["round", "model", "admitted", "refused", "cases", "events", "step", "converged"]
+        return pd.DataFrame(rows, columns=columns)
+
+    def _file(self) -> FederationFile:
+        return read_federation_file(self.directory / FOUNDED)
+
+    def _blob(self, digest: str) -> bytes:
+        return BlobStore(self.directory / "blobs").get(from_hex("a hash", digest, 32))
