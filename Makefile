@@ -24,7 +24,7 @@ COMPILE = $(UV) pip compile --quiet --upgrade $(SYSTEMS) --generate-hashes --cus
 # Python keeps compiled tests, whatever the environment says: rewriting their assertions takes ten seconds.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo check test test-all test-installed test-lowest test-newest update lint analyse
+.PHONY: demo check test test-all test-timm test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links screenshots clean
 
 demo: $(VENV)/installed
@@ -42,6 +42,10 @@ test-installed: $(VENV)/installed-test $(CLIENTS)
 test-all: lint analyse $(CLIENTS) $(BROWSER) $(API_CLIENTS)
 	$(PYTEST) -m "slow or not slow" --hypothesis-profile "more examples" --ignore $(KILLS)
 	$(BIN)/pytest -s -m slow $(KILLS)
+
+# Image networks against timm, with the published weights. PyTorch and torchvision take about 5 GB.
+test-timm: $(VENV)/timm/installed
+	PYTHONPATH=tests $(VENV)/timm/bin/python tests/modalities/against_timm.py
 
 # The suite with the oldest versions that pyproject.toml allows, and with the newest of today. Each has an
 # environment of its own. Linters run with the newest only: their rules change with their version.
@@ -124,6 +128,11 @@ $(VENV)/$(BYZFL)/installed: $(VENV)/installed-test
 	$(PYTHON) -m venv $(VENV)/$(BYZFL)
 	$(subst $(BIN),$(VENV)/$(BYZFL)/bin,$(PIP)) torch==2.13.0 numpy==2.4.6 scipy==1.17.1
 	$(subst $(BIN),$(VENV)/$(BYZFL)/bin,$(PIP)) --no-deps $(subst -,==,$(BYZFL))
+	@touch $@
+
+$(VENV)/timm/installed: pyproject.toml | $(VENV)/ready
+	$(PYTHON) -m venv $(@D)
+	$(subst $(BIN),$(@D)/bin,$(PIP)) --editable ".[timm]"
 	@touch $@
 
 # What the tests run, and what looks at the pages: programs from conda-forge.

@@ -17,11 +17,12 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.errors import ConfigurationError, shown_url
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.design import standardised_target
 from ledgerfed.files import is_same_file, require_spared
 from ledgerfed.forecasting.result import ModelForecast
+from ledgerfed.modalities.hub import download, user_cache
 from ledgerfed.models.chronos import QUANTILES, Chronos
 from ledgerfed.series import Panel, Standardisation, align
 from ledgerfed.series.arrays import Floats
@@ -32,7 +33,6 @@ SHA256: Final = "ddcda3c7508bf2528087723e98a20707cc04b7f370ae275a9fd88078ddba4f4
 MEGABYTES: Final = 478
 VARIABLE: Final = "LEDGERFED_PRETRAINED"
 """The environment variable with the path of the weights, by default in the user's cache; empty: use none."""
-_AT_ONCE: Final = 1 << 20
 
 
 def place() -> Path | None:
@@ -40,9 +40,7 @@ def place() -> Path | None:
     said = os.environ.get(VARIABLE)
     if said is not None:
         return Path(said) if said else None
-    return (
-        Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "ledgerfed/chronos-2.safetensors"
-    )
+    return user_cache() / "chronos-2.safetensors"
 
 
 def installed() -> Chronos | None:
@@ -59,39 +57,10 @@ def fetch(file: Path, on_progress: Callable[[int], None]) -> None:
 
     `on_progress` is called with the number of bytes received.
     """
-    import httpx
-
-    from ledgerfed.ledger.endpoint import discreet
-
-    host = os.environ.get("HF_ENDPOINT", "https://huggingface.co").rstrip("/")
-    url = f"{host}/{NAME}/resolve/{REVISION}/model.safetensors"
     part = file.with_suffix(".part")
-    with discreet(host):
-        try:
-            file.parent.mkdir(parents=True, exist_ok=True)
-            _download(url, part, on_progress)
-        except (OSError, httpx.HTTPError, httpx.InvalidURL) as error:
-            raise ConfigurationError(
-                f"cannot get model.safetensors of {NAME}, revision {REVISION}, from {shown_url(host)}: "
-                f"{error}. Run the command again to go on, or download the file elsewhere and give it with "
-                "--file"
-            ) from error
+    remedy = "Run the command again to go on, or download the file elsewhere and give it with --file"
+    download(NAME, REVISION, "model.safetensors", part, on_progress, remedy)
     _accept(part, file)
-
-
-def _download(url: str, part: Path, on_progress: Callable[[int], None]) -> None:
-    import httpx
-
-    with part.open("ab") as out:
-        there = {"Range": f"bytes={out.tell()}-"} if out.tell() else {}
-        with httpx.stream("GET", url, headers=there, follow_redirects=True, timeout=60) as answer:
-            if answer.status_code != httpx.codes.REQUESTED_RANGE_NOT_SATISFIABLE:  # all of it is there
-                answer.raise_for_status()
-                if answer.status_code != httpx.codes.PARTIAL_CONTENT:
-                    out.truncate(0)
-                for data in answer.iter_bytes(_AT_ONCE):
-                    out.write(data)
-                    on_progress(out.tell())
 
 
 def take(given: Path, file: Path) -> None:

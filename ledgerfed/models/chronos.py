@@ -11,14 +11,14 @@ the network's output for them is the quantiles.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.models.safetensors import Singles, read_tensors
 from ledgerfed.series.arrays import Floats
 
 QUANTILES: Final = (0.01, *(k / 20 for k in range(1, 20)), 0.99)
@@ -31,8 +31,6 @@ _TIMES: Final = 8_192
 """In units of how many rows it is told how far from now a row is."""
 _TURNS: Final = 10_000.0
 _NOWHERE: Final = np.float32(-1e30)
-
-Singles: TypeAlias = np.ndarray[Any, np.dtype[np.float32]]
 
 
 class Chronos:
@@ -50,19 +48,8 @@ class Chronos:
             InvalidValueError: the file holds something else.
         """
         try:
-            data = np.memmap(file, np.uint8, "r")
-            start = 8 + int(data[:8].view("<u8")[0])
-            listed = json.loads(data[8:start].tobytes())
-            return cls(
-                {
-                    name: data[start + at["data_offsets"][0] : start + at["data_offsets"][1]]
-                    .view("<f4")
-                    .reshape(at["shape"])
-                    for name, at in listed.items()
-                    if name != "__metadata__"
-                }
-            )
-        except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
+            return cls(read_tensors(file))
+        except ValueError as error:
             raise InvalidValueError(
                 f"{file} is no model that ledgerfed can read ({error}); delete it, and run `ledgerfed "
                 "pretrained` again"
