@@ -18,7 +18,10 @@ from support.founding_settings import DECISIONS
 from typer.main import get_command
 
 from ledgerfed.cli.app import EPILOG, app
+from ledgerfed.membership.modality_tables import ModalitySettings
+from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.settings_file import Founder, write_founder
+from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.tables.member import Source
 
 ROOT: Final = Path(__file__).resolve().parents[1]
@@ -84,13 +87,22 @@ def _default(value: object) -> str:
 
 
 def _decisions() -> str:
+    forecast = Founder(DECISIONS, "north", Source("north.csv", DECISIONS.target), "localhost", 9100)
+    risk = Founder(
+        *(RiskDecisions("wards", "y", 4), "north", Source("outcomes.csv"), "localhost", 9100),
+        modalities={"labs": ModalitySettings("labs.csv")},
+    )
+    labs = Encoding("labs", "window", {"statistics": ["last", "mean"], "variables": ["lactate", "urea"]})
+    about = "`ledgerfed init` writes this, and founders may change it before the founding."
+    of_risk = "With `--task risk` it writes this; of a modality's table only `data` is required."
+    return f"\n## federation.toml\n\n{about}\n\n{_written(forecast)}\n{of_risk}\n\n{_written(risk, labs)}"
+
+
+def _written(founder: Founder, *encodings: Encoding) -> str:
     with TemporaryDirectory() as directory:
         path = Path(directory) / "federation.toml"
-        data = Source("north.csv", DECISIONS.target)
-        write_founder(path, Founder(DECISIONS, "north", data, "localhost", 9100))
-        text = path.read_text("utf-8")
-    about = "`ledgerfed init` writes this, and founders may change it before the founding."
-    return f"\n## federation.toml\n\n{about}\n\n```toml\n{text}```\n"
+        write_founder(path, founder, encodings=encodings)
+        return f"```toml\n{path.read_text('utf-8')}```\n"
 
 
 def _resources() -> str:

@@ -71,6 +71,9 @@ def predict(
 def model(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     level: options.Level = 95,
+    top: Annotated[
+        int, typer.Option(min=1, help="Print so many terms, the clearest first; --json has all.")
+    ] = risk_text.SHOWN,
     as_json: options.AsJson = False,
 ) -> None:
     """Show a risk model: odds ratios, rounds, and your gain.
@@ -85,12 +88,7 @@ def model(
     document, heading = _about(member, member.certified())
     ratios, rounds = member.coefficients(level), member.rounds()
     document |= {"coefficients": risk_text.json_columns(ratios), "rounds": risk_text.json_columns(rounds)}
-    lines = [
-        heading,
-        "",
-        f"odds ratios with {level:g}% confidence intervals:",
-        *risk_text.table_lines(ratios),
-    ]
+    lines = [heading, "", *risk_text.ratio_lines(ratios, level, top)]
     lines += ["", *risk_text.table_lines(rounds.drop(columns="model")), ""]
     try:
         compared = member.compare()

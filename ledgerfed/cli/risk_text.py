@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ledgerfed.protocol.risk_basis import RiskBasis
 
 SHOWN: Final = 20
-"""So many cases are printed, unless --top says otherwise."""
+"""So many cases or terms are printed, unless --top says otherwise."""
 NO_DEVICE: Final = "a statistical estimate, not a diagnosis; ledgerfed is no certified medical device"
 
 
@@ -54,6 +54,15 @@ def risk_lines(risks: pd.DataFrame, level: float, top: int | None) -> Iterator[s
         yield f"{line}  {reasons or ''}".rstrip()
     if len(risks) > len(first["risk"]):
         yield f"the highest {len(first['risk'])} of {len(risks)} risks; --output FILE writes all"
+
+
+def ratio_lines(ratios: pd.DataFrame, level: float, top: int) -> list[str]:
+    """Return the `top` odds ratios, by descending size in standard errors; intercepts are none."""
+    terms = ratios[ratios["modality"] != ""]
+    order = (terms["coefficient"] / terms["std_error"]).abs().sort_values(ascending=False).index[:top]
+    shown = terms.loc[order, ["modality", "feature", "per", "odds_ratio", "lower", "upper"]]
+    heading = f"odds ratios for a rise by `per`, with {level:g}% confidence intervals"
+    return [f"{heading}; the clearest {len(shown)} of {len(terms)}:", *table_lines(shown)]
 
 
 def written_risks(risks: pd.DataFrame, output: Path) -> str:

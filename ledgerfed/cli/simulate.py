@@ -49,7 +49,7 @@ def simulate(
     task: options.Task = "forecast",
     modality: options.Modalities = None,
     member_col: Annotated[
-        str | None, typer.Option(help="Risk: the column of the outcomes that names the member.")
+        str | None, typer.Option(help="Risk: the column that names the member; default: member.")
     ] = None,
     cases: Annotated[
         Path | None, typer.Option(help="Risk: a table of ids and times for which risks are wanted.")

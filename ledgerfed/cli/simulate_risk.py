@@ -38,8 +38,6 @@ class Asked:
             raise ConfigurationError(
                 "a risk model needs a modality; add one such as --modality labs=labs.csv"
             )
-        if self.member_col is None:
-            raise ConfigurationError(f"name the column of members in {self.files[0]} with --member-col")
         if len(self.levels) > 1:
             raise ConfigurationError(f"a risk has one interval, got {len(self.levels)}; give --level once")
 
@@ -55,7 +53,7 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
     federation = lf.simulate_risk(
         asked.files[0],
         modalities=asked.modalities,
-        member_col=asked.member_col or "",
+        member_col=asked.member_col or "member",
         outcome=asked.target or "y",
         horizon=asked.horizon or "",
         id_col=asked.series or "unique_id",

@@ -22,6 +22,7 @@ from ledgerfed.runtime.directory import own_signer, require_founded, require_hom
 
 if TYPE_CHECKING:
     from ledgerfed.audit.statements import StatementSummary
+    from ledgerfed.runtime.risk_member import RiskMember
 
 
 statement_app = typer.Typer(
@@ -66,7 +67,7 @@ def sign(
     statement = MemberStatement(founded.federation, index, answers, signature)
     write_whole(path, statement.to_bytes())
     accuracy = (
-        answers["accuracy"] or "nothing, since too few forecasts have met their truth; sign again later"
+        answers["accuracy"] or "nothing, since too few predictions have met their truth; sign again later"
     )
     lines = [
         f"on accuracy it says: {accuracy}",
@@ -183,14 +184,29 @@ def read_answers(file: Path) -> dict[str, str]:
 
 
 def _measured(directory: Path) -> str:
-    """Return how good a node's forecasts were, in a sentence; empty if it has none or too few."""
+    """Return how good a node's forecasts or risks were, in a sentence; empty if it has none or too few."""
     from ledgerfed.forecasting.accuracy import accuracy_in_words
-    from ledgerfed.runtime.member import open_node
+    from ledgerfed.runtime.risk_member import RiskMember, open_member
 
     try:
-        return accuracy_in_words(open_node(directory).accuracy())
-    except NotFoundError:  # no node has forecast here
+        member = open_member(directory)
+        return _of_risks(member) if isinstance(member, RiskMember) else accuracy_in_words(member.accuracy())
+    except NotFoundError:  # no node has had a round here
         return ""
+
+
+def _of_risks(member: RiskMember) -> str:
+    """Return the measures of a member's comparison; empty if they would rest on too few events."""
+    from ledgerfed.risk.disclosure import shortage
+
+    if shortage(member.cohort(), member.basis):
+        return ""
+    local, federated = member.compare().to_dict("records")
+    return (
+        f"On {federated['cases']} held-out cases with {federated['events']} events, the federated model "
+        f"has an AUROC of {federated['auroc']:.2f} and a log loss of {federated['log_loss']:.3f}; the "
+        f"member's local model has {local['auroc']:.2f} and {local['log_loss']:.3f}."
+    )
 
 
 def _read(file: Path) -> MemberStatement:

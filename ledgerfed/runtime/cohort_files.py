@@ -49,7 +49,7 @@ def work_in(home: Path | None, tell: Reporter | None, clock: Callable[[], float]
 
     def on_progress(what: str, done: int, total: int) -> None:
         nonlocal told
-        if tell is not None and clock() >= told + QUIET_SECONDS:
+        if tell is not None and done < total and clock() >= told + QUIET_SECONDS:
             told = clock()
             tell("progress", f"{what}: {done} of {total}", done=done, total=total)
 

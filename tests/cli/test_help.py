@@ -17,7 +17,7 @@ COMMANDS = (
     ("evaluate",),
     ("devnet",),
     *((name,) for name in ("init", "up", "invite", "join", "approve", "peers", "backup", "restore")),
-    *((name,) for name in ("forecast", "accuracy", "pretrained", "simulate", "compare")),
+    *((name,) for name in ("forecast", "accuracy", "predict", "model", "pretrained", "simulate", "compare")),
     ("config", "show"),
     ("config", "propose"),
     ("owner", "propose"),

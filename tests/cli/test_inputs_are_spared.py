@@ -28,7 +28,7 @@ from ledgerfed.runtime.inputs import node_inputs
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
 READ = {
     *("files", "file", "bundle", "predecessor", "authority", "following", "federation", "backup"),
-    *("keystore", "password_file", "directory"),
+    *("keystore", "password_file", "directory", "cases"),
 }
 """Parameters of type Path that name what a command reads, or the directory that it keeps its own files in."""
 WRITTEN = {
@@ -36,6 +36,7 @@ WRITTEN = {
     ("simulate", "picture"): "simulate t.csv --plot t.csv",
     ("compare", "picture"): "compare t.csv --plot t.csv",
     ("forecast", "output"): "forecast -o t.csv",
+    ("predict", "output"): "predict -o t.csv",
     ("init", "file"): "init t.csv --file t.csv",
     ("backup", "output"): "backup t.csv",
     ("remove", "output"): "remove south -o ledgerfed-node/founded.json",

@@ -23,6 +23,7 @@ from ledgerfed.membership.federation_file import Validators
 from ledgerfed.models import Family, load_family
 from ledgerfed.node import NodeAgent, Ports, Progress
 from ledgerfed.node.messages import PROPOSAL
+from ledgerfed.node.task import TaskMaker
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.configuration import FederationConfig, Windows
@@ -135,6 +136,7 @@ class World:
     owner: bytes | None = None
     keys: dict[int, DemoSigner] = field(default_factory=dict)
     tables: dict[int, Callable[[], Reading]] = field(default_factory=dict)
+    tasks: dict[int, TaskMaker] = field(default_factory=dict)
     news_rows: int = 0
     named: Sequence[Validators] = ()
     updates: dict[int, UpdateMaker] = field(default_factory=dict)
@@ -193,6 +195,10 @@ class World:
                 store.journal,
                 store.blobs,
             )
+            if index in self.tasks:
+                parts = ports, self.tasks[index], self.deployed_in, self.seen.append
+                self.agents[index] = NodeAgent.for_task(self.config, index, *parts)
+                continue
             family = self.families[index]
             self.agents[index] = NodeAgent(
                 self.config,
