@@ -44,8 +44,8 @@ def pin_variables(found: Variables, options: Options) -> tuple[list[str], dict[s
         if chosen:
             options.refuse("variables", f"names among {listed(found.named)}", chosen)
         raise InvalidValueError(
-            f"{found.table.origin} has no numbers in {listed(found.named)}, and no two levels that "
-            f"{LEAST_UNITS} units have each; list the levels of its categories in the setting 'levels'"
+            f"{found.table.origin} has no variable with numbers, or with two levels that {LEAST_UNITS} units "
+            f"have each; it has {listed(found.named)}. Fill it in, or list levels in the setting 'levels'"
         )
     return names, {name: levels[name] for name in names if name in levels}
 

@@ -58,7 +58,7 @@ def listed(names: Iterable[object]) -> str:
     """Return the first few names for a message, and how many others there are."""
     quoted = [repr(name) for name in names]
     more = f" and {len(quoted) - _NAMED} more" if len(quoted) > _NAMED else ""
-    return ", ".join(quoted[:_NAMED]) + more
+    return ", ".join(quoted[:_NAMED]) + more if quoted else "nothing"
 
 
 def counted(count: int, noun: str) -> str:

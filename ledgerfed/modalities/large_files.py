@@ -139,7 +139,6 @@ def _parsed(data: bytes, head: TextTable, numbers: Collection[str], decimal: str
             keep_default_na=False,
             na_values={name: _NO_NUMBER if name in numbers else [""] for name in head.columns},
             skipinitialspace=head.separator != "\t",
-            float_precision="round_trip",
         )
     quoted = 0
     for name in (name for name in head.columns if name not in numbers):

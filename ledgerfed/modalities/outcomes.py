@@ -5,26 +5,20 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.modalities.cells import read_cells
 from ledgerfed.modalities.clocks import require_same_clock, time_column, time_text
 from ledgerfed.modalities.encoder import Cases, Clock, Flags, ModalityTable, Texts
-from ledgerfed.modalities.labels import Codes, coded, counted, labels, listed
+from ledgerfed.modalities.labels import Codes, counted, label, labels, listed
 from ledgerfed.modalities.source import Data, Source, open_source
 from ledgerfed.series.arrays import Floats
-from ledgerfed.tables.numbers import MISSING
 
 if TYPE_CHECKING:
     import pandas as pd
-
-_ANSWERS: Final = {
-    **dict.fromkeys(("1", "true", "yes"), 1.0),
-    **dict.fromkeys(("0", "false", "no"), 0.0),
-    **dict.fromkeys(MISSING, np.nan),
-}
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -156,15 +150,17 @@ def observed(tables: Iterable[ModalityTable]) -> pd.DataFrame:
 
 def _answers(source: Source, outcome: str) -> Floats:
     outcome = source.require(outcome, "the outcome, 0 or 1")
-    codes, names = coded(source.frame[outcome])
-    spelled = [name.lower().replace(",", ".").removesuffix(".00").removesuffix(".0") for name in names]
-    if others := [name for name, key in zip(names, spelled, strict=True) if key not in _ANSWERS]:
-        row = int(np.argmax((names == others[0])[codes])) + 1
+    cells = read_cells(source.frame[outcome])
+    y = cells.numbers
+    wrong = ~np.isnan(y) & (y != 0) & (y != 1)
+    if cells.words is not None:
+        wrong |= cells.words[cells.codes]
+    if wrong.any():
+        others = dict.fromkeys(map(label, source.frame[outcome][wrong]))
         raise InvalidValueError(
-            f"{source.origin}, row {row}: {outcome!r} holds {listed(others)}; write 1 for an event and 0 for "
-            "none (or true and false, yes and no), and leave an unknown outcome empty"
+            f"{source.origin}, row {wrong.argmax() + 1}: {outcome!r} holds {listed(others)}; write 1 for an "
+            "event and 0 for none (or true and false, yes and no), and leave an unknown outcome empty"
         )
-    y: Floats = np.array([_ANSWERS[key] for key in spelled])[codes]
     if np.isnan(y).all():
         raise InvalidValueError(f"{source.origin}: {outcome!r} is empty in every row; fill in 1 or 0")
     return y

@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import os
 import re
+import unicodedata
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -74,14 +75,14 @@ class Source:
 
 
 def find_name(names: Iterable[str], name: str) -> str | None:
-    """Return `name` if it is there, else the only one that differs in case, spaces or underscores alone."""
+    """Return `name` if it is there, else the only one with the same `plain` name."""
     alike = [other for other in names if plain(other) == plain(name)]
     return name if name in alike else alike[0] if len(alike) == 1 else None
 
 
 def plain(name: str) -> str:
-    """Return a name without the differences that `find_name` ignores."""
-    return re.sub(r"[\s_]+", "_", name.strip().casefold())
+    """Return a name without differences of letter case, width, spaces, underscores and a closing period."""
+    return re.sub(r"[\s_]+", "_", unicodedata.normalize("NFKC", name).strip(" .").casefold())
 
 
 def open_source(

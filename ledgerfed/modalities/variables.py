@@ -128,15 +128,26 @@ def variables_of(table: ModalityTable) -> Variables:
 
 def _long(table: ModalityTable, name_column: str, value_column: str) -> Variables:
     codes, names = coded(table.frame[name_column])
-    order = np.argsort(codes.astype(np.min_scalar_type(len(names))), kind="stable")
-    rows = dict(
-        zip(names, np.split(order, np.cumsum(np.bincount(codes, minlength=len(names)))[:-1]), strict=True)
-    )
+    usual = _usual_spellings(names, np.bincount(codes, minlength=len(names)))
+    codes = usual.astype(np.min_scalar_type(len(names)))[codes]
+    ends = np.cumsum(np.bincount(codes, minlength=len(names)))
+    rows = dict(zip(names, np.split(np.argsort(codes, kind="stable"), ends[:-1]), strict=True))
     cells = read_cells(table.frame[value_column], table.doubts.get(value_column))
     notes = [f"{table.origin}, {value_column!r}: {cells.note}"] if cells.note else []
+    notes += [
+        f"{table.origin}: the variable {name!r} is taken for {meant!r}; if they differ, rename one"
+        for name, meant in zip(names, names[usual], strict=True)
+        if name != meant
+    ]
     if nameless := len(rows.pop("")):
         notes.append(f"{table.origin}: left out {counted(nameless, 'row')} without {name_column!r}")
     if others := [name for name in table.frame.columns if name not in (name_column, value_column)]:
         notes.append(f"{table.origin}: left out {listed(others)}; a long table has 'variable' and 'value'")
-    named = {name: Variable(name, table, rows[name], cells) for name in sorted(rows)}
+    named = {name: Variable(name, table, rows[name], cells) for name in sorted(rows) if len(rows[name])}
     return Variables(table, named, True, tuple(notes))
+
+
+def _usual_spellings(names: Texts, counts: Codes) -> Codes:
+    """Return for each name the place of the most frequent one that differs only as "HR" does from "hr"."""
+    usual = {plain(names[at]): at for at in np.argsort(counts, kind="stable")}
+    return np.array([usual[plain(name)] for name in names], dtype=np.intp)

@@ -50,7 +50,7 @@ class _Window:
 
     def std(self, ranges: Ranges) -> Floats:
         squares = np.maximum(ranges.comoment(self.values, self.values), 0.0)
-        return np.sqrt(_ratio(squares, ranges.counts - 1.0))
+        return np.sqrt(_ratio(squares, (ranges.counts - 1).astype(np.float64)))
 
     def slope(self) -> Floats:
         times = self.history.times

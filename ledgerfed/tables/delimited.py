@@ -2,7 +2,8 @@
 
 Rules:
 - the encoding and the separator are read off the file; so is where the column names stand: above the first
-  row with a time, so that titles may come before them;
+  row with a time, so that titles may come before them; without times, in the first row that is more
+  than half full;
 - last rows without a time that hold sums or averages of those above are left out;
 - rows and columns without any value are left out; all else that is left out stands in `TextTable.notes`;
 - a row has as many cells as there are column names; another one is an error that names its line.
@@ -140,12 +141,12 @@ def _split(place: str, rows: Sequence[Row]) -> tuple[list[str], list[Row], list[
     first, column = _first_time(rows) or (None, None)
     if first == 0:
         raise InvalidValueError(f"{place} has no column names above its first row {' '.join(rows[0][1])!r}")
-    above = rows[: first or 1]
+    above = rows[: first or _first_full(rows) + 1]
     at = max(range(len(above)), key=lambda i: sum(map(bool, above[i][1])))  # the first of the fullest
     data_above = [row for row in above[at + 1 :] if any(map(is_number, row[1]))]
     unused = [row for row in above if row is not above[at] and row not in data_above]
     body = [*data_above, *rows[len(above) :]]
-    while column is not None and _is_total(body, column):
+    while _ends_with_sums(body) if column is None else _is_total(body, column):
         unused.append(body.pop())
     notes = [f"{place}, line {line} is not used: {' '.join(filter(None, cells))!r}" for line, cells in unused]
     return above[at][1], body, notes
@@ -160,6 +161,19 @@ def _is_total(body: Sequence[Row], time: int) -> bool:
         return True
     above = [cells for _, cells in others if len(cells) >= len(last)]
     return any(is_sum(cell, [cells[at] for cells in above]) for at, cell in enumerate(last) if at != time)
+
+
+def _ends_with_sums(body: Sequence[Row]) -> bool:
+    """Return whether the last row of a table without times has both the word for a total and a sum."""
+    if not body or not _TOTAL.fullmatch(body[-1][1][0]):
+        return False
+    *above, last = (cells for _, cells in body if len(cells) >= len(body[-1][1]))
+    return any(is_sum(cell, [cells[at] for cells in above]) for at, cell in enumerate(last))
+
+
+def _first_full(rows: Sequence[Row]) -> int:
+    filled = [sum(map(bool, cells)) for _, cells in rows[:_SAMPLE]]
+    return next(at for at, count in enumerate(filled) if 2 * count > max(filled))
 
 
 def _first_time(rows: Sequence[Row]) -> tuple[int, int] | None:
