@@ -17,6 +17,7 @@ PAGES_ABOUT_OTHERS_FILES = {"api/ledgerfed_api/pages/static/README.md"}
 UNTRACKED = {"__pycache__", "node_modules", "dist", "build", "ledgerfed-demo", "ledgerfed-evaluation"}
 IN_THE_WHEEL_ONLY = ("ledgerfed/compat/shipped", "ledgerfed/ledger/contracts", "ledgerfed/store/migrations")
 IMPORT_ROOTS = ("", "api/", "ledgerfed/", "studies/")
+ENTRY_POINT_GROUPS = {"ledgerfed.encoders"}
 FILE_ENDINGS = {
     *(
         "py",
@@ -229,7 +230,7 @@ class Repository:
         for found in DOTTED.finditer(_blanked(RUN_MODULE, code)):
             name = re.sub(r"^lf\.", "ledgerfed.", found[0])
             parts, short = name.split("."), name.removeprefix("ledgerfed.")
-            if parts[0] not in self.packages or parts[-1] in FILE_ENDINGS:
+            if parts[0] not in self.packages or parts[-1] in FILE_ENDINGS or name in ENTRY_POINT_GROUPS:
                 continue
             is_alone = re.fullmatch(r"[\w.]+(\(.*\))?", code) and found.start() == 0
             if (
