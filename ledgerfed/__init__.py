@@ -59,6 +59,7 @@ _HOME = {
     "invite": "runtime.commands.invite",
     "join": "runtime.commands.join",
     "load_family": "models.load_family",
+    "load_liver": "datasets.liver.load_liver",
     "load_transit": "datasets.load_transit",
     "open": "runtime.risk_member.open_member",
     "open_store": "store.open_store",

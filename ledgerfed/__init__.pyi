@@ -6,6 +6,7 @@ from ledgerfed.compat.python.datasets import load_transit
 from ledgerfed.compat.python.deployment import deploy
 from ledgerfed.compat.python.gateway import LedgerGateway
 from ledgerfed.consensus import RoundInput, authenticate, decide
+from ledgerfed.datasets.liver import load_liver
 from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError, LedgerFedError, NotFoundError
 from ledgerfed.exchange import Basis, Design, Information
 from ledgerfed.exchange.basis import ChannelTerm
@@ -56,6 +57,7 @@ __all__ = [
     "decide",
     "deploy",
     "load_family",
+    "load_liver",
     "load_transit",
     "open_store",
     "run_rounds",
