@@ -144,7 +144,9 @@ def pool(updates: Iterable[tuple[ExactInformation, int]], prior: int, width: int
 
 def penalised(pooled: Pooled, ridge: Sequence[int]) -> Pooled:
     """Return the sum with a Q16 ridge penalty added to each entry of its diagonal."""
-    penalty = Wide.of({PRODUCT_SCALE: np.diag(np.array(ridge, np.int64))})
+    diagonal = np.zeros((len(ridge), len(ridge)), np.int64)
+    np.fill_diagonal(diagonal, ridge)
+    penalty = Wide.of({PRODUCT_SCALE: diagonal})
     matrix = weighted_sum(((pooled.matrix, 1), (penalty, 1)), 0, (len(ridge), len(ridge)))
     return Pooled(matrix, pooled.moment, pooled.prior)
 

@@ -19,7 +19,7 @@ from ledgerfed.modalities.variables import variables_of
 from ledgerfed.protocol.encoding import Settings
 from ledgerfed.series.arrays import Floats
 
-DEFAULT_STATISTICS: Final = ("last", "recent", "initial", "mean", "min", "max", "recent_std", "count")
+DEFAULT_STATISTICS: Final = ("last", "recent", "change", "count", "recent_std", "std")
 _SETTINGS: Final = ("variables", "statistics", "window", "recent", "delay", "categories", "levels")
 _RECENT, _MOST_RECENT = 10, 1_000_000
 

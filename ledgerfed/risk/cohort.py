@@ -16,7 +16,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.checks import Variable, in_other_units, leaks, without
 from ledgerfed.risk.data import RiskData, encode_all, labelled, notes_of, read_tables
 from ledgerfed.risk.likelihood import RiskRows
-from ledgerfed.risk.units import Design, design_of
+from ledgerfed.risk.units import Design, design_of, modality_of_columns
 from ledgerfed.series.arrays import Floats
 
 FOLDS: Final = 5
@@ -69,6 +69,15 @@ class Cohort:
         """Return the cases as rows of the likelihood, with other features `X` if they are given."""
         return RiskRows.of(self.design.X if X is None else X, self.y, self.followed, basis.intervals)
 
+    def as_seen_by(self, member: Cohort, basis: RiskBasis) -> Cohort:
+        """Return these cases without the modalities that a member has for none of its own."""
+        has = member.design.present.any(0)
+        if has.all():
+            return self
+        return replace(
+            self, design=Design(self.design.X * has[modality_of_columns(basis)], self.design.present & has)
+        )
+
     def flipped(self) -> Cohort:
         """Return the cohort with every outcome reversed, as a Byzantine member would train on it."""
         return replace(self, y=1 - self.y)
@@ -81,7 +90,7 @@ def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> Coho
     encoded = encode_all(basis.encodings, tables, outcomes.cases, work)
     origins = {name: table.origin for name, table in tables.items()}
     found = cohort_of(basis, outcomes, encoded, origins)
-    notes = (*outcomes.notes, *notes_of(tables, encoded), *leaks(outcomes, encoded, origins), *found.notes)
+    notes = (*outcomes.notes, *notes_of(encoded), *leaks(outcomes, encoded, origins), *found.notes)
     return replace(found, notes=notes)
 
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.encode import encode
@@ -13,6 +14,7 @@ from ledgerfed.modalities.outcomes import Outcomes, read_outcomes
 from ledgerfed.modalities.read import Data, read_modality
 from ledgerfed.protocol.encoding import Encoding
 
+MANY_UNITS: Final = 50
 Tables = Mapping[str, ModalityTable]
 """A member's modalities by name, as they were read."""
 
@@ -27,13 +29,16 @@ class RiskData:
     time_col: str = "ds"
 
 
-def read_tables(modalities: Mapping[str, Data], id_col: str, time_col: str) -> Tables:
+def read_tables(
+    modalities: Mapping[str, Data], id_col: str, time_col: str, member_col: str | None = None
+) -> Tables:
     """Read each modality; InvalidValueError: there is none, or one cannot be read."""
     if not isinstance(modalities, Mapping) or not modalities:
         got = "none" if isinstance(modalities, Mapping | None) else f"a {type(modalities).__name__}"
         raise InvalidValueError(f"a risk needs modalities by name, such as labs=labs.csv; got {got}")
     return {
-        name: read_modality(name, data, id_col=id_col, time_col=time_col) for name, data in modalities.items()
+        name: read_modality(name, data, id_col=id_col, time_col=time_col, member_col=member_col)
+        for name, data in modalities.items()
     }
 
 
@@ -52,14 +57,33 @@ def encode_all(encodings: Sequence[Encoding], tables: Tables, cases: Cases, work
     return {e.name: encode(e, tables[e.name], cases, work) for e in encodings if e.name in tables}
 
 
+def encode_asked(
+    encodings: Sequence[Encoding], tables: Tables, cases: Cases, work: Work
+) -> dict[str, Encoded]:
+    """Return `encode_all` for cases that may be few of the tables' units, and may all lack a modality.
+
+    Raises:
+        InvalidValueError: no table has any of the cases' ids, or one has none of MANY_UNITS.
+    """
+    import pandas as pd
+
+    require_known(tables, [encoding.name for encoding in encodings])
+    asked, theirs = {*cases.units}, dict[str, ModalityTable]()
+    for name, table in tables.items():
+        if (rows := pd.Series(table.units, dtype=object).isin(asked).to_numpy()).any():
+            frame = table.frame[rows].reset_index(drop=True)
+            theirs[name] = replace(table, frame=frame, units=table.units[rows], times=table.times[rows])
+        elif len(asked) >= MANY_UNITS:
+            theirs[name] = table
+    return encode_all(encodings, theirs or tables, cases, work)
+
+
 def require_known(named: Iterable[str], known: Sequence[str]) -> None:
     """Raise InvalidValueError if a name is none of the known modalities."""
     if strangers := [name for name in named if name not in known]:
         raise InvalidValueError(f"there is no modality {strangers[0]!r}; name one of {', '.join(known)}")
 
 
-def notes_of(tables: Tables, encoded: Mapping[str, Encoded]) -> tuple[str, ...]:
-    """Return what reading and encoding have noted, each note once."""
-    return tuple(
-        dict.fromkeys(note for name in encoded for note in (*tables[name].notes, *encoded[name].notes))
-    )
+def notes_of(encoded: Mapping[str, Encoded]) -> tuple[str, ...]:
+    """Return what reading and encoding have noted."""
+    return tuple(note for modality in encoded.values() for note in modality.notes)

@@ -27,6 +27,8 @@ MOST_COLUMNS: Final = 256
 """Window statistics and deviations are added up to this width: an update grows with its square."""
 INTERVALS: Final = 4
 LIMIT: Final = 4
+BENT: Final = 2
+"""So many of a variable's statistics are offered as deviations too."""
 SHOWN: Final = 5
 _NO_WORK: Final = Work()
 
@@ -65,7 +67,7 @@ def propose_basis(
 
 def survey(data: RiskData, options: RiskOptions, work: Work, member_col: str | None = None) -> Survey:
     """Read the sources, choose each modality's encoder, and encode."""
-    tables = read_tables(data.modalities, data.id_col, data.time_col)
+    tables = read_tables(data.modalities, data.id_col, data.time_col, member_col)
     require_known([*options.encoders, *options.units], [*tables])
     horizon = duration_text(options.horizon) if options.horizon else ""
     every = duration_text(options.every) if options.every else ""
@@ -202,14 +204,11 @@ def _offers(
         rank, kind = (seen[feature.variable], feature.statistic) if is_statistic else (0, "")
         seen[feature.variable] += 1
         yield _Offer(column, (encoding.name, Shape.LINEAR, kind), 2 * rank)
-        bends = options.nonlinear and not options.is_plain and rank <= BENT
+        bends = options.nonlinear and not options.is_plain and rank < BENT
         if bends and feature.scale in (Scale.MEASUREMENT, Scale.SCORE):
             yield _Offer(
                 replace(column, shape=Shape.DEVIATION), (encoding.name, Shape.DEVIATION), 2 * rank + 3
             )
-
-
-BENT = 1
 
 
 def _within_width(offers: Sequence[_Offer]) -> list[_Offer]:

@@ -15,7 +15,7 @@ from ledgerfed.series.arrays import Floats
 
 SITE_RIDGE: Final = 1.0
 """Site intercepts have a standard normal prior."""
-FARTHEST: float = 20.0
+FARTHEST: Final = 20.0
 """Under a ridge, no row asks for a move of more log odds than this. A badly predicted row has next to no
 weight and a huge working response, on which plain Newton steps overshoot. The solution stays the same."""
 

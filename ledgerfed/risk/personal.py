@@ -23,7 +23,9 @@ from ledgerfed.series.arrays import Floats
 FEWEST_UNITS: Final = 5
 """The own model is blended in only with so many units in each class."""
 SHARES: Final = np.linspace(0, 1, 11)
-DOUBT: float = 2.0
+PRIOR: Final = 3.0
+"""The log prior odds of the global model alone against the own model alone."""
+DOUBT: Final = 2.0
 """An intercept within this many variances of zero is dropped, and a larger one shrunk (James and Stein)."""
 
 
@@ -43,12 +45,8 @@ def blend(
         return 0.0, offset, variance
     mixed = ((1 - share) * (federated + offset) + share * local.held_out for share in SHARES)
     losses = np.array([rows.losses(log_odds).sum() for log_odds in mixed]) / design_effect
-    # the posterior mean, under a prior that mostly trusts the global model
     posterior = np.exp(losses.min() - losses - PRIOR * SHARES)
     return float(posterior @ SHARES / posterior.sum()), offset, variance
-
-
-PRIOR = 3.0
 
 
 def _offset(

@@ -18,7 +18,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.checks import Variable, in_other_units, without
 from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.data import Tables, encode_all, notes_of, read_tables
+from ledgerfed.risk.data import Tables, encode_asked, notes_of, read_tables
 from ledgerfed.risk.imputation import completed, patterns
 from ledgerfed.risk.likelihood import intercepts, risk_of
 from ledgerfed.risk.local import LocalFit, fit_alone
@@ -100,10 +100,10 @@ class Predictor:
         normal_quantile(level)
         tables = read_tables(modalities, id_col, time_col)
         if cases is None:
-            found, frame = latest_cases([*tables.values()])
+            found, frame = latest_cases(tables.values(), id_col=id_col, time_col=time_col)
         else:
             found, _, frame = read_cases(cases, id_col=id_col, time_col=time_col)
-        encoded = encode_all(self.basis.encodings, tables, found, work)
+        encoded = encode_asked(self.basis.encodings, tables, found, work)
         columns = self.columns(encoded, len(found), level)
         return Predictions(frame.assign(**columns), doubts(self.basis, tables, encoded))
 
@@ -160,7 +160,7 @@ class Predictor:
 def doubts(basis: RiskBasis, tables: Tables, encoded: Mapping[str, Encoded]) -> tuple[str, ...]:
     """Return notes on the input of a prediction: what was not read, other units, cases without any data."""
     origins = {name: table.origin for name, table in tables.items()}
-    notes = [*notes_of(tables, encoded), *in_other_units(basis, encoded, origins).values()]
+    notes = [*notes_of(encoded), *in_other_units(basis, encoded, origins).values()]
     if empty := int(np.sum(~np.any([modality.present for modality in encoded.values()], 0))):
         notes.append(
             f"{empty} cases have no data in any modality by their time, and get the usual risk; check their ids and ds"

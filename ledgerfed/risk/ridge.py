@@ -12,18 +12,24 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.measures.odds_ratios import SWITCHED_OFF
+from ledgerfed.modalities.encoder import Flags
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, Shape
-from ledgerfed.risk.shared_model import Step, penalty_matrix, total
+from ledgerfed.risk.shared_model import Step, along, penalty_matrix, total
 from ledgerfed.series.arrays import Floats
 
-LEAST: float = 0.1
+LEAST: Final = 0.1
 MOST: Final = 1e5
 FOLDS: Final = 10
-ALIKE: float = 2.0
+ALIKE: Final = 2.0
 """A group's penalty is pulled towards the common one with the weight of so many coefficients."""
-WORTH: float = 1.0
-"""The held-out log likelihood that other penalties must gain, times the design effect: so the fit settles."""
-SUPPORT: float = 1.0
+WORTH: Final = 1.0
+"""The held-out log likelihood that deviations, or other penalties than the last, must gain; times the design
+effect."""
+SMALL: Final = 0.4
+"""A move of the log odds up to which a quadratic describes the log likelihood well."""
+CALIBRATION: Final = 3.0
+"""Miscalibration counts so many times more: the held-out loss is flat near its best, the slope is not."""
+STRIDE: Final = 1.5
 
 
 def first_ridge(basis: RiskBasis) -> Floats:
@@ -40,26 +46,48 @@ def choose_ridge(steps: Sequence[Step], basis: RiskBasis, before: Floats, design
 
     def held_out(ridge: Floats) -> float:
         penalised = whole.information + penalty_matrix(basis, ridge)
-        return sum(f.loss(np.linalg.solve(penalised - f.information, whole.moment - f.moment)) for f in folds)
+        theta = np.linalg.solve(penalised, whole.moment)
+        others = [np.linalg.solve(penalised - f.information, whole.moment - f.moment) for f in folds]
+        loss = sum(_loss(fold, theta, without) for fold, without in zip(folds, others, strict=True))
+        return loss + CALIBRATION * _miscalibration(folds, others, basis.intervals)
 
     bent = np.zeros(basis.groups, np.bool_)
     bent[[column.group for column in basis.columns if column.shape is Shape.DEVIATION]] = True
-    loss, ridge = _best_factor(
-        held_out, _by_evidence(whole, basis, np.where(bent, SWITCHED_OFF, 1), design_effect)
-    )
+    loss, ridge = _best_factor(held_out, _by_evidence(whole, basis, ~bent, design_effect))
     if bent.any():
         with_bent, other = _best_factor(
-            held_out, _by_evidence(whole, basis, np.ones(len(bent)), design_effect)
+            held_out, _by_evidence(whole, basis, np.ones_like(bent), design_effect)
         )
-        if with_bent < loss - SUPPORT * design_effect:
+        if with_bent < loss - WORTH * design_effect:
             loss, ridge = with_bent, other
-    return ridge if loss < held_out(before) - WORTH * design_effect else before
+    if loss >= held_out(before) - WORTH * design_effect:
+        return before
+    # The steps are valid near their base model only: going all the way, the votes can swing for ever.
+    both = np.maximum(ridge, before) < SWITCHED_OFF
+    return _times(ridge, float(np.exp(np.log(before / ridge)[both].mean() / 2)))
 
 
-def _by_evidence(whole: Step, basis: RiskBasis, start: Floats, design_effect: float) -> Floats:
-    """Return the penalties after some steps of MacKay's iteration; those SWITCHED_OFF at the `start` stay so."""
+def _loss(fold: Step, theta: Floats, without: Floats) -> float:
+    """Return the loss of a fold under the model that was fitted `without` it; `theta` was fitted with it.
+
+    A quadratic understates what a large move of the log odds costs. Uncorrected, the ridge of nearly
+    separable rows falls from round to round.
+    """
+    move, diagonal = without - theta, np.diag(fold.information)
+    size = np.sqrt(max(move @ fold.information @ move, 0) / max(diagonal[-1], diagonal.mean()))
+    return fold.loss(without) + max(0.0, size - SMALL) * abs(fold.loss(without) - fold.loss(theta))
+
+
+def _miscalibration(folds: Sequence[Step], models: Sequence[Floats], intervals: int) -> float:
+    """Return the held-out log likelihood that one common calibration slope would gain."""
+    parts = [along(fold, theta, intervals) for fold, theta in zip(folds, models, strict=True)]
+    precision = sum(precision for _, precision in parts)
+    return sum((slope - 1) * weight for slope, weight in parts) ** 2 / (2 * precision) if precision else 0.0
+
+
+def _by_evidence(whole: Step, basis: RiskBasis, used: Flags, design_effect: float) -> Floats:
+    """Return the penalties after some steps of MacKay's iteration, for the groups that are `used`."""
     group, features = np.array([column.group for column in basis.columns]), len(basis.columns)
-    used = start < SWITCHED_OFF
     ridge = np.where(used, first_ridge(basis), SWITCHED_OFF)
     for _ in range(6):
         covariance = np.linalg.inv(whole.information + penalty_matrix(basis, ridge))
@@ -72,9 +100,9 @@ def _by_evidence(whole: Step, basis: RiskBasis, start: Floats, design_effect: fl
 
 
 def _best_factor(held_out: Callable[[Floats], float], ridge: Floats) -> tuple[float, Floats]:
-    """Return the least held-out loss that doubling or halving all penalties reaches, and those penalties."""
+    """Return the least held-out loss that a common factor on the penalties reaches, and those penalties."""
     best = held_out(ridge)
-    for factor in (2, 0.5):
+    for factor in (STRIDE, 1 / STRIDE):
         before = best
         while (loss := held_out(tried := _times(ridge, factor))) < best - 0.01:
             best, ridge = loss, tried

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
+from typing import Final
 
 import numpy as np
 
@@ -14,7 +15,7 @@ from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.series.arrays import Floats
 
-JITTER = 1e-3
+JITTER: Final = 1e-3
 """Added to a diagonal of information, so that it is positive definite with fewer rows than columns."""
 
 
@@ -52,6 +53,16 @@ class Step:
 def total(steps: Sequence[Step]) -> Step:
     """Return the sum of at least one step."""
     return Step(np.sum([s.information for s in steps], 0), np.sum([s.moment for s in steps], 0))
+
+
+def along(step: Step, theta: Floats, intervals: int) -> tuple[float, float]:
+    """Return the calibration slope of a model on a step's rows, with free intercepts, and its precision."""
+    directions = np.zeros((len(theta), 1 + intervals))
+    directions[:-intervals, 0], directions[-intervals:, 1:] = theta[:-intervals], np.eye(intervals)
+    covariance = np.linalg.pinv(directions.T @ step.information @ directions, hermitian=True)
+    if covariance[0, 0] <= 0:
+        return 1.0, 0.0
+    return float(covariance[0] @ (step.moment @ directions)), float(1 / covariance[0, 0])
 
 
 @lru_cache(maxsize=2)

@@ -23,9 +23,10 @@ from ledgerfed.consensus import RoundInput, pass_gates
 from ledgerfed.consensus.risk import votes
 from ledgerfed.consensus.risk_gates import step_of
 from ledgerfed.consensus.weights import earned_by_samples
+from ledgerfed.modalities.encoder import Flags
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
-from ledgerfed.risk.shared_model import Step, in_floats, penalty_matrix
+from ledgerfed.risk.shared_model import Step, along, in_floats, penalty_matrix
 from ledgerfed.series.arrays import Floats
 
 INFORMATION: float = 3.0
@@ -84,7 +85,7 @@ def _within(sizes: Floats, prior: Floats, factor: float) -> Floats:
 
 def _contradicting(
     H: Floats, moments: Floats, weights: Floats, penalty: Floats, intervals: int, design_effect: float
-) -> np.ndarray[tuple[int], np.dtype[np.bool_]]:
+) -> Flags:
     """Return which steps contradict the others: the worst first, and fewer than half of those with weight."""
     refused = np.zeros(len(H), np.bool_)
     while True:
@@ -94,10 +95,9 @@ def _contradicting(
             np.linalg.solve(precision - w * h, moment - w * m)
             for w, h, m in zip(used, H, moments, strict=True)
         )
-        slope, error = np.array(
-            [_slope(*three, intervals) for three in zip(H, moments, others, strict=True)]
-        ).T
-        off = (1 - slope) / error
+        found = (along(Step(h, m), theta, intervals) for h, m, theta in zip(H, moments, others, strict=True))
+        slope, certainty = np.array([*found]).T
+        off = (1 - slope) * np.sqrt(certainty)
         usual = max(
             np.sqrt(design_effect), 1.48 * float(np.quantile(np.abs(off[used > 0]), 0.5, method="lower"))
         )
@@ -106,14 +106,6 @@ def _contradicting(
         if not suspects[worst] or (weights[worst] and 2 * ((used > 0).sum() - 1) <= (weights > 0).sum()):
             return refused
         refused[worst] = True
-
-
-def _slope(information: Floats, moment: Floats, theta: Floats, intervals: int) -> tuple[float, float]:
-    """Return the calibration slope of `theta` on a step, with free intercepts, and its standard error."""
-    directions = np.zeros((len(theta), 1 + intervals))
-    directions[:-intervals, 0], directions[-intervals:, 1:] = theta[:-intervals], np.eye(intervals)
-    covariance = np.linalg.pinv(directions.T @ information @ directions, hermitian=True)
-    return float(covariance[0] @ (moment @ directions)), float(np.sqrt(max(covariance[0, 0], 0)) or np.inf)
 
 
 def _filtered(H: Floats, moments: Floats, weights: Floats, penalty: Floats) -> Floats:

@@ -8,17 +8,17 @@ from contextlib import contextmanager
 
 
 @contextmanager
-def progress_bar(total: int) -> Iterator[Callable[[str], None]]:
+def progress_bar(total: int | None) -> Iterator[Callable[[str], None]]:
     """Yield a function that advances the bar by one of `total` steps and shows a text.
 
-    Without a terminal or notebook nothing is shown.
+    With None, their number is unknown. Without a terminal or notebook nothing is shown.
     """
     from rich.console import Console
     from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn
 
     console = Console(file=sys.stderr)
     seen = console.is_terminal or console.is_jupyter
-    columns = (BarColumn(), TimeElapsedColumn(), TextColumn("{task.description}"))
+    columns = (BarColumn(), TimeElapsedColumn(), TextColumn("{task.description}", markup=False))
     with Progress(*columns, console=console, transient=True, disable=not seen) as bar:
         task = bar.add_task("", total=total)
         yield lambda what: bar.update(task, advance=1, description=what)

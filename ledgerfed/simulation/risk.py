@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Final
@@ -22,12 +23,13 @@ from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.checks import leaks
 from ledgerfed.risk.cohort import Cohort, cohort_of
-from ledgerfed.risk.data import RiskData, Tables, encode_all, labelled, notes_of, read_tables
+from ledgerfed.risk.data import RiskData, Tables, encode_asked, labelled, notes_of, read_tables
 from ledgerfed.risk.disclosure import shortage
 from ledgerfed.risk.founding import Survey, basis_of, survey
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import doubts
 from ledgerfed.risk.units import design_of
+from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.risk_comparison import cross_validated, on_test_cases
 from ledgerfed.simulation.risk_federation import ATTACKS, Attack, RiskFederation
 
@@ -73,12 +75,10 @@ def simulate_risk(
         InvalidValueError: the input cannot be used, or too few members have events enough.
     """
     chosen = outcome, horizon or "", every or "", ridge, site_intercepts, nonlinear, min_events, min_units
-    options, tell = RiskOptions(*chosen, encoders or {}, units or {}), on_progress or _on_terminal
-    work = Work(
-        cache if cache is None else Path(cache), lambda what, done, of: tell(f"{what}: {done} of {of}")
-    )
+    options, shown = RiskOptions(*chosen, encoders or {}, units or {}), _Progress(on_progress, cache)
     data = RiskData(outcomes, modalities, id_col, time_col)
-    found = survey(data, options, work, member_col)
+    with shown.work() as work:
+        found = survey(data, options, work, member_col)
     members = _members(found.outcomes, member_col)
     basis, left_out = basis_of(found, sorted(members.values(), key=lambda cases: -cases.sum()))
     cohorts = {name: _cohort(basis, found, name, cases) for name, cases in members.items()}
@@ -89,13 +89,35 @@ def simulate_risk(
         *_about(cohorts, basis),
     ]
     _warn(doubtful)
-    hostile = _attacks(attacks or {}, cohorts)
-    federation = RiskFederation.train(basis, cohorts, hostile, tell, Path(workspace) if workspace else None)
+    hostile, home = _attacks(attacks or {}, cohorts), Path(workspace) if workspace else None
+    with shown.steps() as tell:
+        federation = RiskFederation.train(basis, cohorts, hostile, tell, home)
     _warn(federation.rounds.notes)
-    notes = (*doubtful, *notes_of(found.tables, found.encoded), *left_out, *_lacking(cohorts, basis))
-    return RiskSimulation(
-        federation, data, member_col, hostile, work, tell, (*notes, *federation.rounds.notes)
+    notes = (
+        *doubtful,
+        *notes_of(found.encoded),
+        *left_out,
+        *_lacking(cohorts, basis),
+        *federation.rounds.notes,
     )
+    return RiskSimulation(federation, data, member_col, hostile, shown, notes)
+
+
+@dataclass(frozen=True, slots=True)
+class _Progress:
+    """Tells the caller's function each step of long work, or else a progress bar."""
+
+    tell: Callable[[str], None] | None
+    cache: str | Path | None
+
+    def steps(self) -> AbstractContextManager[Callable[[str], None]]:
+        return progress_bar(None) if self.tell is None else nullcontext(self.tell)
+
+    @contextmanager
+    def work(self) -> Iterator[Work]:
+        with self.steps() as tell:
+            folder = None if self.cache is None else Path(self.cache)
+            yield Work(folder, lambda what, done, total: tell(f"{what}: {done} of {total}"))
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -106,8 +128,7 @@ class RiskSimulation:
     _data: RiskData
     _member_col: str
     _attacks: Mapping[str, Attack]
-    _work: Work
-    _tell: Callable[[str], None]
+    _progress: _Progress
     notes: tuple[str, ...]
 
     def __repr__(self) -> str:
@@ -167,12 +188,14 @@ class RiskSimulation:
         """
         federation, basis = self._federation, self.basis
         if outcomes is None:
-            return cross_validated(federation, self._attacks, self._tell)
+            with self._progress.steps() as tell:
+                return cross_validated(federation, self._attacks, tell)
         data, tables = replace(self._data, outcomes=outcomes), self._tables(modalities)
         has_members = read_cases(outcomes, member_col=self._member_col, **self._columns)[1] is not None
         member_col = self._member_col if has_members else None
         found = labelled(data, tables, basis.outcome, basis.horizon, basis.every, member_col)
-        encoded = encode_all(basis.encodings, tables, found.cases, self._work)
+        with self._progress.work() as work:
+            encoded = encode_asked(basis.encodings, tables, found.cases, work)
         _warn((*found.notes, *doubts(basis, tables, encoded), *self._seen(found)))
         everybody = Cohort(found.cases, design_of(basis, encoded, len(found.y)), found.y, found.followed)
         if found.members is None:
@@ -232,17 +255,19 @@ class RiskSimulation:
         return {"id_col": self._data.id_col, "time_col": self._data.time_col}
 
     def _tables(self, modalities: Mapping[str, Data] | None) -> Tables:
-        return read_tables(self._data.modalities if modalities is None else modalities, **self._columns)
+        given = self._data.modalities if modalities is None else modalities
+        return read_tables(given, **self._columns, member_col=self._member_col)
 
     def _encoded(
         self, cases: Data | None, modalities: Mapping[str, Data] | None
     ) -> tuple[Tables, dict[str, Encoded], Texts | None, pd.DataFrame]:
         tables, members = self._tables(modalities), None
         if cases is None:
-            found, frame = latest_cases([*tables.values()])
+            found, frame = latest_cases(tables.values(), **self._columns)
         else:
             found, members, frame = read_cases(cases, member_col=self._member_col, **self._columns)
-        return tables, encode_all(self.basis.encodings, tables, found, self._work), members, frame
+        with self._progress.work() as work:
+            return tables, encode_asked(self.basis.encodings, tables, found, work), members, frame
 
     def _by_member(self, members: Texts | None, cases: int) -> Iterator[tuple[str | None, Flags]]:
         """Yield each member with its cases; None has those of nobody, or of a site that is no member."""
@@ -286,12 +311,8 @@ def _of(encoded: Mapping[str, Encoded], cases: Flags) -> dict[str, Encoded]:
 
 
 def _cohort(basis: RiskBasis, found: Survey, member: str, cases: Flags) -> Cohort:
-    whole = found.outcomes
-    own = replace(
-        whole, cases=whole.cases[cases], y=whole.y[cases], followed=whole.followed[cases], members=None
-    )
     origins = {name: f"{table.origin} of {member!r}" for name, table in found.tables.items()}
-    return cohort_of(basis, own, _of(found.encoded, cases), origins)
+    return cohort_of(basis, found.outcomes[cases], _of(found.encoded, cases), origins)
 
 
 def _about(cohorts: Mapping[str, Cohort], basis: RiskBasis) -> Iterator[str]:
@@ -324,7 +345,3 @@ def _attacks(named: Mapping[Any, str | Attack], cohorts: Mapping[str, Cohort]) -
 def _warn(notes: Iterable[str]) -> None:
     for note in notes:
         warnings.warn(note, stacklevel=3)
-
-
-def _on_terminal(step: str) -> None:
-    pass
