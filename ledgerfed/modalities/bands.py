@@ -78,7 +78,7 @@ class BandEnergies:
         values = mean_by_case(parts, len(cases), len(plan.features))
         notes = [note for remark, rows in remarks.items() for note in files.note(rows, remark)]
         notes = [*files.notes, *notes, *unused(files, used, cases), *cache.notes]
-        return Encoded(plan.features, values, ~np.isnan(values).all(axis=1), tuple(notes))
+        return Encoded(plan.features, values, np.asarray(~np.isnan(values).all(axis=1)), tuple(notes))
 
 
 def _opened(files: FileTable, row: int) -> Recording:
@@ -145,7 +145,7 @@ def _encoded(
     ends = np.clip(np.rint(elapsed * recording.rate), 1, recording.samples).astype(np.int64)
     values, has_gaps = features_at(recording, ends, plan, cache)
     there = np.array([column is not None for column in columns_of(recording, plan)])
-    is_unknown = np.isnan(values[:, : plan.measured]).reshape(len(ends), len(there), -1).all(axis=2)
+    is_unknown = np.isnan(values[:, : plan.measured]).reshape(len(ends), len(there), -1)[:, there].all(axis=2)
     lacking = [name for name, has in zip(plan.channels, there, strict=True) if not has]
     others = [name for name in recording.channels if name.casefold() not in map(str.casefold, plan.channels)]
     window = plan.seconds * recording.rate
@@ -157,7 +157,7 @@ def _encoded(
         ),
         "samples are missing in a case's window; short gaps are bridged by straight lines": has_gaps.any(),
         f"a channel is flat in a case's window, or lacks over {MOST_GAPS:.0%} of it, and so is unknown": (
-            is_unknown[:, there].any()
+            is_unknown.any()
         ),
         f"a case comes less than {plan.seconds:g} seconds after the start, and uses only that part; "
         'set seconds to a shorter window, or dated = "end" if ds is the end of the recording': (

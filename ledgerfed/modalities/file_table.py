@@ -43,7 +43,7 @@ class FileTable:
 
     def path(self, row: int) -> Path:
         """Return where the file of a row is."""
-        return self.folder / os.path.expanduser(self.names[row])
+        return self.folder / os.path.expanduser(str(self.names[row]))
 
     def refusal(self, row: int, problem: object) -> InvalidValueError:
         """Return the error for a row's file; the `problem` goes on after its name, and ends with a remedy."""
@@ -118,7 +118,7 @@ def _columns_of_files(cells: dict[str, Texts], folder: Path, suffixes: Collectio
 
 def newest(files: FileTable, known: Floats, cases: Cases) -> dict[int, Positions]:
     """Return for each row that is used the positions of its cases; row i is `known[i]` from that time on."""
-    rows_of, used = by_unit(files.units), {}
+    rows_of, used = by_unit(files.units), dict[int, Positions]()
     for unit, asking in by_unit(cases.units).items():
         if (rows := rows_of.get(unit)) is None:
             continue

@@ -26,14 +26,14 @@ def read_image(path: Path, size: int) -> tuple[Singles, int]:
     Raises:
         InvalidValueError: the message goes on after the file's name.
     """
-    from PIL import Image
+    from PIL import Image, UnidentifiedImageError
 
     try:
         with warnings.catch_warnings(action="ignore"):  # of tags that have no bearing on the pixels
             pixels, frames = _dicom(path) if _is_dicom(path) else _picture(path)
     except LedgerFedError:
         raise
-    except Image.UnidentifiedImageError as error:
+    except UnidentifiedImageError as error:
         raise InvalidValueError(
             f"is no image of {', '.join(_FORMATS)} or DICOM; convert the file, or remove its row"
         ) from error
@@ -47,7 +47,7 @@ def read_image(path: Path, size: int) -> tuple[Singles, int]:
         )
         for plane in np.atleast_3d(pixels).transpose(2, 0, 1)
     ]
-    return np.broadcast_to(np.clip(np.stack(planes, axis=2), 0, 1), (size, size, 3)), frames
+    return np.broadcast_to(np.clip(np.dstack([*map(np.asarray, planes)]), 0, 1), (size, size, 3)), frames
 
 
 def _is_dicom(path: Path) -> bool:
@@ -65,14 +65,14 @@ def _picture(path: Path) -> tuple[Singles, int]:
         return _from_zero_to_one(np.asarray(image)), frames
     if image.has_transparency_data:
         image = Image.alpha_composite(Image.new("RGBA", image.size, "black"), image.convert("RGBA"))
-    return np.asarray(image.convert("L" if image.mode == "L" else "RGB"), np.float32) / 255, frames
+    return _from_zero_to_one(np.asarray(image.convert("L" if image.mode == "L" else "RGB"))), frames
 
 
 def _from_zero_to_one(values: Any) -> Singles:
     """Scale by the bits that are in use, since cameras keep 10 to 14 bits in files of 16; else by range."""
     if values.dtype.kind in "iu" and values.min() >= 0 and values.max() < 1 << _DEPTHS[-1]:
         bits = next(bits for bits in _DEPTHS if values.max() < 1 << bits)
-        return np.asarray(values / ((1 << bits) - 1), np.float32)
+        return np.asarray(values.astype(np.float32) / ((1 << bits) - 1))
     return _stretched(values, float(values.min()), float(values.max()))
 
 

@@ -93,7 +93,7 @@ class ImageEmbedding:
             films, "several frames, of which one is used: the middle one of DICOM, else the first"
         )
         notes = (*files.notes, *several, *unused(files, used, cases), *cache.notes)
-        return Encoded(features, values, ~np.isnan(values).all(axis=1), notes)
+        return Encoded(features, values, ~np.isnan(values[:, 0]), notes)
 
 
 def projection(seed: int, length: int, width: int) -> Floats:

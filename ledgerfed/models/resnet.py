@@ -50,7 +50,8 @@ class _Block:
         inner = x
         for layer in self.layers[:-1]:
             inner = np.maximum(layer(inner), 0)
-        return np.maximum(self.layers[-1](inner) + (x if self.shortcut is None else self.shortcut(x)), 0)
+        passed = x if self.shortcut is None else self.shortcut(x)
+        return np.asarray(np.maximum(self.layers[-1](inner) + passed, 0))
 
 
 class ResNet:

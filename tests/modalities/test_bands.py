@@ -14,6 +14,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.modalities import band_windows
 from ledgerfed.modalities.encode import settle
 from ledgerfed.modalities.encoder import Cases, Clock, Work
+from ledgerfed.modalities.folder import folder_table
 from ledgerfed.modalities.read import read_modality
 
 RATE = 400
@@ -258,3 +259,14 @@ def test_cached_windows_are_not_computed_again_and_progress_is_told(clips, tmp_p
     assert amplitudes(encoded(clips, asked, work=work, seconds=2)) == [0.4, 0.8]
     monkeypatch.delattr(band_windows, "waveform_features")
     np.testing.assert_array_equal(encoded(clips, asked, work=work).values, first.values)
+
+
+def test_a_folder_becomes_a_table_of_its_recordings_by_their_names(tmp_path) -> None:
+    with pytest.raises(InvalidValueError, match="holds no recordings or images"):
+        folder_table(tmp_path, "id")
+    sound(tmp_path / "007.wav", noise(1))
+    record(tmp_path / "100", noise(1), ["II"])
+    (tmp_path / "README").touch()
+    frame, (note,) = folder_table(tmp_path, "id")
+    assert frame.to_dict("list") == {"id": ["007", "100"], "path": ["007.wav", "100.hea"]}
+    assert "left out 1 other file, such as README" in note
