@@ -8,7 +8,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
-from ledgerfed.runtime.directory import own_signer
+from ledgerfed.runtime.directory import is_risk, own_signer
 
 key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
 
@@ -35,7 +35,7 @@ def reader(
     revoke: Annotated[bool, typer.Option("--revoke", help="Revoke its key.")] = False,
     as_json: options.AsJson = False,
 ) -> None:
-    """Issue a REST API key for your forecasts.
+    """Issue a REST API key for your forecasts or risks.
 
     It prints the key once; a program on another machine sends it with each request.
 
@@ -50,9 +50,9 @@ def reader(
         dismiss(directory, name)
         emit({"reader": name, "key": None}, as_json=as_json, lines=[f"{name} can read nothing any more"])
         return
-    key = admit(directory, name)
+    key, what = admit(directory, name), "risks" if is_risk(directory) else "forecasts"
     lines = [
-        f"{name} reads your forecasts with this key, which is shown only now:",
-        f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/forecasts',
+        f"{name} reads your {what} with this key, which is shown only now:",
+        f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/{what}',
     ]
     emit({"reader": name, "key": key}, as_json=as_json, lines=lines)

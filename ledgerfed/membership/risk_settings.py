@@ -40,7 +40,7 @@ class RiskPlan:
     def __post_init__(self) -> None:
         for field in fields(self):
             value, kind = getattr(self, field.name), type(field.default)
-            if type(value) is not kind or (kind is int and value < 1):
+            if type(value) is not kind or (type(value) is int and value < 1):
                 raise InvalidValueError(f"{field.name} is {_KINDS[kind]}, got {value!r}")
 
     @classmethod

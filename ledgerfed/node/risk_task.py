@@ -123,8 +123,10 @@ class NodeRisk:
         return True
 
     def news(self) -> object | None:
-        if not self._is_due() and not self._has_new_cases():
-            return None
+        if not self._is_due():
+            if not self._has_new_cases():
+                return None
+            self._tell_waiting()
         return len(self._chain.view.certified), self._offer().record
 
     def without_news(self) -> str:
@@ -180,6 +182,16 @@ class NodeRisk:
         if stands is None or not record:
             return False
         return self._chain.index not in stands.present or record != self._behind.of_round(certified[-1].round)
+
+    def _tell_waiting(self) -> None:
+        """Say that one member's new outcomes start no round by themselves (`node.round_trigger`)."""
+        stands = self._standing()
+        if stands is not None and self._chain.index in stands.present:
+            needed = self._chain.config.faults + 1
+            said = (
+                f"{len(self._cohort)} cases are ready; a round begins once {needed} members have new outcomes"
+            )
+            self._reporter.note("note", said, EVER)
 
     def _standing(self) -> Standing | None:
         """Return where the fit stands; None while the manifests have not arrived."""

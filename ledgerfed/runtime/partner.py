@@ -179,6 +179,10 @@ def _check_files(home: Path, partner: Partner, decisions: Decisions | RiskDecisi
         return
     from ledgerfed.runtime.cohort_files import told_files
 
+    if partner.family or partner.other_size or partner.source.keep_unusual:
+        raise ConfigurationError(
+            f"{decisions.name!r} predicts risks; leave out --family, --other-size and --keep-unusual"
+        )
     basis = decisions.require_basis()
     _require_known(partner.modalities, basis.modalities)
     told_files(home, partner.source.resolved(), resolved_places(partner.modalities), basis, tell)

@@ -18,7 +18,7 @@ from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.runtime.directory import is_risk
-from ledgerfed.runtime.member import Member, MemberData, open_node, refusals, remembered
+from ledgerfed.runtime.member import FILE, Member, MemberData, open_node, refusals, remembered
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.store import BlobStore
 
@@ -44,6 +44,11 @@ def open_member(directory: str | Path) -> Member | RiskMember:
 
 def open_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember:
     """Open the directory of a risk node; NotFoundError: no node has run there, or one that forecasts."""
+    if Path(directory).is_dir() and not (Path(directory) / FILE).exists():
+        raise NotFoundError(
+            f"{directory} has no risk model yet: it comes with the first round of a node that `ledgerfed up` "
+            "or `ledgerfed join` has started; --dir names another directory"
+        )
     remembered(Path(directory))
     if not is_risk(directory):
         raise NotFoundError(f"the federation of {directory} forecasts; use `ledgerfed forecast`")

@@ -98,7 +98,10 @@ def test_new_outcomes_start_rounds_again_and_a_few_wait_also_after_a_restart(sit
     sites.start()
     assert rest(sites) == first
     assert "3 new cases wait" in said(sites, 0, "note")[-1]
-    cases.update({1: 200, 2: 200})
+    cases[1] = 200
+    assert rest(sites) == first
+    assert "a round begins once 2 members have new outcomes" in said(sites, 1, "note")[-1]
+    cases[2] = 200
     last = rest(sites)[-1]
     assert last.round > first[-1].round
     assert (last.fit.converged, last.fit.cases) == (True, 120 + 200 + 200 + 120)
