@@ -8,7 +8,8 @@ Rules:
   the basis id, the schema of every update on it;
 - target and channels are in units of the node's own mean and spread, which never leave it, unless the basis
   fixes a public centre or scale (an instrument's range, a clinical reference): then columns mean the same at
-  a node whose own channel hardly varied.
+  a node whose own channel hardly varied;
+- the encoders of modalities are part of the document only if there are any.
 """
 
 from __future__ import annotations
@@ -21,6 +22,7 @@ from typing import Any
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.direct import COLUMNS
 from ledgerfed.protocol.canonical import document_hash, parse_canonical
+from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import require_range
 
 STANDARD = "standard"
@@ -31,6 +33,8 @@ AGE = "age"
 MEAN = "mean"
 SD = "sd"
 TRANSFORMS = (STANDARD, ANY, HELD, OBSERVED, AGE, f"{MEAN}:k", f"{SD}:k")
+PAST = "past"
+"""The modality of the observed covariates that stand in the target's own table."""
 WEEKDAYS = tuple(f"weekday:{day}" for day in range(7))
 """Calendar terms: 1 on that day of the week, Monday is 0; known ahead."""
 CYCLES = {"day": 86_400, "week": 604_800, "year": 31_556_952}
@@ -132,6 +136,8 @@ class Basis:
 
     With `ahead`, the number of rows in a day, there are no lags: each row is forecast from 1 to `ahead` rows
     before, on the columns of `exchange.direct`, so that the model forecasts every horizon directly.
+
+    `encodings` say how each member makes the channels of a modality that has a source of its own.
     """
 
     target: str
@@ -146,6 +152,7 @@ class Basis:
     centre: int | None = None
     logarithm: bool = False
     ahead: int = 0
+    encodings: tuple[Encoding, ...] = ()
 
     def __post_init__(self) -> None:
         require_range("the period of a basis", self.period, 1, 1 << 40)
@@ -164,13 +171,16 @@ class Basis:
         require_range("the hold of a basis", self.hold, 0, MAX_LAG)
         if not self.names or len(set(self.names)) != len(self.names):
             raise InvalidValueError(f"a basis needs different columns, got {list(self.names)}")
+        encoded = [encoding.name for encoding in self.encodings]
+        if len({*encoded, PAST}) <= len(encoded):
+            raise InvalidValueError(f"modalities need different names, other than {PAST!r}; got {encoded}")
 
     def _require_known_ahead(self) -> None:
         if self.ahead * self.period != CYCLES["day"] or self.ahead < 2:
             raise InvalidValueError(
                 f"rows are forecast up to a day ahead, {CYCLES['day'] / self.period:g} rows, got {self.ahead}"
             )
-        if self.lags or self.hold or any(term.lag for term in self.channels):
+        if self.lags or self.hold or sum(term.lag > 0 for term in self.channels) > len(self.observed):
             raise InvalidValueError("a basis for every horizon has no lags, of the target or of channels")
 
     @property
@@ -182,6 +192,13 @@ class Basis:
     def past(self) -> int:
         """The number of columns for the target's past, which come first."""
         return len(COLUMNS) if self.ahead else len(self.lags)
+
+    @property
+    def observed(self) -> dict[int, ChannelTerm]:
+        """The terms of observed covariates (`exchange.observed`), by their position among all columns."""
+        sources = {PAST, *(encoding.name for encoding in self.encodings)}
+        terms = enumerate(self.channels, self.past)
+        return {column: term for column, term in terms if term.modality in sources and term.lag}
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -247,6 +264,7 @@ class Basis:
                 | _set(term, "scale", "centre")
                 for term in self.channels
             ],
+            **({"encodings": [e.document() for e in self.encodings]} if self.encodings else {}),
             "intercept": self.intercept,
             "period": self.period,
             "target": target | _set(self, "hold", "logarithm", "ahead", "scale", "centre"),
@@ -278,6 +296,7 @@ class Basis:
                 tuple(ChannelTerm(**{**t, "channels": tuple(t["channels"])}) for t in document["channels"]),
                 tuple(document["calendar"]),
                 document["intercept"],
+                encodings=tuple(map(Encoding.from_document, document.get("encodings", ()))),
                 **target,
             )
         except (KeyError, TypeError, AttributeError) as error:

@@ -10,6 +10,7 @@ Rules:
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -50,6 +51,11 @@ class Design:
         standing = ~np.isnan(self.X) if self.standing is None else self.standing
         return np.asarray(standing[self.rows].any(axis=0))
 
+    def where_standing(self, columns: Iterable[int]) -> Design:
+        """Return the design in which only those rows count that have a reading in each of the `columns`."""
+        standing = ~np.isnan(self.X) if self.standing is None else self.standing
+        return replace(self, rows=self.rows & standing[:, list(columns)].all(axis=1))
+
     def within(self, window: Window) -> Design:
         """Return the design cut at the end of `window`, counting only the rows inside it.
 
@@ -84,7 +90,7 @@ class Design:
     def weighted(self, values: Floats) -> Floats:
         """Return `values` [T] or [T, d] of the rows that count, times weights with mean square 1."""
         found = values[self.rows]
-        if self.weights is None:
+        if self.weights is None or not len(found):
             return found
         weights = self.weights[self.rows]
         weights = weights / np.sqrt(np.mean(weights**2))
@@ -114,7 +120,7 @@ def design(panel: Panel, basis: Basis, scale: Standardisation) -> Design:
     else:
         held = _hold(y, basis.hold)
         counts, columns = None, [back(held, lag) for lag in basis.lags]
-    columns += [_channel(panel, term, scale) for term in basis.channels]
+    columns += [back(channel_readings(panel, term, scale), term.lag) for term in basis.channels]
     columns += [calendar_column(panel.times, term) for term in basis.calendar]
     columns += [np.ones_like(y)] * basis.intercept
     X = np.column_stack(columns)
@@ -132,8 +138,8 @@ def _hold(values: Floats, steps: int) -> Floats:
     return np.where(stands, values[latest], np.nan)
 
 
-def _channel(panel: Panel, term: ChannelTerm, scale: Standardisation) -> Floats:
-    """Return the column at its lag, float64 [T]; NaN where there is no reading, even if it is padded."""
+def channel_readings(panel: Panel, term: ChannelTerm, scale: Standardisation) -> Floats:
+    """Return a term's column before it is lagged, float64 [T]; NaN without a reading, even if padded."""
     if term.padded and not panel.has(term.modality, term.channels[0]):
         return np.full(len(panel.times), np.nan)
     modality = panel.modality(term.modality)
@@ -154,7 +160,7 @@ def _channel(panel: Panel, term: ChannelTerm, scale: Standardisation) -> Floats:
         bound = np.inf if term.transform == STANDARD else HELD_BOUND
         values = np.clip(_in_units(scale, column, readings[0], term), -bound, bound)
     found = np.where(np.isnan(readings).any(axis=0), np.nan, values)
-    return back(_rolling(found, term) if term.span > 1 else found, term.lag)
+    return _rolling(found, term) if term.span > 1 else found
 
 
 def _rolling(values: Floats, term: ChannelTerm) -> Floats:

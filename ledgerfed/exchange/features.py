@@ -6,8 +6,11 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
-from ledgerfed.exchange.basis import WEEKDAYS, ChannelTerm, fourier
+from ledgerfed.exchange.basis import PAST, WEEKDAYS, ChannelTerm, fourier
+from ledgerfed.exchange.observed import Observed
+from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, season
 
 ROWS_PER_COLUMN: Final = 5
@@ -20,6 +23,8 @@ rows: if the level has changed in these, and there are few others, columns contr
 FARTHEST: Final = 1_441
 """The longest lag: a day of minutes and one. Every member tests every update for stability (gate V5), in a
 time that grows with the square of the longest lag: half a second here, 25 for a week of minutes."""
+ROWS_PER_OBSERVED: Final = 12
+"""Rows needed for each term of an observed covariate, so that most columns are left to the target's past."""
 
 
 def shared_columns(
@@ -30,18 +35,48 @@ def shared_columns(
     known_ahead: Sequence[ChannelTerm] = (),
     *,
     logarithm: bool = False,
+    observed: Sequence[Observed] = (),
+    encodings: Sequence[Encoding] = (),
 ) -> Basis:
     """Return the columns of the shared model, for rows `step` seconds apart.
 
     `rows` is how many an ordinary member can train on. Hourly series are forecast directly for every horizon,
     from what is known that long before (`exchange.direct`); others row by row, from `lagged_columns`.
+    Of the `encodings`, those are kept whose modality has a feature in `observed`.
+    Raises:
+        InvalidValueError: the rows are too few for `observed`, or a modality in it has no encoding.
     """
-    plain = Basis(target, unit, step, (), tuple(known_ahead), logarithm=logarithm)
+    terms = [term for covariate in observed for term in covariate.terms()]
+    used = tuple(e for e in encodings if any(term.modality == e.name for term in terms))
+    _require_possible(observed, used, rows)
+    plain = Basis(target, unit, step, (), (*known_ahead, *terms), logarithm=logarithm, encodings=used)
     if step == HOUR:
         direct = replace(plain, calendar=WEEKDAYS[5:], ahead=DAY // step)
         if rows - direct.reach >= ROWS_PER_COLUMN * direct.width:
             return direct
     return lagged_columns(plain, rows)
+
+
+def most_observed(rows: int) -> int:
+    """Return how many terms of observed covariates a basis may have, when so many rows are trained on."""
+    return max(1, rows // ROWS_PER_OBSERVED)
+
+
+def _require_possible(observed: Sequence[Observed], encodings: Sequence[Encoding], rows: int) -> None:
+    terms = sum(len(covariate.lags) for covariate in observed)
+    if terms > most_observed(rows):
+        raise InvalidValueError(
+            f"the observed covariates have {terms} lags in all, and {rows} rows are enough for "
+            f"{most_observed(rows)}; name fewer"
+        )
+    for covariate in observed:
+        if covariate.modality not in (PAST, *(encoding.name for encoding in encodings)):
+            raise InvalidValueError(
+                f"{covariate.column!r} is a feature of {covariate.modality!r}, and there is no such "
+                "modality; add it, or leave the feature out"
+            )
+        if max(covariate.lags) * ROWS_PER_COLUMN > max(rows, ROWS_PER_COLUMN):
+            raise InvalidValueError(f"{covariate} looks too far back for {rows} rows; give shorter lags")
 
 
 def lagged_columns(basis: Basis, rows: int) -> Basis:

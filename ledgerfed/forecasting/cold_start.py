@@ -20,6 +20,7 @@ from ledgerfed.exchange.design import standardised_target
 from ledgerfed.exchange.imputation import bridged, last_season
 from ledgerfed.forecasting.intervals import as_if_unseen
 from ledgerfed.forecasting.multistep import paths
+from ledgerfed.forecasting.readings import readings_of
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Standardisation, Window, align, standardisation
 from ledgerfed.series.arrays import Floats
@@ -92,7 +93,8 @@ def _by_shared(panel: Panel, basis: Basis, model: GlobalModel, steps: int, naive
     aligned, closed = align(longer), still_closed(panel)
     never = None if closed is None else np.pad(closed, (before, 0))
     rows = design(aligned, basis, naive.scale)
-    found = paths(rows, model_to_theta(model), steps, never)
+    readings = readings_of(longer, rows, naive.scale, before + known)
+    found = paths(rows, model_to_theta(model), steps, never, readings.expected(steps) if readings else None)
     missed = (rows.y - found)[:, before:]
     for ahead in range(steps):  # made when the first season, which stands in for the past, was not over yet
         missed[ahead, : cycle + ahead] = np.nan

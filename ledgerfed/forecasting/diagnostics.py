@@ -10,8 +10,10 @@ import numpy as np
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.future_covariates import never_met, shortfalls
 from ledgerfed.exchange.imputation import missing_rows
+from ledgerfed.exchange.observed import observed_in
+from ledgerfed.forecasting.narrowing import MOST_LATE, lateness
 from ledgerfed.forecasting.result import Forecast, in_words
-from ledgerfed.series import Panel
+from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Times
 from ledgerfed.series.closed_days import ClosedDays, closed_days
 from ledgerfed.series.frequency import DAY, season
@@ -44,6 +46,7 @@ def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Ite
         first = in_words(missing[0])
         yield f"{missing.size} of the newest values are missing, from {first} on; older ones stand in"
     yield from shortfalls(panel, basis, found.times)
+    yield from _late_readings(panel, basis)
     yield from never_met(panel, found.times)
     yield from _closed_last_year(panel, found.times)
     if found.bands and found.measured < steps:
@@ -51,6 +54,16 @@ def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Ite
             f"too few rows to measure errors more than {found.measured} rows ahead; from there on the bands "
             "keep their width, which may be too little"
         )
+
+
+def _late_readings(panel: Panel, basis: Basis) -> Iterator[str]:
+    """Yield a note on each observed covariate that the series has, but not in its newest rows."""
+    aligned = align(panel) if basis.observed else panel
+    for covariate in observed_in(basis):
+        if late := lateness(aligned, covariate.modality, covariate.column):
+            then = "the forecast is made without it" if late > MOST_LATE else "its own forecast stands in"
+            rows = f"{late} rows" if late > 1 else "row"
+            yield f"{covariate.name!r} has no reading in the newest {rows}; {then}"
 
 
 def rows_late(panel: Panel, after: np.datetime64) -> int:

@@ -15,11 +15,13 @@ import numpy as np
 from ledgerfed.consensus.stability import stabilise
 from ledgerfed.errors import FitError
 from ledgerfed.exchange import Basis, design, information
-from ledgerfed.exchange.design import Design, forecast_in_unit, target_in_unit
+from ledgerfed.exchange.design import Design, back, forecast_in_unit, target_in_unit
 from ledgerfed.exchange.features import lagged_columns
 from ledgerfed.forecasting.ensemble import Model, average_built_in
-from ledgerfed.forecasting.multistep import paths, response
+from ledgerfed.forecasting.multistep import observed_effect, paths, response
+from ledgerfed.forecasting.narrowing import narrowed
 from ledgerfed.forecasting.personalisation import personalise
+from ledgerfed.forecasting.readings import Readings, readings_of
 from ledgerfed.forecasting.residuals import corrected
 from ledgerfed.models import Fitted
 from ledgerfed.models.least_squares import Linear, Staying, stay
@@ -45,7 +47,8 @@ class Forecaster:
     that its rows alone give on the same columns. `alone` are the coefficients of its own autoregression on
     the rows `lagged`, `staying` are those of the same with a unit root, `smoothing` is its exponential
     smoothing. `trained` counts the grid rows trained on, from the first. `closed` marks the rows that never
-    get a value, bool [T]; None if there are none (`still_closed`).
+    get a value, bool [T]; None if there are none (`still_closed`). `readings` are the observed covariates,
+    if the series uses any, and `blind` marks the rows whose errors say nothing, since they lacked one.
     """
 
     name: str
@@ -58,6 +61,8 @@ class Forecaster:
     smoothing: Smoothing
     trained: int
     closed: Booleans | None = None
+    readings: Readings | None = None
+    blind: Booleans | None = None
 
     @property
     def values(self) -> Floats:
@@ -70,18 +75,31 @@ class Forecaster:
         Both are float64 [steps, T], in the design's standardised units (`in_unit`).
         """
         whole = self.prepared.whole
-        own = {Model.AUTOREGRESSION: self._by_lags(steps), Model.SMOOTHING: self._smoothed(steps)}
+        expected = None if self.readings is None else self.readings.expected(steps)
+        own = {
+            Model.AUTOREGRESSION: self._by_lags(steps, expected),
+            Model.SMOOTHING: self._smoothed(steps, expected),
+        }
         if whole.basis.ahead:
-            together = {Model.GLOBAL: paths(whole, self.shared, steps), **own}
-            alone = {Model.GLOBAL: paths(whole, self.unaided, steps), **own}
+            together = {Model.GLOBAL: paths(whole, self.shared, steps, expected=expected), **own}
+            alone = {Model.GLOBAL: paths(whole, self.unaided, steps, expected=expected), **own}
         else:
-            together, alone = {Model.GLOBAL: self._iterated(whole, self.shared, steps), **own}, own
+            together, alone = {Model.GLOBAL: self._iterated(whole, self.shared, steps, expected), **own}, own
         return average_built_in(together, whole), average_built_in(alone, whole)
 
-    def _iterated(self, rows: Design, theta: Floats, steps: int) -> Floats:
+    def _iterated(self, rows: Design, theta: Floats, steps: int, expected: Floats | None) -> Floats:
         """Return an autoregression's forecasts, with its newest errors corrected."""
-        found = paths(rows, theta, steps, self.closed)
-        return corrected(found, rows.y, response(rows.basis, theta, steps), self.trained)
+        found = paths(rows, theta, steps, self.closed, expected)
+        values = _unless(self.blind, rows.y)
+        return corrected(found, values, response(rows.basis, theta, steps), self.trained)
+
+    def errors(self, paths: Floats) -> Floats:
+        """Return the errors of `standard_paths`; NaN where a forecast lacked readings that the next has."""
+        missed = self.prepared.whole.y - paths
+        if self.blind is not None:
+            for before, errors in enumerate(missed):
+                errors[back(self.blind.astype(np.float64), before) > 0] = np.nan
+        return missed
 
     def after_training(self, paths: Floats) -> Floats:
         """Return the forecasts of the first rows after the training rows, float64 [steps]."""
@@ -94,13 +112,16 @@ class Forecaster:
         linear = len(self.shared) + int(np.count_nonzero(self.alone))
         return (linear / int(self.prepared.train.rows.sum()) + self.smoothing.fitted) / 3
 
-    def _smoothed(self, steps: int) -> Floats:
-        known = known_effect((self.prepared.whole, self.shared), (self.lagged, self.alone))
-        return self.smoothing.paths(self.prepared.whole.y - known, steps) + known
+    def _smoothed(self, steps: int, expected: Floats | None) -> Floats:
+        effect, to_come = _effects((self.prepared.whole, self.shared), (self.lagged, self.alone), expected)
+        return self.smoothing.paths(_unless(self.blind, self.prepared.whole.y - effect), steps) + to_come
 
-    def _by_lags(self, steps: int) -> Floats:
-        share, staying = self.staying.share, paths(self.lagged, self.staying.theta, steps, self.closed)
-        return (1 - share) * self._iterated(self.lagged, self.alone, steps) + share * staying
+    def _by_lags(self, steps: int, expected: Floats | None) -> Floats:
+        share, staying = (
+            self.staying.share,
+            paths(self.lagged, self.staying.theta, steps, self.closed, expected),
+        )
+        return (1 - share) * self._iterated(self.lagged, self.alone, steps, expected) + share * staying
 
     def tried_alone(self, steps: int, level: float) -> Iterator[tuple[Floats, float]]:
         """Yield the own autoregression's forecasts of every row, made 1 to `steps` rows before, float64 [T].
@@ -122,6 +143,7 @@ def trained(panel: Panel, basis: Basis, ahead: int, model: GlobalModel) -> Forec
 
     InvalidValueError: the panel does not fit the basis, or has too few rows.
     """
+    basis, model = narrowed(panel, basis, model, ahead)
     return forecaster(panel, *prepare_and_fit(panel, basis, ahead), ahead, model)
 
 
@@ -143,11 +165,28 @@ def forecaster(
     alone = without_explosion(lagged, alone, seen)
     if not prepared.whole.basis.ahead:
         shared = without_explosion(prepared.whole, shared, seen)
-    known = known_effect((prepared.whole, shared), (lagged, alone))
-    smoothing = fit_smoothing((lagged.y - known)[:seen], cycles(panel.period))
-    return Forecaster(
-        panel.name, prepared, shared, unaided, lagged, alone, staying, smoothing, seen, still_closed(panel)
-    )
+    readings = readings_of(panel, lagged, prepared.scale, seen)
+    blind = ~readings.complete() if readings is not None and prepared.only_informed else None
+    expected = None if readings is None else readings.expected(1)
+    effect, _ = _effects((prepared.whole, shared), (lagged, alone), expected)
+    smoothing = fit_smoothing(_unless(blind, lagged.y - effect)[:seen], cycles(panel.period))
+    models = shared, unaided, lagged, alone, staying, smoothing
+    return Forecaster(panel.name, prepared, *models, seen, still_closed(panel), readings, blind)
+
+
+def _unless(blind: Booleans | None, values: Floats) -> Floats:
+    return values if blind is None else np.where(blind, np.nan, values)
+
+
+def _effects(
+    shared: tuple[Design, Floats], own: tuple[Design, Floats], expected: Floats | None
+) -> tuple[Floats, Floats]:
+    """Return what all covariates add to each row, float64 [T], and forecasts of that, [T] or [steps, T]."""
+    known = known_effect(shared, own)
+    if expected is None:
+        return known, known
+    effect, to_come = observed_effect(*own, expected)
+    return known + effect, known + to_come
 
 
 def on_lags(panel: Panel, prepared: PreparedSeries, ahead: int) -> tuple[Design, Fitted]:
@@ -158,6 +197,7 @@ def on_lags(panel: Panel, prepared: PreparedSeries, ahead: int) -> tuple[Design,
     train = windows(panel, prepared.whole.basis, ahead).train
     basis = lagged_columns(prepared.whole.basis, train.stop - train.start)
     rows = design(align(panel), basis, prepared.scale)
+    rows = rows.where_standing(basis.observed) if prepared.only_informed else rows
     try:
         return rows, own_family(basis).fit(rows.within(train))
     except FitError:  # its values repeat exactly, as in a timetable: there is no error to weigh rows by

@@ -120,6 +120,7 @@ def _tables(panel: Panel, known: int, steps: int) -> tuple[pd.DataFrame, pd.Data
     ahead = ["ds"]
     for modality in aligned.modalities:
         for channel in modality.channels:
-            whole[channel] = modality.column(channel)
-            ahead += [channel] * modality.known_ahead
+            name = f"{modality.name}/{channel}" if channel in whole else channel
+            whole[name] = modality.column(channel)
+            ahead += [name] * modality.known_ahead
     return whole[:known], whole.loc[known:, ahead].reset_index(drop=True)

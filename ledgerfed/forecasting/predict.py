@@ -27,6 +27,7 @@ from ledgerfed.forecasting.diagnostics import reservations, rows_late
 from ledgerfed.forecasting.ensemble import Ensemble, Model, add, with_own_model
 from ledgerfed.forecasting.forecaster import Forecaster, trained
 from ledgerfed.forecasting.intervals import as_if_unseen, half_widths
+from ledgerfed.forecasting.narrowing import narrowed
 from ledgerfed.forecasting.plugins import NONE, AddedModels
 from ledgerfed.forecasting.result import Forecast, Forecasts, in_words
 from ledgerfed.forecasting.zero_shot import pretrained_forecast
@@ -134,7 +135,7 @@ def forecast(
     try:
         found = _by_own_model(trained(asked, basis, steps, model), asked, steps)
     except InvalidValueError:
-        found = outlook(asked, basis, model, steps)
+        found = outlook(asked, *narrowed(asked, basis, model, steps), steps)
     if np.isnan(found.mean).any():
         raise InvalidValueError(
             f"{panel.name!r} lacks readings of a column that the shared model needs, in its newest rows"
@@ -180,7 +181,7 @@ def _by_own_model(fitted: Forecaster, panel: Panel, steps: int) -> Outlook:
     member, prepared = _without_gaps(fitted, panel), fitted.prepared
     together, alone = member.standard_paths(steps)
     known = together if member is fitted else fitted.standard_paths(steps)[0]
-    missed = as_if_unseen(prepared.whole.y - known[: fitted.trained], fitted.fitted)
+    missed = as_if_unseen(fitted.errors(known[: fitted.trained]), fitted.fitted)
     return Outlook(member.after_training(together), member.after_training(alone), missed, prepared.scale)
 
 

@@ -27,6 +27,11 @@ class Frames:
         series, time = table[names.series].dtype, table[names.time].dtype
         return Frames(names, nw.get_native_namespace(frame), series, time)
 
+    @property
+    def zone(self) -> str | None:
+        """The time zone of the user's times, if they have one."""
+        return self.time_type.time_zone if isinstance(self.time_type, nw.Datetime) else None
+
     def series(self, frame: Any) -> list[Any]:
         """Return the names of the series in a frame."""
         return list(opened(frame)[self.names.series].unique().to_list())

@@ -14,7 +14,7 @@ import numpy as np
 from ledgerfed.errors import ConfigurationError, InvalidValueError, RoundAbortedError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.cold_start import fewest_values
-from ledgerfed.forecasting.forecaster import Forecaster, forecaster
+from ledgerfed.forecasting.forecaster import Forecaster, forecaster, trained
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, FederationConfig
@@ -77,7 +77,12 @@ def play(
         prepared, models = [prepared for prepared, _ in able.values()], [local for _, local in able.values()]
         run = DryRun(config, prepared, models, hostile)
         decided = _in_memory(run, rounds if len(able) >= FEWEST_MEMBERS else 0, on_progress)
-    members = [forecaster(panels[index], *found, ahead, decided[0]) for index, found in able.items()]
+    members = [
+        trained(panels[index], basis, ahead, decided[0])  # on the covariates that serve it
+        if basis.observed
+        else forecaster(panels[index], *found, ahead, decided[0])
+        for index, found in able.items()
+    ]
     return Played(tuple(members), basis, *decided)
 
 

@@ -20,8 +20,6 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.exchange.basis import ANY, HELD, ChannelTerm
-from ledgerfed.exchange.features import shared_columns
 from ledgerfed.files import require_spared
 from ledgerfed.forecasting.frame import forecast_columns
 from ledgerfed.forecasting.plugins import added_models, model_files
@@ -35,10 +33,12 @@ from ledgerfed.series.frequency import season
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.simulation.backtest import backtest, most_tested, windows
 from ledgerfed.simulation.comparison import NO_DIFFERENCE, Worth, against_rivals, places
+from ledgerfed.simulation.covariates import Modalities, chosen_basis, usage
 from ledgerfed.simulation.frames import Frames
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.rounds import Played, play
-from ledgerfed.tables.dataframe import KNOWN, Columns, SeriesTable, joined, read_series
+from ledgerfed.tables.dataframe import Columns, SeriesTable, joined, opened, read_series
+from ledgerfed.training.modalities import read_tables, settle_all, static_notes
 from ledgerfed.training.update import UpdateMaker
 
 if TYPE_CHECKING:
@@ -57,6 +57,10 @@ def simulate(
     hostile: Mapping[str, str] | None = None,
     *,
     X_df: Any = None,
+    modalities: Mapping[str, Any] | None = None,
+    encoders: Mapping[str, Mapping[str, Any]] | None = None,
+    cache: str | Path | None = None,
+    ignore: str | Iterable[str] = (),
     rounds: int = 2,
     ledger: bool = False,
     directory: str | Path | None = None,
@@ -74,6 +78,12 @@ def simulate(
         h: how many rows ahead to forecast.
         hostile: members that attack, by name, and how: "sign flip" or "free rider".
         X_df: the rows to come, with the columns that are known ahead; they may also be in `df`.
+        modalities: further tables by name, as frames or paths, each with its own times: wide or long tables,
+            or lists of recordings or images. One without `id_col` applies to all series.
+        encoders: settings of a modality's encoder, such as {"weather": {"statistics": ["max"]}}.
+        cache: a folder that keeps the features of recordings and images.
+        ignore: columns to leave out. Other columns of numbers that are not known ahead are observed
+            covariates, and are used at the lags that improve the forecasts.
         rounds: how many rounds the members train.
         ledger: run the rounds on a real chain, and leave a workspace for `ledgerfed serve` and `ledgerfed
             audit export`.
@@ -82,7 +92,7 @@ def simulate(
     Raises:
         InvalidValueError: the frame cannot be used, a series is too short, or there are too few of them for
             an attack or a ledger.
-        NotFoundError: there is no such member or attack.
+        NotFoundError: there is no such member, attack or column to ignore.
         ConfigurationError: the workspace is not empty.
     """
     if h < 1:
@@ -91,7 +101,8 @@ def simulate(
         raise InvalidValueError("only the ledger needs a directory; give ledger=True, too")
     names = Columns(str(id_col), str(time_col), str(target_col))
     rows = df if X_df is None else joined(names, df, X_df)
-    table = read_series(rows, h, names, keep_unusual=keep_unusual)
+    ignored = _ignored(ignore, names, df, X_df)
+    table = read_series(rows, h, names, keep_unusual=keep_unusual, ignore=ignored)
     if len(table.panels) < FEWEST_MEMBERS:
         few = (
             f"a federation needs {FEWEST_MEMBERS} members, the table has {len(table.panels)} "
@@ -103,7 +114,14 @@ def simulate(
     attacks = _attacks(hostile or {}, [panel.name for panel in table.panels])
     workspace = Path(directory or WORKSPACE) if ledger else None
     frames = Frames.like(df, names)
-    return Simulation(rows, frames, table, h, attacks, rounds, workspace, keep_unusual=keep_unusual)
+    tables = read_tables({} if modalities is None else modalities, names)
+    encodings = settle_all(tables, encoders or {}, table.step)
+    others = Modalities(tables, encodings, frames.zone, None if cache is None else Path(cache))
+    table, said = others.added_to(table)
+    table = replace(table, notes=(*table.notes, *static_notes(tables, names.time), *said))
+    return Simulation(
+        rows, frames, table, h, attacks, rounds, workspace, keep_unusual=keep_unusual, modalities=others
+    )
 
 
 class Simulation:
@@ -123,7 +141,9 @@ class Simulation:
         workspace: Path | None,
         *,
         keep_unusual: bool,
+        modalities: Modalities | None = None,
     ) -> None:
+        self._modalities = modalities or Modalities()
         self._logarithm = suits_logarithm(table.panels)
         self.h = h
         self.notes = (*table.notes, *([in_logarithms(frames.names.target)] if self._logarithm else []))
@@ -132,6 +152,7 @@ class Simulation:
         self._attacks, self._rounds, self._keep_unusual = attacks, rounds, keep_unusual
         self._earlier: dict[int, Played] = {}
         self._played = self._play(h, workspace)
+        self.notes += tuple(usage(table, self._played.basis, self._modalities.encodings))
         if (able := len(self._played.members)) < FEWEST_MEMBERS and self._rounds:
             self._rounds = 0
             few = f"a federation needs {FEWEST_MEMBERS} members that can train, and {able} have enough rows"
@@ -189,7 +210,12 @@ class Simulation:
         return lines + [f"a round was given up: {reason}" for reason in self._played.given_up]
 
     def forecast(
-        self, h: int | None = None, df: Any = None, X_df: Any = None, level: Iterable[float] | None = None
+        self,
+        h: int | None = None,
+        df: Any = None,
+        X_df: Any = None,
+        level: Iterable[float] | None = None,
+        modalities: Mapping[str, Any] | None = None,
     ) -> Any:
         """Return the next rows of each series: `unique_id`, `ds`, `ledgerfed`.
 
@@ -199,20 +225,27 @@ class Simulation:
             h: how many rows; by default the `h` given to `simulate`.
             df: newer rows, of all series or of some; then only these are forecast.
             X_df: the rows to come, with the columns that are known ahead.
+            modalities: newer rows of modalities that were given to `simulate`, by name.
         Raises:
             InvalidValueError: a frame cannot be used, or a level is not between 1 and 100.
+            NotFoundError: `simulate` was given no such modality.
         """
-        found = self.forecasts(h, df, X_df, level)
+        found = self.forecasts(h, df, X_df, level, modalities)
         for note in found.notes:
             warnings.warn(note, stacklevel=2)
         return self._frames.made(forecast_columns(found.found, self._names.series, self._names.time))
 
     def forecasts(
-        self, h: int | None = None, df: Any = None, X_df: Any = None, level: Iterable[float] | None = None
+        self,
+        h: int | None = None,
+        df: Any = None,
+        X_df: Any = None,
+        level: Iterable[float] | None = None,
+        modalities: Mapping[str, Any] | None = None,
     ) -> Forecasts:
         """Like `forecast`, but return a `Forecasts` object, with the warnings as notes."""
         steps = self.h if h is None else h
-        table = self._rows_now(steps, df, X_df)
+        table = self._rows_now(steps, df, X_df, {} if modalities is None else modalities)
         found = self._forecast(table.panels, steps, level or (), table.newest)
         doubts = [doubt for doubt in table.doubts if doubt not in self._table.doubts]
         found = replace(found, notes=(*doubts, *found.notes))
@@ -355,12 +388,20 @@ class Simulation:
             self._earlier[rows] = self._play(self.h + rows)
         return self._earlier[rows]
 
-    def _rows_now(self, steps: int, df: Any, X_df: Any) -> SeriesTable:
+    def _rows_now(self, steps: int, df: Any, X_df: Any, modalities: Mapping[str, Any]) -> SeriesTable:
         """Return the rows of the series to be forecast, including newly given ones."""
-        if df is None and X_df is None and steps <= self.h:
+        newer = read_tables(modalities, self._names)
+        if unknown := sorted(newer.keys() - self._modalities.tables.keys()):
+            raise NotFoundError(
+                f"the federation trained without a modality {unknown[0]!r}; give it to simulate"
+            )
+        if df is None and X_df is None and not newer and steps <= self.h:
             return self._table
         rows, known = joined(self._names, self._rows, df, X_df), self._table.known
-        table = read_series(rows, steps, self._names, known, keep_unusual=self._keep_unusual)
+        ignored = self._frames.others(rows) - {*known, *self._table.past}
+        table = read_series(rows, steps, self._names, known, keep_unusual=self._keep_unusual, ignore=ignored)
+        used = replace(self._modalities, encodings=self._played.basis.encodings)
+        table, _ = used.followed_by(newer).added_to(table)
         if df is None:
             return table
         asked = {str(name) for name in self._frames.series(df)}
@@ -370,9 +411,7 @@ class Simulation:
     def _play(self, ahead: int, workspace: Path | None = None) -> Played:
         """Train without the last `ahead` rows, empty future rows included."""
         table = self._table
-        known = [ChannelTerm(KNOWN, (name,), 0, ANY if name in table.flags else HELD) for name in table.known]
-        ordinary = int(np.median([(~np.isnan(panel.target)).sum() for panel in table.panels])) - ahead
-        basis = shared_columns(self._names.target, "", table.step, ordinary, known, logarithm=self._logarithm)
+        basis = chosen_basis(table, ahead, self._modalities.encodings, logarithm=self._logarithm)
         with progress_bar(len(table.panels) + self._rounds) as tell:
             return play(table.panels, basis, ahead, self._attacks, self._rounds, tell, workspace)
 
@@ -385,6 +424,18 @@ class Simulation:
             for verdict in manifest.verdicts
             if verdict.index < len(members) and not verdict.admitted
         ]
+
+
+def _ignored(ignore: str | Iterable[str], names: Columns, *frames: Any) -> set[str]:
+    """Return the names of the columns to leave out; NotFoundError: one is no covariate of any frame."""
+    ignored = {ignore} if isinstance(ignore, str) else set(map(str, ignore))
+    columns = {name for frame in frames if frame is not None for name in opened(frame).columns}
+    others = sorted(columns - {names.series, names.time, names.target})
+    if unknown := sorted(ignored.difference(others)):
+        raise NotFoundError(
+            f"no column {unknown[0]!r} to ignore; the covariates are {', '.join(others) or 'none'}"
+        )
+    return ignored
 
 
 def _attacks(hostile: Mapping[str, str], members: Sequence[str]) -> dict[int, UpdateMaker]:

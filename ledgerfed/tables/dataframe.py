@@ -7,19 +7,21 @@
 Rules:
 - the grid and the covariates are derived from the rows, and `tables.panels` makes the panels with them;
 - `tables.series_rows` has the rules for times and missing values;
-- another column of numbers is used if a series has it for most of the rows to be forecast, and each beside
-  most of its values; one of text that is mostly empty, such as the names of holidays, if it says something
-  there: it counts as 1 where it does. The others are left out, and `SeriesTable.notes` says so;
-- a column that is used may lack values for some rows to be forecast: `exchange.future_covariates` fills
-  them in.
+- another column of numbers is known ahead if a series has it for most of the rows to be forecast, and each
+  beside most of its values; one of text that is mostly empty, such as the names of holidays, if it says
+  something there: it counts as 1 where it does;
+- any other column of numbers that varies may be an observed covariate, which `exchange.screening` decides.
+  The rest are left out, and `SeriesTable.notes` says so;
+- a column that is known ahead may lack values for some rows to be forecast: `exchange.future_covariates`
+  fills them in.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import narwhals as nw
 import numpy as np
@@ -28,7 +30,8 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Floats, Times
 from ledgerfed.series.panel import Panel
 from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
-from ledgerfed.tables.panels import Covariate, Grid, to_panels
+from ledgerfed.tables.panels import KNOWN as KNOWN
+from ledgerfed.tables.panels import Covariate, Grid, all_covariates, to_panels
 from ledgerfed.tables.series_rows import (
     LongRows,
     SeriesRows,
@@ -40,9 +43,6 @@ from ledgerfed.tables.series_rows import (
 
 if TYPE_CHECKING:
     import pandas as pd
-
-KNOWN: Final = "known"
-"""The modality of the columns that are known ahead."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +60,8 @@ class SeriesTable:
 
     `step` is in seconds; `known` are the columns that are known ahead, `flags` those of them that hold only 0
     and 1; `notes` say what was used and what was not. `doubts` are the notes on values that were left out as
-    probable errors; `newest` is the time of the table's newest value, including such ones.
+    probable errors; `newest` is the time of the table's newest value, including such ones. `past` are the
+    columns that the panels have as observed covariates.
     """
 
     panels: tuple[Panel, ...]
@@ -70,6 +71,7 @@ class SeriesTable:
     notes: tuple[str, ...]
     newest: np.datetime64
     doubts: tuple[str, ...]
+    past: tuple[str, ...] = ()
 
 
 def read_series(
@@ -79,11 +81,13 @@ def read_series(
     known: Collection[str] | None = None,
     *,
     keep_unusual: bool = False,
+    ignore: Collection[str] = (),
 ) -> SeriesTable:
     """Return the series of a pandas, polars or pyarrow frame, each with `horizon` rows to be forecast.
 
-    `known` names the columns to use; by default those filled in for most rows to be forecast. Values that
-    look like a slip are left out, unless `keep_unusual` says that they are right (`tables.outliers`).
+    `known` names the columns that are known ahead; by default those filled in for most rows to be forecast.
+    The columns in `ignore` are not read. Values that look like a slip are left out, unless `keep_unusual`
+    says that they are right (`tables.outliers`).
 
     Raises:
         InvalidValueError: no data frame, a column is missing, or times are unreadable, repeated or off the
@@ -95,7 +99,7 @@ def read_series(
         raise InvalidValueError("the table has no rows")
     _require_numbers(table, names.target)
     ids = [str(value) for value in table[names.series].to_list()]
-    others = [name for name in table.columns if name not in (names.series, names.time, names.target)]
+    others = [name for name in table.columns if name not in (*astuple(names), *ignore)]
     numbers = {name: _numbers(table, name) for name in others if _is_number(table[name].dtype)}
     kinds = (nw.String, nw.Object, nw.Categorical)
     texts = {name: marks(table[name].to_list()) for name in others if table[name].dtype in kinds}
@@ -103,18 +107,37 @@ def read_series(
     found = to_panels(
         LongRows(ids, _times(table, names.time), _numbers(table, names.target), numbers),
         partial(_derived_grid, names.target, horizon),
-        partial(_future_covariates, known, texts),
+        partial(_covariates, known, texts),
         keep_unusual=keep_unusual,
     )
-    step, used = found.grid.step, tuple(covariate.column for covariate in found.covariates)
+    step, used = found.grid.step, tuple(c.column for c in found.covariates if c.known_ahead)
+    past = tuple(c.column for c in found.covariates if not c.known_ahead)
+    idle = [name for name in others if name not in (*used, *past)]
+    static = [name for name in idle if _is_static(table, names.series, name)]
     flags = frozenset(name for name in used if is_flag(numbers[name]))
     notes = (
-        *_notes(found.series, len(ids), step, used, [n for n in others if n not in used], names.target),
+        *_notes(found.series, len(ids), step, used, [n for n in idle if n not in static], names.target),
+        *([of_no_use(", ".join(static))] if static else []),
         *(counted(name) for name in used if name in texts),
         *found.closed,
         *found.doubts,
     )
-    return SeriesTable(found.panels, step, used, flags, notes, found.newest, found.doubts)
+    return SeriesTable(found.panels, step, used, flags, notes, found.newest, found.doubts, past)
+
+
+def of_no_use(static: str) -> str:
+    """Return a sentence on why static attributes are not used."""
+    return (
+        f"not used: {static}. Static attributes cannot help: each series is standardised by its own mean and "
+        "spread, and gets coefficients of its own"
+    )
+
+
+def _is_static(table: nw.DataFrame[Any], series: str, name: str) -> bool:
+    """Return whether a column has one value in each series, and not the same in all."""
+    cells = table[name].to_list()
+    pairs = {(one, str(cell)) for one, cell in zip(table[series].to_list(), cells, strict=True)}
+    return len(pairs) == table[series].n_unique() and len({cell for _, cell in pairs}) > 1
 
 
 def joined(names: Columns, *frames: Any) -> pd.DataFrame:
@@ -155,19 +178,22 @@ def _derived_grid(target: str, horizon: int, series: Sequence[SeriesRows]) -> Gr
     return Grid(step, target, horizon=horizon)
 
 
-def _future_covariates(
+def _covariates(
     known: Collection[str] | None,
     texts: Collection[str],
     series: Sequence[SeriesRows],
     grid: Grid,
     newest: np.datetime64,
 ) -> list[Covariate]:
-    """Return the columns named in `known`, by default those that can be used; `texts` were read from text."""
+    """Return the future covariates, by default all that can be, and the observed ones.
+
+    `texts` were read from text.
+    """
     columns = series[0].columns
     if known is None:
         ahead = newest + grid.step * np.arange(1, grid.horizon + 1)
         known = [name for name in columns if _is_known(series, name, ahead, newest, name in texts)]
-    return [Covariate(name, KNOWN, name, known_ahead=True) for name in columns if name in known]
+    return all_covariates(series, known, texts)
 
 
 def _is_known(

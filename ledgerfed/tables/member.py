@@ -4,6 +4,8 @@ Rules:
 - the basis fixes the grid and the covariates, with which `tables.panels` makes the panels;
 - a channel of the basis is the column named `modality/channel`, or `channel` alone; it must exist. For
   holidays, the one column whose name means holidays in some language will do;
+- a member may lack an observed covariate. Modalities with a source of their own are added by
+  `training.reading`;
 - channels that the basis uses at lag 0 are known ahead: their rows after the last value serve forecasts;
 - a series without any value is left out; `values_to_train` says how many are needed for training;
 - `MemberRows.notes` names everything that is not used.
@@ -20,7 +22,8 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.exchange.basis import Basis
+from ledgerfed.exchange.basis import PAST, Basis
+from ledgerfed.exchange.observed import observed_in
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.series.panel import Panel
 from ledgerfed.tables.holidays import tells_of_holidays
@@ -28,7 +31,7 @@ from ledgerfed.tables.panels import Covariate, Grid, to_panels
 from ledgerfed.tables.read import read_table
 from ledgerfed.tables.schema import Layout, lay_out, long_rows
 from ledgerfed.tables.series_rows import SeriesRows, common_step, step_in_words
-from ledgerfed.tables.table import Table
+from ledgerfed.tables.table import Kind, Table
 
 ROWS_PER_COLUMN: Final = SAMPLES_PER_COLUMN + 1
 """The rows that a series needs for each column of the shared model, of which a fifth is held out."""
@@ -95,6 +98,9 @@ def read_member(source: Source, basis: Basis) -> MemberRows:
     channels = _channels(table, basis)
     used = sorted(set(channels.values()))
     layout = lay_out(table, source.target, source.time, source.series, basis.target, used)
+    for (modality, _), column in channels.items():
+        if modality == PAST:
+            table.values(column, Kind.NUMBER)  # text is an error here, not a mark
     known = {term.modality for term in basis.channels if term.lag == 0}
     covariates = [
         Covariate(column, modality, channel, known_ahead=modality in known)
@@ -110,6 +116,7 @@ def read_member(source: Source, basis: Basis) -> MemberRows:
         usage(table, layout, used, found.as_read, "which the federation does not use"),
         *_taken_for(table, layout, channels, basis),
         *(f"{rows.name!r} is left out: it has no value" for rows in found.as_read if not rows.values),
+        *_observed(table, found.series, channels, basis),
         *found.closed,
         *found.doubts,
         *_unknown_ahead(found.series, channels, basis, layout.targets[0]),
@@ -146,7 +153,10 @@ def require_a_value(table: Table, layout: Layout, series: Sequence[SeriesRows]) 
 
 def _channels(table: Table, basis: Basis) -> dict[Channel, str]:
     """Return the column of each channel that the basis uses and the table has."""
-    wanted = {(term.modality, channel): term for term in basis.channels for channel in term.channels}
+    encoded = {encoding.name for encoding in basis.encodings}
+    wanted = {
+        (t.modality, name): t for t in basis.channels for name in t.channels if t.modality not in encoded
+    }
     alone = [channel for _, channel in wanted]
     one_of_holidays = sum(map(tells_of_holidays, alone)) == 1
     found, missing = {}, []
@@ -154,10 +164,10 @@ def _channels(table: Table, basis: Basis) -> dict[Channel, str]:
         column = table.find(f"{modality}/{channel}")
         if column is None and alone.count(channel) == 1:
             column = table.find(channel) or (_holidays(table, channel) if one_of_holidays else None)
-        if column is None:
-            missing.append(channel if alone.count(channel) == 1 else f"{modality}/{channel}")
-        else:
+        if column is not None:
             found[modality, channel] = column
+        elif modality != PAST:
+            missing.append(channel if alone.count(channel) == 1 else f"{modality}/{channel}")
     if missing:
         names = ", ".join(map(repr, missing))
         raise NotFoundError(
@@ -200,6 +210,23 @@ def _taken_for(table: Table, layout: Layout, channels: Mapping[Channel, str], ba
     for (modality, channel), column in channels.items():
         if column not in (table.find(f"{modality}/{channel}"), table.find(channel)):
             yield f"{column!r} is what the federation calls {channel!r}"
+
+
+def _observed(
+    table: Table, series: Sequence[SeriesRows], channels: Mapping[Channel, str], basis: Basis
+) -> Iterator[str]:
+    """Yield a note on the federation's observed columns that the table has, and one on each that it lacks."""
+    wanted = [covariate for covariate in observed_in(basis) if covariate.modality == PAST]
+    columns = {covariate: channels.get((PAST, covariate.column)) for covariate in wanted}
+    had = [c for c, column in columns.items() if column and any(rows.varies(column) for rows in series)]
+    if had:
+        yield f"observed: {', '.join(map(str, had))}"
+    for covariate in wanted:
+        if covariate not in had:
+            yield (
+                f"{table.place} has no readings of {covariate.column!r}, which the federation uses; "
+                "your forecasts do without it"
+            )
 
 
 def _unknown_ahead(

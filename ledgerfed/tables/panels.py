@@ -14,14 +14,22 @@ rows (`tables.dataframe`).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
+from typing import Final
 
 import numpy as np
 
+from ledgerfed.exchange.basis import PAST
+from ledgerfed.exchange.observed import with_readings
 from ledgerfed.series.panel import Modality, Panel
+from ledgerfed.tables.holidays import tells_of_holidays
 from ledgerfed.tables.outliers import without_unusual
 from ledgerfed.tables.series_rows import LongRows, SeriesRows, by_series, newest_time, open_days
+from ledgerfed.tables.table import UNNAMED
+
+KNOWN: Final = "known"
+"""The modality of the columns that are known ahead."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,10 +101,41 @@ def to_panels(
     covariates = tuple(covariates_of(series, grid, newest))  # 4
 
     def on_grid(one: SeriesRows) -> Panel:  # 5
-        return one.panel(grid.step, grid.target, grid.unit, _modalities(one, covariates), grid.horizon)
+        others = _modalities(one, [covariate for covariate in covariates if covariate.modality != PAST])
+        panel = one.panel(grid.step, grid.target, grid.unit, others, grid.horizon)
+        return _with_observed(
+            panel, one, [covariate for covariate in covariates if covariate.modality == PAST]
+        )
 
     panels, closed = (tuple(map(on_grid, series)), ()) if keep_closed else open_days(series, on_grid)
     return TablePanels(panels, grid, covariates, as_read, series, newest, doubts, closed)
+
+
+def _with_observed(panel: Panel, rows: SeriesRows, covariates: Sequence[Covariate]) -> Panel:
+    """Return a series' panel with the observed covariates of its table, if there are any."""
+    if not covariates:
+        return panel
+    values = np.full((len(panel), len(covariates)), np.nan)
+    _, places, given = np.intersect1d(panel.times, rows.times, assume_unique=True, return_indices=True)
+    values[places] = np.column_stack([rows.columns[covariate.column][given] for covariate in covariates])
+    return with_readings(panel, PAST, [covariate.channel for covariate in covariates], values)
+
+
+def all_covariates(
+    series: Sequence[SeriesRows], known: Collection[str], texts: Collection[str]
+) -> list[Covariate]:
+    """Return the `known` columns as future covariates, and as observed ones the others that vary in a series.
+
+    Columns of text and row numbers are not observed, nor are holidays, which should be given ahead.
+    """
+    columns = series[0].columns
+    others = (name for name in columns if name not in known and name not in texts)
+    named = (name for name in others if not (tells_of_holidays(name) or name.lower().startswith(UNNAMED)))
+    past = (name for name in named if any(rows.varies(name) for rows in series))
+    return [
+        *(Covariate(name, KNOWN, name, known_ahead=True) for name in columns if name in known),
+        *(Covariate(name, PAST, name, known_ahead=False) for name in past),
+    ]
 
 
 def _modalities(rows: SeriesRows, covariates: Sequence[Covariate]) -> tuple[Modality, ...]:

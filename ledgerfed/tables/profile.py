@@ -7,19 +7,23 @@ them.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.exchange.basis import ANY, HELD, PAST, ChannelTerm
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.exchange.observed import Observed
+from ledgerfed.exchange.screening import screen
 from ledgerfed.series.arrays import Floats, usual_size
 from ledgerfed.series.panel import Panel
 from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
 from ledgerfed.tables.member import MemberRows, Source, require_a_value, usage
-from ledgerfed.tables.panels import Grid, to_panels
+from ledgerfed.tables.panels import KNOWN, Covariate, Grid, all_covariates, to_panels
 from ledgerfed.tables.read import read_table
 from ledgerfed.tables.schema import Layout, lay_out, long_rows
 from ledgerfed.tables.series_rows import SeriesRows, common_step, step_in_words
@@ -38,6 +42,7 @@ class Survey:
     `magnitude` is the power of ten of an ordinary value: 1 for values around 40.
     `notes` say all this in sentences. `panels` are the series on their grid, with the target alone and
     with the zeros on closed days. `named_in` is the column with the series' names, None if there is none.
+    `observed` are the observed covariates that improve the table's forecasts (`exchange.screening`).
     """
 
     target: str
@@ -50,11 +55,15 @@ class Survey:
     notes: tuple[str, ...]
     panels: tuple[Panel, ...]
     named_in: str | None = None
+    observed: tuple[Observed, ...] = ()
 
 
-def survey(source: Source) -> Survey:
+def survey(
+    source: Source, with_modalities: Callable[[Sequence[Panel], Layout], Sequence[Panel]] | None = None
+) -> Survey:
     """Summarise a table for a new federation.
 
+    `with_modalities` adds further observed covariates to the panels (`training.reading`).
     Raises:
         NotFoundError: there is no such table or column.
         InvalidValueError: the source is no table, or the role of a column is ambiguous.
@@ -68,23 +77,29 @@ def survey(source: Source) -> Survey:
     found = to_panels(
         long_rows(table, layout, others),
         partial(_proposed_grid, table, layout),
-        lambda *_: (),
+        lambda series, *_: _covariates(series, others, texts),
         keep_unusual=source.keep_unusual,
         keep_closed=True,
     )
     series, step = found.series, found.grid.step
-    known = tuple(name for name in others if _is_known(name, series, name in texts))
+    known = tuple(name for name in others if Covariate(name, KNOWN, name, True) in found.covariates)
+    flags = tuple(name for name in known if is_flag(np.concatenate([rows.columns[name] for rows in series])))
+    usual = int(np.median([rows.values for rows in series]))
+    terms = [ChannelTerm(KNOWN, (name,), 0, ANY if name in flags else HELD) for name in known]
+    panels = found.panels if with_modalities is None else with_modalities(found.panels, layout)
+    observed = screen(panels, shared_columns(layout.target, "", step, usual, terms), usual)
     return Survey(
         layout.target,
         step,
-        int(np.median([rows.values for rows in series])),
+        usual,
         tuple(rows.name for rows in series),
         known,
-        tuple(name for name in known if is_flag(np.concatenate([rows.columns[name] for rows in series]))),
+        flags,
         int(np.floor(np.log10(_ordinary([rows.target for rows in series])))),
-        (*_notes(table, layout, series, step, known), *found.doubts),
-        found.panels,
+        (*_notes(table, layout, series, step, known, observed), *found.doubts),
+        tuple(replace(panel, modalities=()) for panel in found.panels),
         layout.series,
+        observed,
     )
 
 
@@ -114,6 +129,13 @@ def _ordinary(targets: Sequence[Floats]) -> float:
     return usual_size(np.concatenate(list(targets))) or 1.0
 
 
+def _covariates(
+    series: Sequence[SeriesRows], columns: Sequence[str], texts: Sequence[str]
+) -> list[Covariate]:
+    """Return the columns that are known ahead, and those that may be observed covariates."""
+    return all_covariates(series, [name for name in columns if _is_known(name, series, name in texts)], texts)
+
+
 def _is_known(name: str, series: Sequence[SeriesRows], text: bool) -> bool:
     """Return whether every series has rows after its last value, and the column a value in most of all rows.
 
@@ -129,13 +151,20 @@ def _is_known(name: str, series: Sequence[SeriesRows], text: bool) -> bool:
 
 
 def _notes(
-    table: Table, layout: Layout, series: Sequence[SeriesRows], step: int, known: Sequence[str]
+    table: Table,
+    layout: Layout,
+    series: Sequence[SeriesRows],
+    step: int,
+    known: Sequence[str],
+    observed: Sequence[Observed],
 ) -> tuple[str, ...]:
-    target, used = layout.target, (*layout.columns, *known)
+    others = (*known, *(covariate.column for covariate in observed if covariate.modality == PAST))
+    target, used = layout.target, (*layout.columns, *others)
     return (
         f"{target!r}, one row every {step_in_words(step)}",
-        usage(table, layout, known, series, f"not known where {target!r} is still to come"),
+        usage(table, layout, others, series, f"not known where {target!r} is still to come"),
         *([f"known ahead: {', '.join(known)}"] if known else []),
+        *([f"observed: {', '.join(map(str, observed))}"] if observed else []),
         *(counted(name) for name in known if name in table.of(Kind.TEXT)),
         *_remedies(table, used, target),
         *table.notes,

@@ -59,6 +59,11 @@ class SeriesRows:
         """Return whether a column is filled in beside most of the values: models learn from these rows."""
         return 2 * int(np.isnan(self.columns[name][~np.isnan(self.target)]).sum()) < self.values
 
+    def varies(self, name: str) -> bool:
+        """Return whether a column has different values."""
+        values = self.columns[name]
+        return len(np.unique(values[~np.isnan(values)])) > 1
+
     def ahead(self, name: str) -> tuple[Times, Floats]:
         """Return the times after the last value, and a column's values there."""
         return self.times[self.last + 1 :], self.columns[name][self.last + 1 :]

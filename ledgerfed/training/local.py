@@ -12,12 +12,15 @@ from ledgerfed.exchange import Basis, Design, design
 from ledgerfed.exchange.future_covariates import completed
 from ledgerfed.models import Family, Fitted
 from ledgerfed.models.ar import AR, ARX
+from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.series import Panel, Split, Standardisation, Window, align, standardisation
 from ledgerfed.series.arrays import Floats
 from ledgerfed.series.closed_days import without_breaks
 
 MOST_HELD_OUT: Final = 60
 """The most rows that a member holds out to score other members' updates on; at most a fifth of its rows."""
+BLIND: Final = 1.5
+"""Rows without an observed covariate are not fitted to if their squared errors are so many times larger."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -25,7 +28,8 @@ class PreparedSeries:
     """One series of a member as regression rows: everything that its private data is used for.
 
     `train` are the rows to fit on, including filled-in closed days (`series.closed_days`), `holdout` those to
-    score other members' updates on, `whole` all rows.
+    score other members' updates on, `whole` all rows. With `only_informed`, rows that lack an observed
+    covariate count in none of them.
     """
 
     whole: Design
@@ -33,6 +37,7 @@ class PreparedSeries:
     holdout: Design
     scale: Standardisation
     name: str = ""
+    only_informed: bool = False
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -91,13 +96,38 @@ def prepare(panel: Panel, windows: Split, basis: Basis) -> PreparedSeries:
     scale = standardisation(aligned, windows.train, logarithm=basis.logarithm)
     whole = design(aligned, basis, scale)
     lived = without_breaks(panel, windows.train.stop)
-    rows = whole if lived is panel else design(align(lived), basis, scale)
+    rows = whole if lived is panel else _repeating(design(align(lived), basis, scale), whole)
     train, holdout = rows.within(windows.train), whole.within(windows.holdout)
-    return PreparedSeries(whole, train, holdout, scale, panel.name)
+    if not _blind_rows_spoil(train):
+        return PreparedSeries(whole, train, holdout, scale, panel.name)
+    had = [column for column in basis.observed if train.present[column]]
+    whole, train, fewer = (rows.where_standing(had) for rows in (whole, train, holdout))
+    return PreparedSeries(whole, train, fewer if fewer.rows.any() else holdout, scale, panel.name, True)
+
+
+def _repeating(filled: Design, whole: Design) -> Design:
+    """Return rows in which closed days repeat the observed covariates of the last open day, as its target."""
+    closed, columns = np.isnan(whole.y) & ~np.isnan(filled.y), list(filled.basis.observed)
+    last_open = np.maximum.accumulate(np.where(closed, 0, np.arange(len(closed))))
+    X = filled.X.copy()
+    X[:, columns] = X[last_open][:, columns]
+    return replace(filled, X=X)
+
+
+def _blind_rows_spoil(train: Design) -> bool:
+    """Return whether rows lack an observed covariate that matters, and enough others have it."""
+    had = [column for column in train.basis.observed if train.present[column]]
+    has = train.where_standing(had).rows[train.rows]
+    if has.all() or has.sum() < SAMPLES_PER_COLUMN * train.basis.width:
+        return False
+    X, y = train.sample()
+    squares = (y - X @ np.linalg.lstsq(X[has], y[has], rcond=None)[0]) ** 2
+    fitted = X.shape[1] / has.sum()  # a fit errs more on new rows than on its own
+    return bool(squares[~has].mean() > BLIND * squares[has].mean() * (1 + fitted) / (1 - fitted))
 
 
 def own_family(basis: Basis) -> AR | ARX:
-    """Return the default family: an autoregression, with the columns that are known ahead."""
+    """Return the default family: an autoregression, with the covariates if there are any."""
     return ARX() if basis.channels else AR()
 
 

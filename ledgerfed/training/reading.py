@@ -1,22 +1,106 @@
-"""Turns a member's table into the prepared series that its node trains on."""
+"""Turns a member's table and modalities into the series that its node trains on and forecasts."""
 
 from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from types import MappingProxyType
+from typing import Any, Final
 
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.exchange import Basis
+from ledgerfed.exchange.observed import observed_in
+from ledgerfed.modalities.encoder import Work
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.series import Panel
+from ledgerfed.tables.dataframe import Columns
 from ledgerfed.tables.member import MemberRows, Source, read_member, values_to_train
+from ledgerfed.tables.profile import Survey, survey
+from ledgerfed.tables.schema import Layout
 from ledgerfed.training.local import Reading, prepare, until, windows
+from ledgerfed.training.modalities import (
+    Chosen,
+    read_tables,
+    settle_all,
+    static_notes,
+    unhelpful,
+    with_modalities,
+)
+
+_NONE: Final[Mapping[str, Any]] = MappingProxyType({})
+_NO_WORK: Final = Work()
 
 
-def read_table(source: Source, basis: Basis) -> Reading:
+def read_rows(
+    source: Source, basis: Basis, places: Mapping[str, str] = _NONE, work: Work = _NO_WORK
+) -> MemberRows:
+    """Return a member's present rows with the features of its modalities, whose `places` are given by name.
+
+    A member may lack a modality of the basis. It raises what `read_member` and `with_modalities` raise.
+    """
+    found = read_member(source, basis)
+    if not basis.encodings and not places:
+        return found
+    used = [encoding.name for encoding in basis.encodings]
+    tables = read_tables(
+        {name: places[name] for name in used if name in places}, _names(found.series, found.time)
+    )
+    added = with_modalities(found.panels, basis.encodings, tables, work)
+    observed = [str(covariate) for covariate in observed_in(basis) if covariate.modality in tables]
+    notes = (
+        *([f"observed: {', '.join(observed)}"] if observed else []),
+        *(
+            f"no file of the modality {name!r} is given; your forecasts do without it"
+            for name in used
+            if name not in places
+        ),
+        *(
+            f"not used: the modality {name!r}, which the federation does not have"
+            for name in places
+            if name not in used
+        ),
+    )
+    return replace(found, panels=added.panels, notes=(*found.notes, *notes, *added.notes))
+
+
+def survey_with(
+    source: Source, places: Mapping[str, str], chosen: Chosen = _NONE, work: Work = _NO_WORK
+) -> tuple[Survey, tuple[Encoding, ...]]:
+    """Return the `survey` of a founder's table and modalities, and the encodings of those with times.
+
+    `Survey.observed` includes the features that improve the founder's forecasts.
+    """
+    encodings: list[Encoding] = []
+    notes: list[str] = []
+
+    def add(panels: Sequence[Panel], layout: Layout) -> Sequence[Panel]:
+        tables = read_tables(places, _names(layout.series, layout.time))
+        encodings.extend(settle_all(tables, chosen, panels[0].period))
+        added = with_modalities(panels, encodings, tables, work)
+        notes.extend([*static_notes(tables, layout.time), *added.notes])
+        return added.panels
+
+    found = survey(source, add)
+    return replace(found, notes=(*found.notes, *notes, *unhelpful(encodings, found.observed))), tuple(
+        encodings
+    )
+
+
+def _names(series: str | None, time: str | None) -> Columns:
+    return Columns(series or Columns().series, time or Columns().time)
+
+
+def read_table(
+    source: Source, basis: Basis, places: Mapping[str, str] = _NONE, work: Work = _NO_WORK
+) -> Reading:
     """Return the present rows of a member's table for a federation with this basis.
 
     A series that is too short is forecast, but not trained on. InvalidValueError: none of the others has a
     complete row.
     """
-    return usable(read_member(source, basis), basis)
+    return usable(read_rows(source, basis, places, work), basis)
 
 
 def usable(found: MemberRows, basis: Basis) -> Reading:

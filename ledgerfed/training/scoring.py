@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Final
 
 import numpy as np
@@ -20,6 +20,9 @@ from ledgerfed.training.local import PreparedSeries
 MOST_OFF: Final = 1.5
 """When a validator scores an update, errors are cut at so many standard deviations of the series. Otherwise a
 few days decide, and members with different weekly patterns refuse each other's updates."""
+_HAS: Final = 0.5
+"""Rows have an observed covariate if it stands in this share of them."""
+Rows = tuple[Floats, Floats]
 
 
 def give_verdicts(
@@ -32,6 +35,9 @@ def give_verdicts(
     the error when the update's capped information joins the base model, weighted like one contributor of the
     round so that a single update has a measurable effect. The validator's own update gets 0 if it passes the
     gates.
+
+    Observed covariates that the validator lacks are left out of every model. What the others explain is added
+    to both errors: otherwise an update without them, or in slightly other units, would look many times worse.
     """
     candidates = pass_gates(given, held)
     survivors = [c for c in candidates if c.reason is None and c.update and c.information]
@@ -41,13 +47,36 @@ def give_verdicts(
     for candidate in candidates:
         if candidate.opening is not None and candidate.reason is not None:
             scores[candidate.index] = GATED
+    observed = list(series[0].holdout.basis.observed)
+    rows, lacked = _with_readings(rows, observed)
+    spared = _explained(rows, observed)
     for candidate in survivors:
         scores[candidate.index] = (
             0
             if candidate.index == index
-            else _improvement(rows, given.base, candidate.update, caps[candidate.index])
+            else _improvement(rows, given.base, candidate.update, caps[candidate.index], lacked, spared)
         )
     return tuple(scores)
+
+
+def _with_readings(rows: Rows, observed: Sequence[int]) -> tuple[Rows, list[int]]:
+    """Return the rows that have the `observed` columns, and those columns that most rows lack."""
+    X, y = rows
+    lacked = [column for column in observed if np.mean(X[:, column] != 0) < _HAS]
+    seen = (X[:, [column for column in observed if column not in lacked]] != 0).all(axis=1)
+    return (X[seen], y[seen]) if seen.mean() >= _HAS / 2 else rows, lacked
+
+
+def _explained(rows: Rows, observed: Sequence[int]) -> float:
+    """Return by how much the `observed` columns lower the noise variance of a fit to the rows."""
+    if not observed:
+        return 0.0
+    X, y = rows
+    noise = []
+    for columns in (np.delete(X, observed, axis=1), X):
+        theta, _, rank, _ = np.linalg.lstsq(columns, y, rcond=None)
+        noise.append(float(np.sum((y - columns @ theta) ** 2)) / max(1, len(y) - int(rank)))
+    return max(0.0, noise[0] - noise[1])
 
 
 def held_out(series: Sequence[PreparedSeries]) -> tuple[Floats, Floats]:
@@ -61,19 +90,36 @@ def mean_square(errors: Floats) -> float:
     return float(np.mean(np.minimum(errors * errors, MOST_OFF * MOST_OFF)))
 
 
-def _improvement(rows: tuple[Floats, Floats], base: GlobalModel, update: object, cap: int) -> int:
+def _improvement(
+    rows: Rows,
+    base: GlobalModel,
+    update: object,
+    cap: int,
+    without: Collection[int] = (),
+    spared: float = 0.0,
+) -> int:
     if not isinstance(update, Update):
         raise InvalidValueError("a candidate that passed the gates has no information")
     X, y = rows
     theta, precision = model_to_theta(base), model_to_precision(base) / max(1, base.contributors)
-    before = mean_square(y - X @ theta)
     own, weight = dequantise(update), cap / ONE
     try:
-        joined = np.linalg.solve(precision + weight * own.precision(), precision @ theta + weight * own.eta())
+        before = mean_square(y - X @ (_solved(precision, precision @ theta, without) if without else theta))
+        joined = _solved(
+            precision + weight * own.precision(), precision @ theta + weight * own.eta(), without
+        )
     except np.linalg.LinAlgError:  # what it claims drowns everything else in rounding
         return -ONE
     with np.errstate(over="ignore", invalid="ignore"):
         after = mean_square(y - X @ joined)
     if not np.isfinite(after) or before <= 0:
         return -ONE
-    return clip_score(round(ONE * max(-2.0, (before - after) / before)))
+    return clip_score(round(ONE * max(-2.0, (before - after) / (before + spared))))
+
+
+def _solved(precision: Floats, eta: Floats, without: Collection[int]) -> Floats:
+    """Return the coefficients, float64 [d], if those of the columns `without` must be 0."""
+    kept = [column for column in range(len(eta)) if column not in without]
+    theta = np.zeros(len(eta))
+    theta[kept] = np.linalg.solve(precision[np.ix_(kept, kept)], eta[kept])
+    return theta

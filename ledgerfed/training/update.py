@@ -17,7 +17,7 @@ from ledgerfed.exchange import (
     noise_about,
     quantise,
 )
-from ledgerfed.exchange.random_effects import age_weights, claimed
+from ledgerfed.exchange.random_effects import LEAST, age_weights, claimed, with_more_noise
 from ledgerfed.models.state_space import restarts
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.protocol.model import GlobalModel
@@ -86,8 +86,13 @@ def make_update(
     (`exchange.random_effects`). A member sends the sum over its series. `drift`: the node's detector fired;
     for `forgets` see `inform`. InvalidValueError: a value does not fit its integers.
     """
+    whole, theta = inform(prepared, local, base, forgets=forgets), model_to_theta(base)
+    sent = claimed(whole, theta)
+    if prepared.train.basis.observed:
+        kept = sent.residual / whole.n  # the share of the information that is left, beside the own noise
+        sent = with_more_noise(sent, theta, LEAST / 2 / kept)
     return quantise(
-        claimed(inform(prepared, local, base, forgets=forgets), model_to_theta(base)),
+        sent,
         schema=prepared.train.basis.basis_id,
         base_model=base.hash(),
         family=family_tag(local.family.name),

@@ -1,0 +1,244 @@
+"""Adds modalities with a source of their own to a member's series, as observed covariates.
+
+Rules:
+- a row of a series stands for the step that begins at its time. Its features are made of what is known when
+  that step ends, as its target is; forecasts use them from the next row on;
+- a table without the column of the series' names applies to all series;
+- a row in which nothing new was recorded has no reading, whatever an encoder repeats there;
+- a table without times holds static attributes, which are not used.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from os.path import isfile
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.exchange.basis import PAST
+from ledgerfed.exchange.observed import Observed, with_readings
+from ledgerfed.modalities.durations import length_text
+from ledgerfed.modalities.encode import encode, settle
+from ledgerfed.modalities.encoder import Cases, Clock, ModalityTable, Work
+from ledgerfed.modalities.file_table import by_unit
+from ledgerfed.modalities.read import Data, read_modality
+from ledgerfed.modalities.source import open_source
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.series import Panel
+from ledgerfed.series.arrays import Booleans, Floats, Times
+from ledgerfed.series.frequency import DAY
+from ledgerfed.tables.dataframe import Columns, of_no_use
+from ledgerfed.tables.panels import KNOWN
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+STATISTICS: Final = ("mean", "last")
+EMBEDDING: Final = 8
+"""Each feature is tested at several lags, so forecasts take fewer than risk models."""
+_EVERY_SERIES: Final = "all series"
+_BEFORE_END: Final = 1e-3
+"""Seconds: a reading at the very end of a step belongs to the next."""
+_USUAL: Final = Columns()
+Chosen = Mapping[str, Mapping[str, Any]]
+"""The settings that a user has chosen, by modality; `encoder` names the encoder."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Added:
+    """Panels with the features of modalities; `notes` say what of these was not used."""
+
+    panels: tuple[Panel, ...]
+    notes: tuple[str, ...]
+
+
+def read_tables(data: Mapping[str, Data], names: Columns = _USUAL) -> dict[str, ModalityTable]:
+    """Return each modality's table. Its series and times are named as in `names`, or `unique_id` and `ds`.
+
+    Raises:
+        NotFoundError: there is no such file.
+        InvalidValueError: one is no table, or has a reserved name.
+    """
+    if not isinstance(data, Mapping):
+        raise InvalidValueError(
+            f'modalities are given by name, as {{"weather": table}}; got {type(data).__name__}'
+        )
+    if taken := sorted({PAST, KNOWN} & data.keys()):
+        raise InvalidValueError(
+            f"{taken[0]!r} names columns of the target's table; call the modality otherwise"
+        )
+    return {name: _read(name, table, names) for name, table in data.items()}
+
+
+def _read(name: str, data: Data, names: Columns) -> ModalityTable:
+    ids = names.series, _USUAL.series
+    source = open_source(name, data, ids, names.time)
+    dates = [column for column, cells in source.frame.items() if cells.dtype.kind == "M"]
+    time = (
+        source.find(names.time) or source.find(_USUAL.time) or (dates[0] if len(dates) == 1 else names.time)
+    )
+    if time != names.time and source.find(time):
+        source = open_source(name, data, ids, time)
+    series, frame, notes = source.find(ids[0]) or source.find(ids[1]), source.frame, source.notes
+    if series is None:
+        series, frame = ids[0], frame.assign(**{ids[0]: _EVERY_SERIES})
+        notes += (f"{source.origin} has no column {ids[0]!r}, so it applies to all series",)
+    table = read_modality(source.origin, frame, id_col=series, time_col=time)
+    said = (note.replace(table.origin, source.origin) for note in table.notes)
+    return replace(
+        table, origin=source.origin, folder=source.folder, notes=(*notes, *said), doubts=source.doubts
+    )
+
+
+def continued(table: ModalityTable, newer: ModalityTable) -> ModalityTable:
+    """Return a table with newer rows, which replace those of the same series and time.
+
+    InvalidValueError: the two differ in their kind of times, or only one names series.
+    """
+    import pandas as pd
+
+    def kind(one: ModalityTable) -> tuple[object, ...]:
+        return one.clock, one.zoned, _EVERY_SERIES in one.units
+
+    if kind(table) != kind(newer):
+        raise InvalidValueError(
+            f"{newer.origin} names series or times otherwise than the earlier rows; write them alike"
+        )
+    keys = [pd.MultiIndex.from_arrays([one.units, one.times]) for one in (table, newer)]
+    older = table[~keys[0].isin(keys[1])]
+    frame = older.frame if older.folder == newer.folder else older.frame.apply(_located, folder=older.folder)
+    return replace(
+        newer,
+        frame=pd.concat([frame, newer.frame], ignore_index=True),
+        units=np.concatenate([older.units, newer.units]),
+        times=np.concatenate([older.times, newer.times]),
+    )
+
+
+def _located(cells: pd.Series, folder: Path) -> pd.Series:
+    """Return a column with absolute paths where its cells name files in a folder."""
+    texts = () if cells.dtype.kind in "biufM" else cells.dropna().unique()
+    files = (cell for cell in texts if any(isfile(folder / f"{cell}{suffix}") for suffix in ("", ".hea")))
+    return cells.replace({cell: str((folder / str(cell)).absolute()) for cell in files})
+
+
+def settle_all(tables: Mapping[str, ModalityTable], chosen: Chosen, step: int) -> tuple[Encoding, ...]:
+    """Return the encoding of each table with times, for forecasts of rows `step` seconds apart.
+
+    Raises:
+        NotFoundError: settings are given for a modality that is not there, or there is no such encoder.
+        InvalidValueError: a setting is unknown or malformed.
+    """
+    for name, settings in chosen.items():
+        if name not in tables:
+            raise NotFoundError(
+                f"no modality {name!r} for these settings; there are {', '.join(tables) or 'none'}"
+            )
+        if not isinstance(settings, Mapping):
+            raise InvalidValueError(
+                f'the settings of {name!r} are such as {{"delay": "1 day"}}, got {settings!r}'
+            )
+    timed = {name: table for name, table in tables.items() if table.clock is not Clock.NONE}
+    return tuple(_settled(name, table, chosen.get(name, {}), step) for name, table in timed.items())
+
+
+def _settled(name: str, table: ModalityTable, chosen: Mapping[str, Any], step: int) -> Encoding:
+    if table.clock is not Clock.DATES:
+        raise InvalidValueError(
+            f"the times of {table.origin} are numbers; give dates, such as 2026-01-31 14:00"
+        )
+    window = length_text(step, Clock.DATES)
+    suited: dict[str, dict[str, Any]] = {
+        "window": {"statistics": STATISTICS, "window": window},
+        "image": {"width": EMBEDDING},
+    }
+    found = settle(name, table, chosen)
+    return settle(name, table, {**suited[found.encoder], **chosen}) if found.encoder in suited else found
+
+
+def static_notes(tables: Mapping[str, ModalityTable], time: str) -> list[str]:
+    """Return a note on each table without times."""
+    return [of_no_use(f"{t.origin}, which has no {time!r}") for t in tables.values() if t.clock is Clock.NONE]
+
+
+def unhelpful(encodings: Sequence[Encoding], observed: Sequence[Observed]) -> list[str]:
+    """Return a note on each modality of which no feature is among the `observed` covariates."""
+    idle = [e.name for e in encodings if all(covariate.modality != e.name for covariate in observed)]
+    return [f"not used: the modality {name!r}. None of its features improves the forecasts" for name in idle]
+
+
+def with_modalities(
+    panels: Sequence[Panel],
+    encodings: Sequence[Encoding],
+    tables: Mapping[str, ModalityTable],
+    work: Work,
+    zone: str | None = None,
+) -> Added:
+    """Return the panels with the features of those `encodings` that have a table.
+
+    `zone` is the time zone that the series' times were given in.
+    Raises:
+        InvalidValueError: a table's names or times do not go with those of the series, or it cannot be used.
+        ConfigurationError: this machine has other weights than an encoding pins.
+    """
+    notes: list[str] = []
+    for encoding in encodings:
+        if encoding.name in tables:
+            names, values, said = _features(panels, encoding, tables[encoding.name], work, zone)
+            panels = [
+                with_readings(panel, encoding.name, names, own)
+                for panel, own in zip(panels, values, strict=True)
+            ]
+            notes += said
+    return Added(tuple(panels), tuple(notes))
+
+
+def _features(
+    panels: Sequence[Panel], encoding: Encoding, table: ModalityTable, work: Work, zone: str | None
+) -> tuple[list[str], list[Floats], list[str]]:
+    """Return the names of a modality's features, their values [T, features] for each panel, and notes."""
+    step = panels[0].period
+    ends = [_ends(panel.times, step, zone) for panel in panels]
+    if set(table.units) == {_EVERY_SERIES}:
+        times, places = np.unique(np.concatenate(ends), return_inverse=True)
+        units = np.full(len(times), _EVERY_SERIES, dtype=object)
+    else:
+        times = np.concatenate(ends)
+        places = np.arange(len(times))
+        units = np.repeat(np.array([panel.name for panel in panels], dtype=object), [len(p) for p in panels])
+    # Of hours in a file it is not known any more whether they had a zone; days have none.
+    cases = Cases(units, times, Clock.DATES, True if zone else False if step >= DAY else None)
+    found = encode(encoding, table, cases, work)
+    values = np.where(_repeats(table, cases, found.values)[:, None], np.nan, found.values)[places]
+    notes = [*found.notes]
+    if table.zoned and cases.zoned is None:
+        notes.append(f"{table.origin} has a time zone; times of the series without one are taken for UTC")
+    split = np.split(values, np.cumsum([len(panel) for panel in panels])[:-1])
+    return [feature.name for feature in found.features], split, notes
+
+
+def _ends(times: Times, step: int, zone: str | None) -> Floats:
+    """Return the last instant of each row's step, in seconds; days of a time zone end at its midnight."""
+    import pandas as pd
+
+    ends = times.astype(np.int64) + step
+    if zone and not (ends % DAY).any():
+        local = pd.DatetimeIndex(ends.astype("datetime64[s]"))
+        instants = local.tz_localize(zone, ambiguous=np.ones(len(ends), bool), nonexistent="shift_forward")
+        ends = instants.tz_convert(None).to_numpy("datetime64[s]").astype(np.int64)
+    return np.asarray(ends - _BEFORE_END)
+
+
+def _repeats(table: ModalityTable, cases: Cases, values: Floats) -> Booleans:
+    """Return which cases have the features of their unit's case before, and no new row of the table."""
+    seen = np.zeros(len(cases), np.int64)
+    rows = by_unit(table.units)
+    for unit, asking in by_unit(cases.units).items():
+        if unit in rows:
+            seen[asking] = np.searchsorted(np.sort(table.times[rows[unit]]), cases.times[asking], "right")
+    same = ((values[1:] == values[:-1]) | np.isnan(values[1:])).all(axis=1)
+    return np.append(False, same & (seen[1:] == seen[:-1]) & (cases.units[1:] == cases.units[:-1]))
