@@ -19,6 +19,9 @@ if TYPE_CHECKING:
     from ledgerfed.tables.simulation_files import Found
 
 _PRETRAINED = ", and without the pretrained one, which makes half of the forecasts above"
+_Ignored = Annotated[
+    list[str] | None, typer.Option(metavar="COLUMN", help="A column that forecasts must not use; repeatable.")
+]
 
 
 def simulate(
@@ -54,6 +57,7 @@ def simulate(
     cases: Annotated[
         Path | None, typer.Option(help="Risk: a table of ids and times for which risks are wanted.")
     ] = None,
+    ignore: _Ignored = None,
 ) -> None:
     """Simulate federated learning on your own tables.
 
@@ -72,15 +76,19 @@ def simulate(
     if require_task(task) == RISK:
         from ledgerfed.cli.simulate_risk import Asked, simulate_risk
 
-        _require_absent("forecast", hostile=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual)
+        _require_absent(
+            "forecast", hostile=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual, ignore=ignore
+        )
         asked = Asked(files or (), places, member_col, target, time, series, horizon, cases, level or ())
         simulate_risk(asked, output, as_json=as_json)
         return
-    _require_absent(RISK, modality=places, member_col=member_col, cases=cases)
+    _require_absent(RISK, member_col=member_col, cases=cases)
     settings = {
         "hostile": dict(map(_attack, hostile or ())),
         "rounds": rounds or 2,
         "keep_unusual": keep_unusual,
+        "modalities": places,
+        "ignore": ignore or (),
     }
     _forecast(
         files, (target, time, series), _steps(horizon), level, output, picture, settings, as_json=as_json
@@ -117,7 +125,7 @@ def _forecast(
     from ledgerfed.forecasting.frame import for_people, forecast_columns
     from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
 
-    _require_spared(files, output, picture)
+    _require_spared(files, output, picture, settings["modalities"])
     if output is not None:
         checked_ending(output)
     found, own, federation = _trained(files, names, horizon, **settings)
@@ -153,6 +161,8 @@ def compare(
     picture: options.Picture = None,
     keep_unusual: options.KeepUnusual = False,
     as_json: options.AsJson = False,
+    modality: options.Modalities = None,
+    ignore: _Ignored = None,
 ) -> None:
     """Compare federated forecasts with baselines.
 
@@ -164,13 +174,16 @@ def compare(
 
     Example: ledgerfed compare north.csv south.csv east.csv west.csv --horizon 7 --plot worth.png
     """
+    from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.simulation.baselines import own_models
     from ledgerfed.simulation.comparison import details, verdict, verdict_alone
     from ledgerfed.simulation.plots import draw_worth
 
-    _require_spared(files, None, picture)
+    places = named_places(modality)
+    _require_spared(files, None, picture, places)
     own_models()  # before minutes of work, say what is not installed
-    read, own, federation = _trained(files, (target, time, series), horizon, keep_unusual=keep_unusual)
+    settings = {"keep_unusual": keep_unusual, "modalities": places, "ignore": ignore or ()}
+    read, own, federation = _trained(files, (target, time, series), horizon, **settings)
     found = federation.worth()
     rows = federation.worth_rows(found)
     together = federation.trained_together
@@ -197,15 +210,19 @@ def compare(
     emit({"notes": notes, "errors": rows, "verdict": said[0]}, as_json=as_json, lines=lines)
 
 
-def _require_spared(files: Sequence[Path] | None, output: Path | None, picture: Path | None) -> None:
+def _require_spared(
+    files: Sequence[Path] | None, output: Path | None, picture: Path | None, modalities: Mapping[str, str]
+) -> None:
     """Raise ConfigurationError if an output is one of the tables, a model's file, or the other output."""
     from ledgerfed.forecasting.plugins import model_files
+    from ledgerfed.tables.read import files_of
 
     if picture is not None:
         from ledgerfed.simulation.plots import saved_as
 
         picture = saved_as(picture)
-    require_spared([*(files or ()), *model_files()], [output, picture])
+    others = [file for place in modalities.values() for file in files_of(place)]
+    require_spared([*(files or ()), *others, *model_files()], [output, picture])
 
 
 def _trained(
