@@ -1,8 +1,8 @@
 """Decides from the certified rounds alone whether a risk federation needs another one; all nodes agree.
 
 Rules:
-- a round is due while the last fit has not converged, after the rules have changed, and while an admitted
-  member's influence is growing, since the next round gives it more weight;
+- a round is due while the last fit has not converged, after the rules have changed or a member in the model
+  has left, and while an admitted member's influence is growing, since the next round gives it more weight;
 - a round is also due once a member that is missing from the last model offers an update;
 - none is due after MOST_ROUNDS certified rounds in a row without more cases.
 """
@@ -13,6 +13,7 @@ from dataclasses import dataclass
 
 from ledgerfed.consensus.reputation import influence
 from ledgerfed.node.archive import Archive
+from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.reputation import NEWCOMER
@@ -41,8 +42,10 @@ def standing(archive: Archive, config: FederationConfig, view: FederationState) 
     last, cases = recent[-1], [manifest.fit.cases if manifest.fit else 0 for manifest in recent]
     converged = last.fit is not None and last.fit.converged
     has_new_rules = view.certified[-1].config_hash != config.hash()
+    has_left = any(verdict.weight and view.members[verdict.index] == VACANT for verdict in last.verdicts)
+    grew = len(recent) > 1 and _influence_grew(recent[-2], last)
     return Standing(
-        not converged or has_new_rules or (len(recent) > 1 and _influence_grew(recent[-2], last)),
+        not converged or has_new_rules or has_left or grew,
         len(recent) == MOST_ROUNDS and max(cases) == cases[0],
         frozenset(verdict.index for verdict in last.verdicts if verdict.reason is not Reason.ABSENT),
     )

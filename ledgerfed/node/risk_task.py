@@ -95,7 +95,7 @@ class NodeRisk:
         self._cohort = read()
         self._behind = CasesBehind(node)
         self._offered: _Offer | None = None
-        self._stood: tuple[bytes, Standing] | None = None
+        self._stood: tuple[object, Standing] | None = None
         self._first_seen: int | None = None
         self._trouble = ""
 
@@ -196,8 +196,9 @@ class NodeRisk:
     def _standing(self) -> Standing | None:
         """Return where the fit stands; None while the manifests have not arrived."""
         view = self._chain.view
-        if self._stood is None or self._stood[0] != view.opened_at:
+        now = view.opened_at, view.epoch.transcript, self._chain.obstacle
+        if self._stood is None or self._stood[0] != now:
             if not all(self._node.fetcher.has(done.manifest) for done in view.certified[-MOST_ROUNDS:]):
                 return None
-            self._stood = view.opened_at, standing(self._node.archive, self._chain.config, view)
+            self._stood = now, standing(self._node.archive, self._chain.config, view)
         return self._stood[1]

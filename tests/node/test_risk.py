@@ -12,6 +12,7 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.node import risk_rounds
 from ledgerfed.node.risk_task import NodeRisk
+from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.cohort import read_cohort
@@ -117,7 +118,7 @@ def test_a_member_that_reaches_the_limit_gets_a_round_by_itself(sites, cases) ->
 
 
 @pytest.mark.slow
-def test_rounds_go_on_until_a_late_joiner_has_its_full_weight(sites) -> None:
+def test_rounds_go_on_until_a_late_joiner_has_its_full_weight_and_again_when_it_has_left(sites) -> None:
     sites.start()
     rest(sites)
     sites.announce(sites.config, {4: JOINER.address})
@@ -127,6 +128,9 @@ def test_rounds_go_on_until_a_late_joiner_has_its_full_weight(sites) -> None:
     assert last.fit.converged
     assert last.fit.cases == 600
     assert last.verdicts[4].weight > 0.9 * ONE
+    sites.stop(4)
+    sites.announce(sites.config, {4: VACANT})
+    assert rest(sites)[-1].fit.cases == 480
 
 
 def test_a_fit_that_does_not_converge_in_time_is_left_and_members_are_told(sites, monkeypatch) -> None:
