@@ -1,8 +1,7 @@
-"""`ledgerfed demo`: a federation from deployment to a verified audit bundle."""
+"""`ledgerfed demo`: a forecast and a risk federation, each from deployment to a verified audit bundle."""
 
 from __future__ import annotations
 
-import shutil
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
@@ -13,9 +12,11 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options
+from ledgerfed.cli.demo_text import program, proof, refusals
+from ledgerfed.cli.demo_workspace import OWN, PICTURE, RISK, claim
 from ledgerfed.cli.output import aligned, emit
 from ledgerfed.errors import ConfigurationError, VerificationError
-from ledgerfed.runtime.directory import EARLIER, SEED_FILE, founded
+from ledgerfed.runtime.directory import SEED_FILE, founded
 from ledgerfed.runtime.progress import round_in_words
 from ledgerfed.simulation.progress import progress_bar
 
@@ -27,14 +28,10 @@ if TYPE_CHECKING:
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.simulation.federation import Member, SimulatedFederation
 
-PICTURE = "forecasts.png"
-OWN = {
-    *("blobs", "bundles", "chain.url", "cursor.key", "devnet", "founded.json", "locks", "nodes"),
-    *(PICTURE, SEED_FILE),
-    *(EARLIER, "names.json"),  # of earlier versions
-}
-"""What a demonstration leaves in its workspace, besides the files of the database."""
-_OWN_BEGINNINGS = ("ledgerfed.sqlite", ".founded.json", "founded-", "member.lock")
+__all__ = ["OWN", "PICTURE", "SEED_FILE", "STEPS", "demo"]
+
+TASKS = ("forecast", "risk")
+ROUNDS, SCENARIO = 3, "transit"
 STEPS = ("commit", "open", "score", "reveal", "certify")
 """What every node does in a round."""
 
@@ -44,29 +41,72 @@ def demo(
         Path, typer.Option("--dir", help="Where the demonstration leaves its files.", file_okay=False)
     ] = options.DEMO,
     seed: Annotated[
-        int, typer.Option(min=0, max=(1 << 64) - 1, help="Decides keys, attackers and noise.")
+        int, typer.Option(min=0, max=(1 << 64) - 1, help="Decides keys, attackers, noise and clinics.")
     ] = 0,
-    rounds: Annotated[int, typer.Option(min=1, max=1000, help="How many rounds to run.")] = 3,
-    rpc: Annotated[
-        str | None, typer.Option(help="A development chain by URL instead of the embedded one.")
+    rounds: Annotated[
+        int | None,
+        typer.Option(min=1, max=1000, help=f"Forecasts: how many rounds to run; default: {ROUNDS}."),
     ] = None,
-    scenario: Annotated[str, typer.Option(help="transit, health or industry.")] = "transit",
+    rpc: Annotated[
+        str | None, typer.Option(help="Forecasts: a development chain by URL instead of the embedded one.")
+    ] = None,
+    scenario: Annotated[
+        str | None, typer.Option(help=f"Forecasts: transit, health or industry; default: {SCENARIO}.")
+    ] = None,
     fresh: Annotated[bool, typer.Option("--fresh", help="Start over in an existing workspace.")] = False,
     details: Annotated[
         bool, typer.Option("--details", help="Also show rounds, gas, errors and each step of the audit.")
     ] = False,
     as_json: options.AsJson = False,
+    task: Annotated[
+        str | None,
+        typer.Option(help="forecast or risk; default: both, or forecast if one of its options is given."),
+    ] = None,
 ) -> None:
-    """Run eight nodes, two Byzantine, and audit them.
+    """Run and audit two federations with Byzantine nodes.
+
+    Eight railway stations forecast their riders, and eight clinics predict their patients' risks.
 
     Example: ledgerfed demo --seed 7 --dir /tmp/federation
     """
     from ledgerfed.evaluation.demo import find_scenario
 
-    chosen = find_scenario(scenario)
-    _claim(directory, f"{seed} {chosen.name}", fresh=fresh)
+    tasks = _tasks(task, {"--rounds": rounds, "--rpc": rpc, "--scenario": scenario})
+    chosen = find_scenario(SCENARIO if scenario is None else scenario)
+    claim(directory, f"{seed} {chosen.name}", fresh=fresh)
     if sys.stderr.isatty():
         sys.stderr.write("starting the chain and the nodes\n")
+    document: dict[str, Any] = {}
+    lines: list[str] = []
+    if "forecast" in tasks:
+        document, lines = _forecast_part(directory, seed, rounds or ROUNDS, rpc, chosen, details=details)
+    if "risk" in tasks:
+        from ledgerfed.cli.demo_risk import risk_part
+
+        document["risk"], more = risk_part(directory / RISK, seed, details=details)
+        lines += more
+    document["verified"] = all(part.get("verified", True) for part in (document, document.get("risk", {})))
+    emit(document, as_json=as_json, lines=lines)
+    if not document["verified"]:
+        raise typer.Exit(VerificationError.exit_code)
+
+
+def _tasks(task: str | None, of_forecasts: Mapping[str, object]) -> tuple[str, ...]:
+    """Return the tasks to show; `of_forecasts` are the options that only the forecast federation has."""
+    given = [name for name, value in of_forecasts.items() if value is not None]
+    if task is None:
+        return ("forecast",) if given else TASKS
+    if task not in TASKS:
+        raise ConfigurationError(f"--task is {' or '.join(TASKS)}, got {task!r}")
+    if task == "risk" and given:
+        raise ConfigurationError(f"{given[0]} is for the forecast federation; leave it or --task risk out")
+    return (task,)
+
+
+def _forecast_part(
+    directory: Path, seed: int, rounds: int, rpc: str | None, chosen: DemoScenario, *, details: bool
+) -> tuple[dict[str, Any], list[str]]:
+    """Run the forecast federation in `directory`, and return what came of it as JSON keys and as lines."""
     from ledgerfed.audit.bundle import write_bundle
     from ledgerfed.audit.trust import TrustInputs
     from ledgerfed.audit.verify import verify_bundle
@@ -117,36 +157,7 @@ def demo(
         "verified": report.passed,
     }
     shown = _details(document, errors, report, chosen) if details or not report.passed else iter(())
-    lines = (*shown, *_lines(document, errors, forecasts, report, directory, chosen))
-    emit(document, as_json=as_json, lines=lines)
-    if not report.passed:
-        raise typer.Exit(VerificationError.exit_code)
-
-
-def _claim(directory: Path, seed: str, *, fresh: bool) -> None:
-    """Make the workspace, or make sure that it belongs to a demonstration with this seed and scenario."""
-    from ledgerfed.store.directory_version import MARKER, require_known
-
-    require_known(directory)
-    mark = directory / SEED_FILE
-    if directory.exists() and not mark.exists() and any(directory.iterdir()):
-        raise ConfigurationError(f"{directory} holds something else; choose another directory with --dir")
-    if fresh and mark.exists():
-        others = {entry.name for entry in directory.iterdir()} - OWN - {MARKER}
-        if foreign := [n for n in sorted(others) if not n.startswith(_OWN_BEGINNINGS)]:
-            raise ConfigurationError(
-                f"{directory} holds something else too: {foreign[0]}; move it away, or choose another --dir"
-            )
-        shutil.rmtree(directory)
-    directory.mkdir(parents=True, exist_ok=True)
-    if not mark.exists():
-        mark.write_text(f"{seed}\n", "ascii")
-    found = mark.read_bytes().decode("ascii", "backslashreplace").strip()
-    if found != seed:
-        raise ConfigurationError(
-            f"{directory} holds the demonstration with seed {found or 'unknown'}, not {seed}; "
-            "give those, another --dir, or --fresh to start over"
-        )
+    return document, [*shown, *_lines(document, errors, forecasts, report, directory, chosen)]
 
 
 @contextmanager
@@ -239,34 +250,17 @@ def _lines(
     yield ""
     hostile = [member.panel.name for member in errors if member.attack]
     yield f"{' and '.join(hostile)} attacked on purpose, to show what happens:"
-    yield from _refused(report, [member.panel.name for member in errors])
+    yield from refusals(report, [member.panel.name for member in errors])
     yield ""
     yield f"what comes next: {scenario.basis.measured}, and a band for 80 % of cases"
     yield from aligned(_next(forecasts))
     yield f"and the {len(forecasts[0].times)} rows after the last one, as a picture: {document['picture']}"
     yield ""
-    rounds = len(document["rounds"])
-    proof = (
-        "replayed offline, with the same models bit for bit" if report.passed else "NOT VERIFIED, see above"
-    )
-    yield f"{rounds} rounds on a real chain, {proof}"
-    program = "ledgerfed" if shutil.which("ledgerfed") else sys.argv[0]
-    yield f"  check it yourself    {program} audit verify {document['bundle']}"
-    yield f"  ask for anything     {program} serve --dir {directory}"
-    yield f"  every figure         {program} demo --dir {directory} --details"
-    yield f"  your own table       {program} simulate your-table.csv"
-
-
-def _refused(report: AuditReport, names: Sequence[str]) -> Iterator[str]:
-    """Say who was refused, in which rounds and why, in a sentence for each reason."""
-    from ledgerfed.protocol.manifest import Reason
-
-    rounds: dict[tuple[int, Reason], list[str]] = {}
-    for entry in report.rounds:
-        for index, reason in entry.rejected:
-            rounds.setdefault((index, Reason(reason)), []).append(str(entry.number))
-    for (index, reason), numbers in sorted(rounds.items()):
-        yield f"{names[index]} was refused in round {', '.join(numbers)}: it {reason.words}"
+    yield proof(report)
+    yield f"  check it yourself    {program()} audit verify {document['bundle']}"
+    yield f"  ask for anything     {program()} serve --dir {directory}"
+    yield f"  every figure         {program()} demo --dir {directory} --details"
+    yield f"  your own table       {program()} simulate your-table.csv"
 
 
 def _next(forecasts: Sequence[Forecast]) -> dict[str, list[Any]]:

@@ -1,0 +1,65 @@
+"""The directory of `ledgerfed demo`: whose it is, and that starting over deletes nobody else's files."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.runtime.directory import EARLIER, SEED_FILE
+
+PICTURE: Final = "forecasts.png"
+RISK: Final = "risk"
+"""The workspace of the risk federation, inside that of the forecasts."""
+RISK_REPORT: Final = "risk-report.html"
+OWN: Final = {
+    *("blobs", "bundles", "chain.url", "cursor.key", "devnet", "founded.json", "locks", "nodes"),
+    *(PICTURE, RISK, RISK_REPORT, SEED_FILE),
+    *(EARLIER, "names.json"),  # of earlier versions
+}
+"""What a demonstration leaves in its workspace, besides the files of the database."""
+_OWN_BEGINNINGS: Final = ("ledgerfed.sqlite", ".founded.json", "founded-", "member.lock")
+
+
+def claim(directory: Path, seed: str, *, fresh: bool) -> None:
+    """Make the workspace, or make sure that it belongs to a demonstration with this seed and scenario."""
+    from ledgerfed.store.directory_version import require_known
+
+    require_known(directory)
+    mark = directory / SEED_FILE
+    if directory.exists() and not mark.exists() and any(directory.iterdir()):
+        raise ConfigurationError(f"{directory} holds something else; choose another directory with --dir")
+    if fresh and mark.exists():
+        discard(directory)
+    directory.mkdir(parents=True, exist_ok=True)
+    if not mark.exists():
+        mark.write_text(f"{seed}\n", "ascii")
+    found = mark.read_bytes().decode("ascii", "backslashreplace").strip()
+    if found != seed:
+        raise ConfigurationError(
+            f"{directory} holds the demonstration with seed {found or 'unknown'}, not {seed}; "
+            "give those, another --dir, or --fresh to start over"
+        )
+
+
+def discard(workspace: Path) -> None:
+    """Delete a workspace; ConfigurationError: it holds something that no demonstration left there."""
+    if foreign := _foreign(workspace):
+        raise ConfigurationError(
+            f"{foreign[0].parent} holds something else too: {foreign[0].name}; move it away, or choose "
+            "another --dir"
+        )
+    if workspace.exists():
+        shutil.rmtree(workspace)
+
+
+def _foreign(workspace: Path) -> list[Path]:
+    from ledgerfed.store.directory_version import MARKER
+
+    if not workspace.is_dir():
+        return [workspace] if workspace.exists() else []
+    others = (entry for entry in sorted(workspace.iterdir()) if entry.name not in {*OWN, MARKER})
+    return [entry for entry in others if not entry.name.startswith(_OWN_BEGINNINGS)] + _foreign(
+        workspace / RISK
+    )
