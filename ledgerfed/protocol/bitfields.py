@@ -5,7 +5,9 @@ Every value has exactly one encoding: padding is zero, a small float is in its s
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import struct
+from collections.abc import Iterable, Sequence
+from functools import lru_cache
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.fixedpoint import round_significant
@@ -13,6 +15,8 @@ from ledgerfed.protocol.hashing import require_range
 
 SIGNIFICANT_BITS = 24
 """How many binary digits a small float has."""
+LANE = 32
+"""Long runs of fields move all at once, each in so many bits of one large integer."""
 
 
 def pack(fields: Iterable[tuple[int, int]]) -> bytes:
@@ -20,6 +24,35 @@ def pack(fields: Iterable[tuple[int, int]]) -> bytes:
     text = "".join(format(value & ((1 << width) - 1), f"0{width}b") for value, width in fields)
     size = (len(text) + 7) // 8
     return int(text.ljust(8 * size, "0"), 2).to_bytes(size, "big") if size else b""
+
+
+def joined(values: Sequence[int], width: int) -> tuple[int, int]:
+    """Return a run of values that fit `width` bits, fewer than LANE, as one field for `pack`."""
+    ones, masks = _lanes(len(values), width)
+    number = int.from_bytes(struct.pack(f">{len(values)}i", *values)) & ones * ((1 << width) - 1)
+    for level, low in enumerate(masks):
+        number = number & low | (number & ~low) >> (LANE - width << level)
+    return number, len(values) * width
+
+
+def _split(number: int, count: int, width: int) -> list[int]:
+    """Return the signed values that `joined` made this number of."""
+    ones, masks = _lanes(count, width)
+    for level, low in reversed([*enumerate(masks)]):
+        number = number & low | (number & ~low) << (LANE - width << level)
+    number |= (number >> width - 1 & ones) * ((1 << LANE) - (1 << width))
+    return list(struct.unpack(f">{count}i", number.to_bytes(count * LANE // 8)))
+
+
+@lru_cache(maxsize=8)
+def _lanes(count: int, width: int) -> tuple[int, tuple[int, ...]]:
+    """Return a 1 in each lane, and for each level the bits of the lower of two neighbouring groups."""
+
+    def repeated(pattern: int, lanes: int) -> int:
+        return int.from_bytes(pattern.to_bytes(lanes * LANE // 8) * -(-count // lanes))
+
+    levels = range((count - 1).bit_length())
+    return repeated(1, 1), tuple(repeated((1 << (width << level)) - 1, 2 << level) for level in levels)
 
 
 class Fields:
@@ -37,6 +70,8 @@ class Fields:
 
     def signed(self, count: int, width: int) -> list[int]:
         """Return the next `count` fields of `width` bits, in two's complement."""
+        if count and width < LANE:
+            return _split(self.unsigned(1, count * width)[0], count, width)
         half = 1 << width - 1
         return [(value ^ half) - half for value in self.unsigned(count, width)]
 

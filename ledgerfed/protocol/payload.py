@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.bitfields import (
     Fields,
+    joined,
     pack,
     pack_float,
     require_small_float,
@@ -132,9 +133,7 @@ def encode_update(update: Update) -> bytes:
         pack_float(update.residual),
     )
     body = [(e - EXPONENT_MIN, _EXPONENT_BITS) for e in update.exponents]
-    body += [(m, update.bits) for m in update.upper]
-    body += [(m, Z_BITS) for m in update.z]
-    return header + pack(body)
+    return header + pack([*body, joined(update.upper, update.bits), joined(update.z, Z_BITS)])
 
 
 def decode_update(payload: bytes, opening: Opening) -> Update:

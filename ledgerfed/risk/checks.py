@@ -96,7 +96,7 @@ def leaks(outcomes: Outcomes, encoded: Mapping[str, Encoded], origins: Mapping[s
                 named.add(feature.variable)
                 yield (
                     f"{origins[name]}: {feature.name!r} alone gives the outcome away (AUROC {area:.3f}); if "
-                    f"{feature.variable!r} is not known at the time of prediction, remove it or correct its ds"
+                    f"{feature.variable!r} is not known at prediction time, remove it or correct its ds"
                 )
 
 

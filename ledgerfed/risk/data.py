@@ -52,7 +52,7 @@ def labelled(
 
 
 def encode_all(encodings: Sequence[Encoding], tables: Tables, cases: Cases, work: Work) -> dict[str, Encoded]:
-    """Return the features of each modality that there is a table of; InvalidValueError: one has no encoder."""
+    """Return the features of each modality that has a table; InvalidValueError: one has no encoder."""
     require_known(tables, [encoding.name for encoding in encodings])
     return {e.name: encode(e, tables[e.name], cases, work) for e in encodings if e.name in tables}
 

@@ -96,7 +96,8 @@ def basis_of(found: Survey, sources: Sequence[Flags]) -> tuple[RiskBasis, tuple[
     taken = _within_width(offers)
     if left := len(offers) - len(taken):
         notes.append(
-            f"{left} further statistics are left out to stay within {MOST_COLUMNS} columns; choose `variables` or `statistics` to have others"
+            f"{left} further statistics are left out to stay within {MOST_COLUMNS} columns; choose "
+            "`variables` or `statistics` to have others"
         )
     groups = [*dict.fromkeys(offer.group for offer in taken)]
     if len(groups) > MAX_GROUPS:

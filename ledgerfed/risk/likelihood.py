@@ -21,7 +21,7 @@ INTERCEPT_RIDGE: Final = 1 / 16
 
 @dataclass(frozen=True, slots=True, eq=False)
 class RiskRows:
-    """Features `X` [n, p], and for each case and interval [n, K] its `events` and the share of it `at_risk`."""
+    """Features `X` [n, p], and by case and interval [n, K] the `events` and the share of it `at_risk`."""
 
     X: Floats
     events: Floats

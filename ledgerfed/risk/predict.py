@@ -163,6 +163,7 @@ def doubts(basis: RiskBasis, tables: Tables, encoded: Mapping[str, Encoded]) -> 
     notes = [*notes_of(encoded), *in_other_units(basis, encoded, origins).values()]
     if empty := int(np.sum(~np.any([modality.present for modality in encoded.values()], 0))):
         notes.append(
-            f"{empty} cases have no data in any modality by their time, and get the usual risk; check their ids and ds"
+            f"{empty} cases have no data in any modality by their time, and get the usual risk; check their "
+            "ids and ds"
         )
     return tuple(notes)

@@ -1,14 +1,15 @@
 """A validator's scores of Newton steps: the share of its weight that each should keep.
 
 Every step is held against the other members' steps, which stand for their held-out rows. So a score
-discloses nothing about the validator's own, and honest validators agree. In this order:
+discloses nothing about the validator's own, and honest validators agree. Rules:
 1. a step that claims far more information or a far larger gradient than the median one is scaled down;
-2. a step **contradicts** the others, and scores -1, if their model has a calibration slope below zero on it,
-   and further from 1 than chance and the members' usual disagreement explain: flipped labels do that;
-3. steps that together pull the model in one direction, further than independent ones would, lose weight until
-   they do not (the spectral filter of Diakonikolas et al., ICML 2017).
+2. steps that together pull the model in one direction, further than independent ones would, lose weight until
+   they do not (the spectral filter of Diakonikolas et al., ICML 2017, at the edge of Marchenko and Pastur);
+3. a step **contradicts** the others, and scores -1, if their model has a calibration slope below zero on it,
+   further from the median than chance and the members' usual disagreement explain: flipped labels do that;
+4. among MANY members, a calibration slope or intercept that is only unusual costs weight.
 
-Without a ridge only the second applies, so that honest members get the pooled maximum likelihood estimate.
+Without a ridge only the third has an effect, so that honest members get the pooled maximum likelihood.
 """
 
 from __future__ import annotations
@@ -29,13 +30,16 @@ from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.risk.shared_model import Step, along, in_floats, penalty_matrix
 from ledgerfed.series.arrays import Floats
 
-INFORMATION: float = 3.0
-GRADIENT: float = 8.0
+INFORMATION: Final = 3.0
+GRADIENT: Final = 6.0
 """The largest Frobenius norm of the information, and norm of the gradient, in units of their medians."""
-SIGMAS: float = 3.5
-SPECTRAL: float = 1.5
-"""By how much the largest eigenvalue may exceed the edge of the Marchenko-Pastur law for independent steps."""
 REFITS: Final = 4
+REFUSED: Final = 4.0
+UNUSUAL: Final = 2.0
+"""From how many spreads beside the median a calibration is refused, and loses weight."""
+MANY: Final = 8
+"""With fewer members, a median and a spread say too little about what is unusual."""
+MAD: Final = 1.48
 
 
 @lru_cache(maxsize=2)
@@ -68,44 +72,64 @@ def shares(
 ) -> Floats:
     """Return for each step the share of its `prior` weight [m] that it keeps, or -1 if it contradicts."""
     H, moments = np.array([s.information for s in steps]), np.array([s.moment for s in steps])
-    claimed, pull = np.linalg.norm(H, axis=(1, 2)), np.linalg.norm(moments - H @ base, axis=1)
+    claimed, pull = np.array([np.linalg.norm(h) for h in H]), np.linalg.norm(moments - H @ base, axis=1)
     clipped = np.minimum(_within(claimed, prior, INFORMATION), _within(pull, prior, GRADIENT))
-    refused = _contradicting(H, moments, prior * clipped, penalty, basis.intervals, design_effect)
-    kept = np.ones(len(steps))
-    if basis.is_penalised:
-        kept = clipped * _filtered(H, moments, np.where(refused, 0, prior * clipped), penalty)
+    filtered = clipped * _filtered(H, moments, prior * clipped, penalty)
+    refused, agreed = _calibrated(steps, prior * filtered, penalty, basis.intervals, design_effect)
+    if not basis.is_penalised:
+        return np.where(refused, -1.0, 1.0)
+    kept = np.where(refused, 0, clipped * agreed)
+    kept = filtered if np.array_equal(kept, clipped) else kept * _filtered(H, moments, prior * kept, penalty)
     return np.where(refused, -1, kept)
 
 
 def _within(sizes: Floats, prior: Floats, factor: float) -> Floats:
     """Return the shares [m] that bring weighted sizes within a multiple of their median."""
-    weighted = np.maximum(prior * sizes, 1e-300)
-    return np.minimum(1, factor * np.median(weighted[prior > 0]) / weighted)
+    weighted = np.maximum(prior * sizes, 1e-100)
+    return np.asarray(np.minimum(1, factor * np.median(weighted[prior > 0]) / weighted))
 
 
-def _contradicting(
-    H: Floats, moments: Floats, weights: Floats, penalty: Floats, intervals: int, design_effect: float
-) -> Flags:
-    """Return which steps contradict the others: the worst first, and fewer than half of those with weight."""
-    refused = np.zeros(len(H), np.bool_)
+def _calibrated(
+    steps: Sequence[Step], weights: Floats, penalty: Floats, intervals: int, design_effect: float
+) -> tuple[Flags, Floats]:
+    """Return which steps contradict the others, and the shares [m] that their calibration allows.
+
+    The worst is refused first, and then the others are judged again; more than half always remain.
+    """
+    refused, voters = np.zeros(len(steps), np.bool_), weights > 0
     while True:
         used = np.where(refused, 0, weights)
-        precision, moment = np.tensordot(used, H, 1) + penalty, used @ moments
-        others = (
-            np.linalg.solve(precision - w * h, moment - w * m)
-            for w, h, m in zip(used, H, moments, strict=True)
-        )
-        found = (along(Step(h, m), theta, intervals) for h, m, theta in zip(H, moments, others, strict=True))
-        slope, certainty = np.array([*found]).T
-        off = (1 - slope) * np.sqrt(certainty)
-        usual = max(
-            np.sqrt(design_effect), 1.48 * float(np.quantile(np.abs(off[used > 0]), 0.5, method="lower"))
-        )
-        suspects = np.where(~refused & (slope < 0) & (off > SIGMAS * usual), off, 0)
+        slope, slope_weight, level, level_weight = _calibrations(steps, used, penalty, intervals).T
+        below = -_beside_median(slope, slope_weight, used > 0, design_effect)
+        suspects = np.where(~refused & (slope < 0) & (below > REFUSED), below, 0)
         worst = int(suspects.argmax())
-        if not suspects[worst] or (weights[worst] and 2 * ((used > 0).sum() - 1) <= (weights > 0).sum()):
-            return refused
+        if not suspects[worst] or 2 * ((used > 0).sum() - voters[worst]) <= voters.sum():
+            break
         refused[worst] = True
+    if (used > 0).sum() < MANY:
+        return refused, np.ones(len(steps))
+    off = np.maximum(np.abs(below), np.abs(_beside_median(level, level_weight, used > 0, design_effect)))
+    return refused, (UNUSUAL / np.maximum(off, UNUSUAL)) ** 3
+
+
+def _calibrations(steps: Sequence[Step], weights: Floats, penalty: Floats, intervals: int) -> Floats:
+    """Return [m, 4]: slope and intercept of the others' model on each step, each with its precision."""
+    precision, moment = penalty.copy(), np.zeros(len(penalty))
+    for weight, step in zip(weights, steps, strict=True):
+        precision += weight * step.information
+        moment += weight * step.moment
+    found = []
+    for weight, step in zip(weights, steps, strict=True):
+        theta = np.linalg.solve(precision - weight * step.information, moment - weight * step.moment)
+        ones = step.information[-1]
+        found.append((*along(step, theta, intervals), (step.moment[-1] - ones @ theta) / ones[-1], ones[-1]))
+    return np.array(found)
+
+
+def _beside_median(values: Floats, precisions: Floats, voters: Flags, design_effect: float) -> Floats:
+    """Return how far values lie from their median: in standard errors, or in their spread if that is more."""
+    off = (values - np.quantile(values[voters], 0.5, method="higher")) * np.sqrt(precisions)
+    return np.asarray(off / max(np.sqrt(design_effect), MAD * np.median(np.abs(off[voters]))))
 
 
 def _filtered(H: Floats, moments: Floats, weights: Floats, penalty: Floats) -> Floats:
@@ -118,12 +142,11 @@ def _filtered(H: Floats, moments: Floats, weights: Floats, penalty: Floats) -> F
         moves = weights[:, None] * (moments - H @ theta) @ covariance
         moves[voters] -= np.average(moves[voters], 0, kept[voters])
         gram = moves @ information @ moves.T  # of what each step does to the log odds of all members' rows
-        shrunk = covariance @ information
-        squared = shrunk @ shrunk
+        squared = np.linalg.matrix_power(covariance @ information, 2)
         dimensions = np.trace(squared) ** 2 / np.sum(squared * squared.T)
         edge = np.median(np.diag(gram)[voters]) * (1 + np.sqrt(voters.sum() / dimensions)) ** 2
-        before, kept = kept, _filter(gram, SPECTRAL * edge)
-        if np.allclose(before, kept):
+        before, kept = kept, _filter(gram, edge)
+        if np.allclose(before, kept, atol=0.01):
             break
     return kept
 
@@ -133,8 +156,8 @@ def _filter(gram: Floats, limit: float) -> Floats:
     kept = np.ones(len(gram))
     for _ in range(100 * len(gram)):
         values, vectors = np.linalg.eigh(kept[:, None] * gram * kept)
-        if values[-1] <= limit * (1 + 1e-6):
+        if values[-1] <= 1.001 * limit or limit <= 0:
             break
-        along = (gram @ (kept * vectors[:, -1])) ** 2 * kept
-        kept *= 1 - min(0.5, 1 - limit / values[-1] + 1e-3) * along / along.max()
+        pulling = (gram @ (kept * vectors[:, -1])) ** 2 * kept
+        kept *= 1 - min(0.5, 1 - np.sqrt(limit / values[-1])) * pulling / pulling.max()
     return kept

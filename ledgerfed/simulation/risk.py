@@ -122,7 +122,7 @@ class _Progress:
 
 @dataclass(frozen=True, eq=False, repr=False)
 class RiskSimulation:
-    """A trained risk federation; made by `ledgerfed.simulate_risk`. `notes` say what was not used as given."""
+    """A trained risk federation; made by `simulate_risk`. `notes` say what was not used as given."""
 
     _federation: RiskFederation
     _data: RiskData
@@ -180,7 +180,7 @@ class RiskSimulation:
     def compare(
         self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None
     ) -> pd.DataFrame:
-        """Return AUROC, AUPRC, log loss and calibration of each member's local, federated and centralized model.
+        """Return AUROC, AUPRC, log loss and calibration by member, for local, federated and centralized.
 
         They are measured on `outcomes` of other units; if these name no member, every member is measured on
         all of them, without the modalities that it lacks. By default the whole federation is cross-validated
@@ -207,12 +207,12 @@ class RiskSimulation:
         return on_test_cases(federation, tests)
 
     def coefficients(self, level: float = 95) -> pd.DataFrame:
-        """Return the global model's odds ratios with confidence intervals (`measures.odds_ratios.OddsRatio`)."""
+        """Return the global model's odds ratios with confidence intervals (`measures.odds_ratios`)."""
         rounds = self._federation.rounds
         return pd.DataFrame(map(asdict, odds_ratios(self.basis, rounds.model, rounds.fit, level)))
 
     def rounds(self) -> pd.DataFrame:
-        """Return the certified rounds: admitted and refused updates, the step's size, and the model's hash."""
+        """Return the certified rounds: admitted and refused updates, the step's size, the model's hash."""
         return pd.DataFrame(
             {
                 "round": manifest.round,
@@ -294,8 +294,8 @@ def _members(outcomes: Outcomes, member_col: str) -> dict[str, Flags]:
     events = int(outcomes.y.sum())
     if not 0 < events < len(outcomes.y):
         raise InvalidValueError(
-            f"{outcomes.origin}: all {len(outcomes.y)} outcomes are {int(events > 0)}; a risk model needs cases "
-            "with the event (1) and cases without it (0)"
+            f"{outcomes.origin}: all {len(outcomes.y)} outcomes are {int(events > 0)}; a risk model needs "
+            "cases with the event (1) and cases without it (0)"
         )
     names = [] if outcomes.members is None else [*dict.fromkeys(outcomes.members)]
     if not FEWEST_MEMBERS <= len(names) <= MOST_FOUNDERS:
@@ -321,14 +321,14 @@ def _about(cohorts: Mapping[str, Cohort], basis: RiskBasis) -> Iterator[str]:
         if short := shortage(cohort, basis):
             yield f"{name!r} has {short}"
         if empty := int((~cohort.design.present.any(1)).sum()):
-            yield f"{name!r} has {empty} cases without data in any modality by their time; check their ids and ds"
+            yield f"{name!r} has {empty} cases without any data by their time; check their ids and ds"
 
 
 def _lacking(cohorts: Mapping[str, Cohort], basis: RiskBasis) -> Iterator[str]:
     for m, modality in enumerate(basis.modalities):
         if names := [name for name, cohort in cohorts.items() if not cohort.design.present[:, m].any()]:
-            more = ", …" if len(names) > SHOWN else ""
-            yield f"{len(names)} members lack {modality!r}, and predict without it: {', '.join(names[:SHOWN])}{more}"
+            shown = ", ".join(names[:SHOWN]) + (", …" if len(names) > SHOWN else "")
+            yield f"{len(names)} members lack {modality!r}, and predict without it: {shown}"
 
 
 def _attacks(named: Mapping[Any, str | Attack], cohorts: Mapping[str, Cohort]) -> dict[str, Attack]:

@@ -40,7 +40,7 @@ def cross_validated(
             trained = RiskFederation.train(federation.basis, rest, attacks, lambda _: None)
         except (InvalidValueError, FitError) as error:
             raise InvalidValueError(
-                f"there are too few units to hold a fifth out ({error}); give compare() outcomes of other units"
+                f"a fifth of the units cannot be held out ({error}); give compare() outcomes of other units"
             ) from error
         for name, cohort in cohorts.items():
             risks[name][:, folds[name] == k] = trained.risks(name, cohort.design[folds[name] == k])

@@ -66,9 +66,9 @@ class RiskFederation:
         able = sum(shortage(cohort, basis) is None for cohort in cohorts.values())
         if able < (needed := fewest_updates(min(len(cohorts), MAX_COMMITTEE))):
             raise InvalidValueError(
-                f"{able} of {len(cohorts)} members have {basis.min_events} events and as many non-events from "
-                f"{basis.min_units} patients or machines each, and a round needs {needed}; give more outcomes, "
-                "or lower min_events or min_units if the cases may be disclosed"
+                f"{able} of {len(cohorts)} members have {basis.min_events} events and as many non-events "
+                f"from {basis.min_units} patients or machines each, and a round needs {needed}; give more "
+                "outcomes, or lower min_events or min_units if the cases may be disclosed"
             )
         tasks = {name: RiskTask(cohort, basis) for name, cohort in cohorts.items()}
         played = {name: attacks[name](task) if name in attacks else task for name, task in tasks.items()}
@@ -105,7 +105,7 @@ class RiskFederation:
 
     @cached_property
     def _pooled(self) -> SharedModel:
-        """The same model on everybody's true rows in one place: no limits of disclosure, weights or rounding."""
+        """The same model on everybody's true rows in one place, without limits, weights or rounding."""
         basis, ridge, effect = self.basis, first_ridge(self.basis), self.rounds.fit.design_effect / ONE
         model, theta = SharedModel(np.zeros(basis.width), np.eye(basis.width)), None
         for _ in range(MOST_ROUNDS):
