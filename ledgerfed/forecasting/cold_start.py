@@ -44,6 +44,7 @@ class Outlook:
     Everything is in the standardised units of `scale`. `missed`, float64 [steps, T], are the errors of
     forecasts made 1, 2, ... rows ahead, enlarged to the size expected on new rows; NaN where none is known.
     `rests` says what the forecast is made from if the series is too short for a model of its own.
+    `effect` float64 [T] is what observed covariates add to each row, if that is known.
     """
 
     mean: Floats
@@ -51,6 +52,7 @@ class Outlook:
     missed: Floats
     scale: Standardisation
     rests: str = ""
+    effect: Floats | None = None
 
 
 def fewest_values(period: int) -> int:

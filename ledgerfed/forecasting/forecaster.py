@@ -93,6 +93,13 @@ class Forecaster:
         values = _unless(self.blind, rows.y)
         return corrected(found, values, response(rows.basis, theta, steps), self.trained)
 
+    def observed_effect(self, steps: int) -> Floats | None:
+        """Return what observed covariates add to each row, float64 [T], forecast for the last `steps`."""
+        if self.readings is None:
+            return None
+        effect, to_come = observed_effect(self.lagged, self.alone, self.readings.expected(steps))
+        return np.concatenate([effect[: self.trained], self.after_training(to_come)])
+
     def errors(self, paths: Floats) -> Floats:
         """Return the errors of `standard_paths`; NaN where a forecast lacked readings that the next has."""
         missed = self.prepared.whole.y - paths

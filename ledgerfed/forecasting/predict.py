@@ -149,7 +149,9 @@ def forecast(
     }
     combined, rests = Ensemble(found.mean, found.alone, ends), found.rests
     if pretrained is not None:
-        zero_shot = pretrained_forecast(pretrained, asked, basis, found.scale, steps, ends.keys())
+        zero_shot = pretrained_forecast(
+            pretrained, asked, basis, found.scale, steps, ends.keys(), found.effect
+        )
         combined = add(combined, Model.PRETRAINED, zero_shot)
         rests += "; half of it is the pretrained model's" * bool(rests)
     return Forecast(
@@ -182,7 +184,8 @@ def _by_own_model(fitted: Forecaster, panel: Panel, steps: int) -> Outlook:
     together, alone = member.standard_paths(steps)
     known = together if member is fitted else fitted.standard_paths(steps)[0]
     missed = as_if_unseen(fitted.errors(known[: fitted.trained]), fitted.fitted)
-    return Outlook(member.after_training(together), member.after_training(alone), missed, prepared.scale)
+    mean, own = member.after_training(together), member.after_training(alone)
+    return Outlook(mean, own, missed, prepared.scale, effect=member.observed_effect(steps))
 
 
 def _often_enough(missed: Floats) -> Floats:

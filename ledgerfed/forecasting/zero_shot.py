@@ -98,9 +98,22 @@ def _require_known(weights: Path) -> None:
 
 
 def pretrained_forecast(
-    model: Chronos, panel: Panel, basis: Basis, scale: Standardisation, steps: int, levels: Iterable[float]
+    model: Chronos,
+    panel: Panel,
+    basis: Basis,
+    scale: Standardisation,
+    steps: int,
+    levels: Iterable[float],
+    effect: Floats | None = None,
 ) -> ModelForecast:
-    """Return the model's median of a panel's last `steps` rows and its intervals, in standardised units."""
+    """Return the model's median of a panel's last `steps` rows and its intervals, in standardised units.
+
+    The `effect` [T] of observed covariates is subtracted before and added after. There are no intervals then:
+    the model's would lack the uncertainty of that effect.
+    """
+    if effect is not None:
+        rest = quantiles_ahead(model, panel, basis, scale, steps, effect)
+        return ModelForecast(quantile(rest, 0.5) + effect[-steps:])
     said = quantiles_ahead(model, panel, basis, scale, steps)
     bands = {
         level: (quantile(said, 0.5 - level / 200), quantile(said, 0.5 + level / 200)) for level in levels
@@ -108,13 +121,16 @@ def pretrained_forecast(
     return ModelForecast(quantile(said, 0.5), bands)
 
 
-def quantiles_ahead(model: Chronos, panel: Panel, basis: Basis, scale: Standardisation, steps: int) -> Floats:
+def quantiles_ahead(
+    model: Chronos, panel: Panel, basis: Basis, scale: Standardisation, steps: int, less: Floats | float = 0.0
+) -> Floats:
     """Return the model's `QUANTILES` of a panel's last `steps` rows, float64 [21, steps], in standard units.
 
-    It also uses the columns that are known ahead and that the shared model uses.
+    It also uses the columns that are known ahead and that the shared model uses. `less` is subtracted from
+    the target.
     """
     aligned = align(panel)
-    values = standardised_target(aligned, basis, scale)
+    values = standardised_target(aligned, basis, scale) - less
     terms = [(term.modality, name) for term in basis.channels if not term.lag for name in term.channels]
     known = [aligned.modality(m).column(name) for m, name in dict.fromkeys(terms) if aligned.has(m, name)]
     return model.forecast(values[: len(values) - steps], steps, np.array(known) if known else None)

@@ -7,6 +7,11 @@ from support.observed import errors, lacking, sensed
 
 import ledgerfed as lf
 from ledgerfed.errors import NotFoundError
+from ledgerfed.forecasting.predict import forecast
+from ledgerfed.models.chronos import QUANTILES
+from ledgerfed.simulation.covariates import chosen_basis
+from ledgerfed.simulation.rounds import play
+from ledgerfed.tables.dataframe import read_series
 
 
 @pytest.mark.parametrize("rho", [0.0, pytest.param(0.95, marks=pytest.mark.slow)])
@@ -89,6 +94,21 @@ def test_the_reading_of_a_friday_serves_the_monday_where_weekends_are_closed():
     found = lf.simulate(df.assign(ds=open_days), h=3).forecasts().found[0]
     assert found.times.tolist() == [open_days[-1] + pd.Timedelta(days=3)]
     assert found.mean[0] == pytest.approx(100 + 10 * df["sensor"][139], abs=1.5)
+
+
+def test_a_pretrained_model_does_not_halve_the_sensors_effect():
+    class Climatology:
+        def forecast(self, values, steps, _known):
+            return np.tile(np.quantile(values, QUANTILES)[:, None], steps)
+
+    df = sensed(120, "a")
+    df.loc[119, "sensor"] = 2.0
+    table = read_series(df, 1)
+    basis = chosen_basis(table, 1, (), logarithm=False)
+    model = play(table.panels, basis, 1, {}, 0, lambda _: None).model
+    found = forecast(table.panels[0], basis, model, 1, [80], pretrained=Climatology())
+    assert found.mean[0] == pytest.approx(120, abs=1)
+    assert np.ptp(found.bands[80]) < 6
 
 
 def test_a_series_too_short_to_train_gets_the_sensors_effect_from_the_others():
