@@ -22,6 +22,7 @@ import struct
 import sys
 import zipfile
 from itertools import accumulate, groupby, pairwise
+from math import sqrt
 from operator import mul
 from pathlib import Path
 
@@ -64,7 +65,7 @@ FORMATS = [("ledgerfed-audit-bundle-1", "LFR-2"), ("ledgerfed-audit-bundle-2", "
 FIRST_CONTRACT = bytes.fromhex("81b83affc3d5e038a95f836574782f861634169b12b026b5d4db0daa5ac8b8c3")  # H(code)
 LEFT_OPEN = (
     "whether the blocks before the newest one are on its chain: any explorer tells, by their hashes",
-    "whether verdicts, weights and reputations follow the rules V1 to V8: `ledgerfed audit verify` tells",
+    "whether verdicts, weights, votes and reputations follow the rules: `ledgerfed audit verify` tells",
     "who signed the statements of members: `ledgerfed audit verify` tells",
 )
 # What Python raises where bytes have another form than they should; `need` raises a ValueError, too.
@@ -418,11 +419,48 @@ def read_update(payload):
     upper, shifts = iter(signed[d:-d]), [64 - exponent for exponent in values[:d]]
     rows = [[0] * i + [next(upper) << shift for _ in range(i, d)] for i, shift in enumerate(shifts)]
     z = [value << shift for value, shift in zip(signed[-d:], shifts, strict=True)]
-    columns = [*zip(*rows, strict=True)]
-    return [[dot(a, b) for b in columns] for a in columns], [dot(a, z) for a in columns], drift
+    columns = [column[: k + 1] for k, column in enumerate(zip(*rows, strict=True))]  # zeros follow
+    lower = [[dot(a, b) for b in columns[: k + 1]] for k, a in enumerate(columns)]
+    products = [row + [below[k] for below in lower[k + 1 :]] for k, row in enumerate(lower)]
+    return products, [dot(a, z) for a in columns], drift
 
 
-def solve(matrix, right, scale):
+def read_step(payload):
+    """Return the summary of a Newton step, and its information as `read_update` does."""
+    magic, size = struct.unpack_from("<4sH", payload)
+    same("the kind of a payload", magic, b"LFN1")
+    return document(payload[6 : 6 + size]), read_update(payload[6 + size :])
+
+
+def solve(matrix, right, scale, least):
+    """Return the exact solution, rounded half to even; no eigenvalue of the matrix is below `least`.
+
+    Floats only propose (Cholesky). The exact residual bounds the error; if that leaves the rounding open,
+    the slow way decides.
+    """
+    factor, x, fine = [], [0] * len(right), 128
+    for row in matrix:
+        own = []
+        for above in factor:
+            own.append((row[len(own)] - dot(own, above)) / above[-1])
+        factor.append([*own, sqrt(max(row[len(own)] - dot(own, own), least))])
+    for _ in range(8):
+        rest = [(b << scale + fine) - dot(row, x) for row, b in zip(matrix, right, strict=True)]
+        error = sum(map(abs, rest)) // least + 1
+        low, high = ([half_even(value + side, 1 << fine) for value in x] for side in (-error, error))
+        if low == high:
+            return low
+        move = []
+        for row, b in zip(factor, rest, strict=True):
+            move.append((b - dot(row, move)) / row[-1])
+        for k, row in reversed([*enumerate(factor)]):
+            move[k] /= row[-1]
+            move[:k] = [value - move[k] * part for value, part in zip(move[:k], row, strict=False)]
+        x = [value + round(part) for value, part in zip(x, move, strict=True)]
+    return solve_in_fractions(matrix, right, scale)
+
+
+def solve_in_fractions(matrix, right, scale):
     """Return the solution, exact in fractions of one denominator (Bareiss 1968) and rounded half to even."""
     rows, before = [[*row, b] for row, b in zip(matrix, right, strict=True)], 1
     for k in range(len(rows)):
@@ -472,19 +510,50 @@ def model_hash(config, contributors, theta, precision):
     return H(header + struct.pack(f"<{len(theta) + len(precision)}q", *theta, *precision))
 
 
-def aggregate(config, weights, updates):
-    """Return what the weights make of updates: the model, how its roots were contracted, and the drift."""
+def pool(config, weights, updates, ridge=()):
+    """Return the weighted sum at scale 2^-96 with a Q16 ridge by column, its solution, and the precision."""
     d, unit, pairs = config["width"], 96 - config["precision_scale"], [*zip(weights, updates, strict=True)]
     prior = int(config["prior"]) << unit
     matrix = [[sum(w * u[0][a][b] for w, u in pairs) + prior * (a == b) for b in range(d)] for a in range(d)]
-    theta = solve(matrix, [sum(w * u[1][a] for w, u in pairs) for a in range(d)], config["theta_scale"])
+    for a, penalty in enumerate(ridge):
+        matrix[a][a] += penalty << 80
+    right = [sum(w * u[1][a] for w, u in pairs) for a in range(d)]
+    precision = [half_even(matrix[a][b], 1 << unit) for a in range(d) for b in range(a, d)]
+    return matrix, solve(matrix, right, config["theta_scale"], prior), precision
+
+
+def aggregate(config, weights, updates):
+    """Return what the weights make of updates: the model, how its roots were contracted, and the drift."""
+    _, theta, precision = pool(config, weights, updates)
     lags, bound = config["basis"]["target"]["lags"], config["gates"]["model_root_bound"]
     theta, rho = contract_roots(theta, config["theta_scale"], lags, bound)
-    precision = [half_even(matrix[a][b], 1 << unit) for a in range(d) for b in range(a, d)]
     flagged, least = sum(drift for _, _, drift in updates), max(1, (len(config["committee"]) - 1) // 3)
-    declared = flagged > least and flagged << 16 >= config["gates"]["drift_share"] * len(pairs)
-    drift = {"flagged": flagged, "of": len(pairs), "declared": declared}
-    return model_hash(config, len(pairs), theta, precision), rho, drift
+    declared = flagged > least and flagged << 16 >= config["gates"]["drift_share"] * len(updates)
+    drift = {"flagged": flagged, "of": len(updates), "declared": declared}
+    return model_hash(config, len(updates), theta, precision), rho, drift
+
+
+def newton_step(config, manifest, openings, blobs):
+    """Return the model and the fit that the weights and the ridge of a manifest make of the updates."""
+    admitted = {v["index"]: v["weight"] for v in manifest["verdicts"] if v["reason"] == "admitted"}
+    steps = {index: read_step(blobs[openings[index]["update_hash"]]) for index in admitted}
+    weights, fit = {index: weight for index, weight in admitted.items() if weight}, manifest["fit"]
+    votes = [[*summary["ridge"], summary["design_effect"]] for summary, _ in steps.values()]
+    medians = zip([*fit["ridge"], fit["design_effect"]], zip(*votes, strict=True), strict=True)
+    need(
+        all(median in said for median, said in medians), "the fit has a ridge or design effect without a vote"
+    )
+    ridge = [fit["ridge"][column["group"]] for column in config["basis"]["columns"]]
+    matrix, theta, precision = pool(config, weights.values(), [steps[index][1] for index in weights], ridge)
+    contributors, *before = struct.unpack_from(f"<I4x{len(theta)}q", blobs[manifest["base_model"]], 40)
+    move = [new - old for new, old in zip(theta, before, strict=True)]
+    size = dot(move, [dot(row, move) for row in matrix]) // (len(move) << 80 + 2 * config["theta_scale"])
+    return model_hash(config, len(weights), theta, precision), fit | {
+        "step": min(size, (1 << 53) - 1),
+        "converged": contributors > 0 and size <= ONE // 100,
+        "cases": sum(openings[index]["n_samples"] for index in weights),
+        "events": sum(steps[index][0]["events"] for index in weights),
+    }
 
 
 def reputation_root(rows, results, depth):
@@ -503,10 +572,16 @@ def check_outcome(turn, config, evidence, manifest, openings, blobs):
         results.append(H(b"\x02LF1M" + score.to_bytes(32, "big", signed=True) + numbers) if heard else EMPTY)
     found = reputation_root(manifest["reputations"], results, config["depth"])
     same("the root of the reputations", found, end["reputations"])
-    weights = {verdict["index"]: verdict["weight"] for verdict in verdicts if verdict["weight"]}
-    updates = [read_update(blobs[openings[index]["update_hash"]]) for index in weights]
+    if config["exchange"] == "newton":
+        model, fit = newton_step(config, manifest, openings, blobs)
+        found = model, None, {"flagged": 0, "of": 0, "declared": False}
+    else:
+        weights = {verdict["index"]: verdict["weight"] for verdict in verdicts if verdict["weight"]}
+        updates = [read_update(blobs[openings[index]["update_hash"]]) for index in weights]
+        found, fit = aggregate(config, weights.values(), updates), None
     told = end["model"], manifest["stabilised"], manifest["drift"]
-    same(f"the model of round {turn['number']}", aggregate(config, weights.values(), updates), told)
+    same(f"the model of round {turn['number']}", found, told)
+    same(f"the fit of round {turn['number']}", fit, manifest.get("fit"))
 
 
 def verify(path, genesis="", block="", code=""):
@@ -516,7 +591,9 @@ def verify(path, genesis="", block="", code=""):
     chain, config = document(files["chain.json"]), document(files["config.json"])
     home, events, head = words(chain["chain_id"], chain["contract"]), chain["events"], chain["head"]
     same("the federation", words(told["chain_id"], told["contract"]), home)
-    same("what members exchange", config["exchange"], "information")
+    rules = config.get("rules", 2)
+    need(rules <= 4, f"this verifier does not know rules {rules}; take a newer one")
+    same("what members exchange", config["exchange"], "newton" if rules == 4 else "information")
     certified = [event for event in events if event["name"] == "Certified"]
     for event, certificate in zip(certified, chain["certificates"], strict=True):
         same("the round of a certificate", certificate["round"], event["round"])
@@ -537,10 +614,6 @@ def verify(path, genesis="", block="", code=""):
     d, founders = config["width"], sum("member" in event and event["epoch"] == 0 for event in events)
     prior = [int(config["prior"]) * (a == b) for a in range(d) for b in range(a, d)]
     model, rows = model_hash(config, 0, [0] * d, prior), [config["genesis_reputation"]] * founders
-    need(
-        config.get("rules", 2) <= 3,
-        f"this verifier does not know rules {config.get('rules')}; take a newer one",
-    )
     if "predecessor" in config:
         model, rows = H(config["predecessor"]["model"]), config["predecessor"]["reputations"]
         yield (
@@ -588,6 +661,8 @@ def verify(path, genesis="", block="", code=""):
     same("blobs that belong to nothing", [*{*blobs} - known], [])
     yield "PASS", "signatures, openings, scores and medians hold"
     yield "PASS", "each model is what the certified weights make of the updates, bit for bit"
+    if rules == 4:
+        yield "PASS", "each fit has members' votes as its ridge, and its counts, step and convergence hold"
     yield from (("SKIPPED", question) for question in LEFT_OPEN)
 
 

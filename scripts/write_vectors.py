@@ -14,14 +14,17 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from ledgerfed.consensus import RoundInput, decide
 from ledgerfed.consensus.reputation import influence, train_step
 from ledgerfed.protocol import merkle, transcript, typed_data
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
+from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.fixedpoint import FixedVector
@@ -29,9 +32,11 @@ from ledgerfed.protocol.hashing import EMPTY, keccak, to_hex
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Conduct, Drift, Manifest, Outcome, Reason, Scorer, Verdict
 from ledgerfed.protocol.model import GlobalModel, encode_model, genesis_model
+from ledgerfed.protocol.newton import NewtonUpdate, RiskBin, Summary, Validation, encode_newton
 from ledgerfed.protocol.payload import INFORMATION, Update, encode_update, family_tag
 from ledgerfed.protocol.predictions import PredictionsUpdate, encode_predictions
 from ledgerfed.protocol.reputation import NEWCOMER, Evidence, Reputation, reputation_tree, result_hash
+from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector, lower_median
 from ledgerfed.protocol.signature import address_of, sign_digest
@@ -47,6 +52,7 @@ from ledgerfed.protocol.transition import (
     Transition,
     tail_of,
 )
+from ledgerfed.protocol.update import Exchange
 
 HERE = Path(__file__).parents[1] / "tests" / "vectors"
 FEDERATION = Federation(31337, keccak(b"contract")[-20:])
@@ -496,6 +502,130 @@ def document_vectors() -> dict[str, Any]:
     return {**rows, "schema": to_hex(configuration().schema)}
 
 
+RISK_BASIS = RiskBasis(
+    outcome="failed",
+    encodings=(
+        Encoding("sensors", "window", {"statistics": ["last"], "window": "7 days"}),
+        Encoding("photos", "image", {"dimensions": 1}, "sha256:" + keccak(b"weights").hex()),
+    ),
+    columns=(
+        Column("sensors", "vibration.last", "-0.25", "1.5e-3", log_shift="0.1"),
+        Column("photos", "embedding.0", "0", "2", shape=Shape.DEVIATION, group=1),
+    ),
+    horizon="30 days",
+    every="10 days",
+    intervals=2,
+)
+STEPS = (
+    (100, 12, ONE, (3, 1, 0, 0, 2, 1, 0, 1, 1, 2), (700, -300, 90, -900)),
+    (120, 15, ONE, (4, -1, 1, 0, 3, 0, 1, 2, 0, 3), (1100, -200, -50, -1500)),
+    (900, 99, ONE, (9, 2, -1, 1, 8, 1, 1, 5, 2, 7), (2300, -900, 100, -3800)),
+    (110, 9, ONE // 2, (3, 0, 0, 1, 4, -1, 0, 2, 1, 2), (500, -600, 40, -1000)),
+    (100, 70, -ONE, (4, 1, 1, -1, 2, 0, 0, 1, 0, 3), (-900, 300, 10, 1400)),
+    (100, 4, GATED, (2, 0, 1, 0, 2, 0, 0, 1, 0, 1), (300, -100, 0, -800)),
+    (60, 8, GATED, (2, 1, 0, 0, 2, 1, 1, 1, 0, 7), (300, 100, 0, -900)),
+)
+"""By index: cases, events, the committee's score, R, and z in 256ths. 2 claims more than its cap, 3 keeps
+half of its weight, 4 contradicts, 5 has too few events, and 6 more information than its cases can give."""
+
+
+def risk_configuration() -> FederationConfig:
+    usual = configuration()
+    return replace(
+        usual,
+        basis=RISK_BASIS.to_bytes(),
+        width=RISK_BASIS.width,
+        depth=3,
+        committee=(0, 1, 2, 3),
+        gates=replace(usual.gates, stale_rounds=0, copy_memory=1, twin_distance=16, score_floor=-ONE // 2),
+        prior=1 << 20,
+        aggregation=Aggregation(hostile=1),
+        exchange=Exchange.NEWTON,
+    )
+
+
+def risk_base() -> GlobalModel:
+    theta = FixedVector(tuple(value << 36 for value in (19, -5, 9, -33)), 40)
+    return replace(risk_configuration().genesis_model(), contributors=4, theta=theta)
+
+
+def newton_update(index: int) -> NewtonUpdate:
+    cases, events, _, upper, z = STEPS[index]
+    information = Update(
+        schema=RISK_BASIS.hash(),
+        base_model=risk_base().hash(),
+        family=family_tag("logistic"),
+        n_samples=cases,
+        s2=1 << 32,
+        residual=0,
+        exponents=(7, 7, 7, 7),
+        upper=tuple(value << 7 for value in upper),
+        z=tuple(value // 2 for value in z),
+        bits=12,
+    )
+    bins = (RiskBin(cases // 4, 1, 1311), RiskBin(cases - cases // 4, events - 1, 14418))
+    said = Validation(54000, 20000, 49000, 24000, bins) if index else None
+    votes, absent = (ONE << index, ONE * (9 - index)), (1,) if index == 1 else ()
+    summary = Summary(events, cases - events, votes, ONE + 1000 * index, absent, said)
+    return NewtonUpdate.of(information, summary)
+
+
+def newton_vectors() -> dict[str, Any]:
+    named = {"basis": RISK_BASIS, "configuration": risk_configuration()}
+    rows = {name: {"text": d.to_bytes().decode(), "hash": to_hex(d.hash())} for name, d in named.items()}
+    payloads = [
+        {
+            "summary": sent.summary.to_bytes().decode(),
+            "information": to_hex(encode_update(sent)),
+            "payload": to_hex(encode_newton(sent)),
+            "update_hash": to_hex(keccak(encode_newton(sent))),
+        }
+        for sent in map(newton_update, (0, 1))
+    ]
+    return {**rows, "payloads": payloads}
+
+
+def risk_round() -> RoundInput:
+    """Round 7 of a risk federation; deciding it reads no signature, so these are zeros."""
+    config, base, unsigned = risk_configuration(), risk_base(), bytes(65)
+    payloads = [encode_newton(newton_update(index)) for index in range(len(STEPS))]
+    opened = tuple(
+        Opening(7, i, base.hash(), keccak(payload), STEPS[i][0], config.schema, keccak(b"salt %d" % i))
+        for i, payload in enumerate(payloads)
+    )
+    scores = (*(step[2] for step in STEPS), NOT_HELD)
+    reveals = tuple(ScoreVector(7, i, scores, keccak(b"score salt")) for i in config.committee)
+    shown = RoundEvidence(
+        federation=FEDERATION,
+        round=7,
+        opened_at=OPENED_AT,
+        leaves=tuple(SignedLeaf(o.index, o.leaf(FEDERATION), 120, unsigned) for o in opened),
+        history=(),
+        openings=opened,
+        commitments=tuple(
+            SignedScoreCommitment(r.index, r.commitment(FEDERATION), unsigned) for r in reveals
+        ),
+        reveals=reveals,
+    )
+    by_hash = {keccak(payload): payload for payload in payloads}
+    return RoundInput(config, base, (GENESIS_REPUTATION,) * len(STEPS), shown, by_hash, ())
+
+
+def risk_round_vectors() -> dict[str, Any]:
+    given = risk_round()
+    decided = decide(given)
+    return {
+        "configuration": given.config.to_bytes().decode(),
+        "base_model": to_hex(encode_model(given.base)),
+        "reputations": [r.document() for r in given.reputations],
+        "evidence": given.evidence.to_bytes().decode(),
+        "payloads": [to_hex(payload) for payload in given.payloads.values()],
+        "model": to_hex(encode_model(decided.model)),
+        "manifest": decided.manifest().to_bytes().decode(),
+        "manifest_hash": to_hex(decided.manifest().hash()),
+    }
+
+
 def _reputations() -> tuple[Reputation, ...]:
     return (
         GENESIS_REPUTATION,
@@ -518,6 +648,8 @@ VECTORS: dict[str, Callable[[], dict[str, Any]]] = {
     "predictions": predictions_vectors,
     "model": model_vectors,
     "documents": document_vectors,
+    "newton": newton_vectors,
+    "risk_round": risk_round_vectors,
 }
 
 
