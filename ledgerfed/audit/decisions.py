@@ -88,8 +88,8 @@ def _difference(replayed: Manifest, certified: Manifest) -> str:
         if ours != theirs:
             return f"the verdict on node {ours.index} replays as {ours}, the manifest says {theirs}"
     here, there = replayed.document(), certified.document()
-    key = next(key for key in sorted(here) if here[key] != there[key])
-    return f"{key} replays as {here[key]}, the manifest says {there[key]}"
+    key = next(key for key in sorted(here | there) if here.get(key) != there.get(key))
+    return f"{key} replays as {here.get(key)}, the manifest says {there.get(key)}"
 
 
 def decisions(

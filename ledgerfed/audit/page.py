@@ -10,14 +10,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
-from jinja2 import Environment, PackageLoader, StrictUndefined
-
 from ledgerfed.audit.report import AuditReport
+from ledgerfed.audit.risk_sections import predicted, questions, risk_sections, templates
+from ledgerfed.measures.figures import NO_DEVICE
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.score import ONE
-from ledgerfed.protocol.statement import ANSWERS
 from ledgerfed.replay.words import namer
 
 
@@ -33,20 +32,17 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         for refusal in refused:
             refusals.setdefault(refusal, []).append(entry.number)
     last = [said.statement for said in report.statements if said.is_last]
-    templates = Environment(
-        loader=PackageLoader("ledgerfed.audit"),
-        autoescape=True,
-        undefined=StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-    )
-    return templates.get_template("report.html").render(
+    page = templates().get_template("report.html")
+    return page.render(
         report=report,
         target=target if isinstance(target, dict) else {},
         refusals=refusals,
         counts=counts,
         accuracy={said.index: said.answers["accuracy"] for said in last if said.answers.get("accuracy")},
-        questions=ANSWERS,
+        questions=questions(config),
+        predicted=predicted,
+        no_device=NO_DEVICE,
+        figures=report.risk and risk_sections(report.risk, name),
         one=ONE,
         name=name,
         listed=lambda indices: ", ".join(map(name, indices)),

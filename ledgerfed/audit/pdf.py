@@ -10,6 +10,8 @@ from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
 from xml.sax.saxutils import escape
 
+from ledgerfed.audit.plot import GRID, INK
+
 _COLOURS: Final = {"good": "#1a7f37", "bad": "#cf222e", "": "#9a6700"}
 _CONTROL: Final = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]")
 """Characters that XML does not know."""
@@ -19,6 +21,8 @@ _PADDING, _LETTER, _LONGEST_WORD = 12, 5.5, 12
 """Points beside a cell's text, points for a letter of it, and after how many letters a word may break."""
 _LOWER, _LABEL = 2 / 3, 20
 """How high a chart is beside that on a screen, and points from one of its labels to the next, at least."""
+_PLOTS: Final = 0.56
+"""Points for a pixel of a plot (`audit.plot`): two narrow ones fit side by side."""
 _FONT, _BOLD, _MONO = "DejaVuSans", "DejaVuSans-Bold", "DejaVuSansMono"
 
 
@@ -76,9 +80,10 @@ def _styles() -> Any:
 
 def _flowing(body: Element) -> Iterator[Any]:
     """Yield the elements of the document, in order."""
-    from reportlab.platypus import KeepTogether, Paragraph, Spacer
+    from reportlab.platypus import KeepTogether, Paragraph, Spacer, Table
 
     styles = _styles()
+    side_by_side = {figure for row in body.iterfind(".//div[@class='plots']") for figure in row}
     for element in body.iter():
         text = escape(_text(element))
         match element.tag:
@@ -96,9 +101,21 @@ def _flowing(body: Element) -> Iterator[Any]:
                 yield Paragraph(text, styles["Bullet"], bulletText="•")
             case "table":
                 yield _table(element, styles)
-            case "figure":
-                chart, legend = element
-                yield KeepTogether([drawing_of(chart), Paragraph(escape(_text(legend)), styles["Italic"])])
+            case "div" if element.get("class") == "plots":
+                look = [("VALIGN", (0, 0), (-1, -1), "TOP"), ("LEFTPADDING", (0, 0), (-1, -1), 0)]
+                yield Table(
+                    [[_figure(one, styles) for one in element]], _WIDTH / 2, style=look, hAlign="LEFT"
+                )
+            case "figure" if element not in side_by_side:
+                yield KeepTogether(_figure(element, styles))
+
+
+def _figure(figure: Element, styles: Any) -> list[Any]:
+    from reportlab.platypus import Paragraph
+
+    chart, legend = figure
+    drawing = _plot_of(chart) if chart.get("class") == "plot" else drawing_of(chart)
+    return [drawing, Paragraph(escape(_text(legend)), styles["Italic"])]
 
 
 def _text(element: Element) -> str:
@@ -159,3 +176,39 @@ def drawing_of(chart: Element) -> Any:
             drawing.add(String(left, (height - top) * up, label.text, fontName=_FONT, fontSize=7))
             free = left + _LABEL
     return drawing
+
+
+def _plot_of(plot: Element) -> Any:
+    """Return the drawing of a plot of `audit.plot`."""
+    from reportlab.graphics.shapes import Drawing
+
+    width, height = (float(size) for size in plot.attrib["viewBox"].split()[2:])
+    drawing = Drawing(width * _PLOTS, height * _PLOTS, *(_shape(part, height) for part in plot[1:]))
+    drawing.scale(_PLOTS, _PLOTS)
+    return drawing
+
+
+def _shape(part: Element, height: float) -> Any:
+    """Return a line, dot or text of a plot; in a PDF, heights count from below."""
+    from reportlab.graphics.shapes import Circle, Group, PolyLine, String
+
+    given = part.attrib
+    if part.tag == "text":
+        label = Group(String(0, 0, part.text, fontName=_FONT, fontSize=11, textAnchor=given["text-anchor"]))
+        label.translate(float(given["x"]), height - float(given["y"]))
+        label.rotate(90 if "transform" in given else 0)
+        return label
+    stroke = {"strokeColor": _colour(given["stroke"]), "strokeWidth": float(given.get("stroke-width", 1))}
+    if part.tag == "circle":
+        x, y, radius = (float(given[name]) for name in ("cx", "cy", "r"))
+        return Circle(x, height - y, radius, fillColor=_colour(given["fill"]), **stroke)
+    points = [(float(x), height - float(y)) for x, y in (p.split(",") for p in given["points"].split())]
+    dashes = [float(length) for length in given.get("stroke-dasharray", "").split()]
+    return PolyLine(points, strokeDashArray=dashes or None, **stroke)
+
+
+def _colour(name: str) -> Any:
+    from reportlab.lib import colors
+
+    named = {"none": None, INK: colors.black, GRID: colors.lightgrey}
+    return named[name] if name in named else colors.HexColor(name)

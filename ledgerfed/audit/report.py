@@ -10,11 +10,13 @@ from typing import Any
 from ledgerfed.audit.history import ChainHead
 from ledgerfed.audit.statements import StatementSummary
 from ledgerfed.errors import VerificationError
+from ledgerfed.measures.figures import NO_DEVICE, RiskFigures, modality_use
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, plain
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Drift
+from ledgerfed.protocol.newton import Fit
 
 BY_HASHES = (
     "blocks are proved by their hashes; whether the chain has these blocks, an explorer of the chain or a "
@@ -62,7 +64,7 @@ class RoundSummary(Record):
     manifests of certificates that a dispute overturned; `contestable_until` is the last block in which this
     round's still can be, None if it cannot any more. `ended` is the time of its last block, in seconds since
     1970, None during the round. `drift` is the drift that members reported, `stabilised` the Q16 factor by
-    which the model's roots were contracted; None if there was none.
+    which the model's roots were contracted; None if there was none. `fit` is that of a risk federation.
     """
 
     number: int
@@ -79,11 +81,13 @@ class RoundSummary(Record):
     drift: Drift | None = None
     stabilised: int | None = None
     ended: int | None = None
+    fit: Fit | None = None
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object of a round; `model_hash` is the model in force after it."""
         refused = [{"node": node, "reason": reason} for node, reason in self.rejected]
-        return {**Record.document(self), "rejected": refused}
+        found = {**Record.document(self), "rejected": refused}
+        return {key: value for key, value in found.items() if key != "fit" or self.fit}
 
     @property
     def findings(self) -> tuple[str, ...]:
@@ -178,7 +182,8 @@ class AuditReport:
     the end of the history, None if there is none; `located`: a trusted chain has all blocks with events.
     `stamp` says when the archive existed, if a time stamp was checked. `config` is the configuration in
     force; it is None, and `members`, `rounds`, `disputes` and `epochs` are empty, if step 6 failed.
-    `statements` are the members' own, which nobody can prove.
+    `statements` are the members' own, which nobody can prove. `risk` has the figures of a risk
+    federation's last model, if its decision was replayed.
     """
 
     digest: bytes | None
@@ -195,6 +200,7 @@ class AuditReport:
     proved_by: ChainHead | None = None
     stamp: str | None = None
     located: bool = False
+    risk: RiskFigures | None = None
 
     @property
     def passed(self) -> bool:
@@ -268,7 +274,7 @@ class AuditReport:
             "members": plain(self.members),
             "statements": [s.document() for s in self.statements],
             "notes": list(self.notes),
-        }
+        } | ({} if self.risk is None else {"risk": self.risk.document()})
 
     def lines(self) -> Iterator[str]:
         """Yield the report as plain text, line by line."""
@@ -286,6 +292,8 @@ class AuditReport:
         for said in self.statements:
             member, purpose = said.statement.index, said.statement.answers["purpose"]
             yield f"member {member} says and signs, bound by rounds {_listed(said.rounds)}: {purpose}"
+        if self.risk is not None:
+            yield from _risk_lines(self.risk)
         if self.stamp is not None:
             yield f"time stamp: {self.stamp}"
         yield self.verdict
@@ -299,12 +307,29 @@ def _round_line(summary: RoundSummary) -> str:
         parts.append(f"admitted {_listed(summary.admitted)}")
     if rejected:
         parts.append(f"not admitted {rejected}")
+    if (fit := summary.fit) is not None:
+        parts.append(f"{fit.events} events in {fit.cases} cases{', converged' * fit.converged}")
     parts += summary.findings
     if summary.forced:
         parts.append(f"forced {_listed(summary.forced)}")
     if summary.fell:
         parts.append(f"{len(summary.fell)} certificate{'s' * (len(summary.fell) > 1)} fell before")
     return "; ".join(parts)
+
+
+def _risk_lines(figures: RiskFigures) -> Iterator[str]:
+    last = figures.rounds[-1]
+    for use in modality_use(figures.basis, last.summaries):
+        weights = f", weights {use.encoding.weights}" if use.encoding.weights else ""
+        lacking = f"; lacking at {_listed(use.lacking)}" if use.lacking else ""
+        yield f"modality {use.encoding.name!r}: encoder {use.encoding.encoder!r}{weights}{lacking}"
+    if (said := last.validation) is not None:
+        yield (
+            f"self-reported, binned and held out by unit, of the base model of round {last.number}: AUROC "
+            f"{said.auroc:.3f}, log loss {said.log_loss:.3f} against {said.local_log_loss:.3f} of local "
+            f"models; {sum(member.gains for member in said.members)} of {len(said.members)} members gain"
+        )
+    yield NO_DEVICE
 
 
 def _listed(indices: Iterable[object]) -> str:

@@ -26,6 +26,7 @@ from ledgerfed.audit.report import (
 from ledgerfed.audit.steps import Case
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.errors import InvalidValueError, NewerVersionError, UnprovableError, VerificationError
+from ledgerfed.measures.figures import ROUNDS, RiskFigures, risk_round
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.reputation import NEWCOMER
@@ -93,6 +94,7 @@ def verify_bundle(path: Path, trust: TrustInputs = NO_TRUST, workers: int = 1) -
         or (trust.block_hash is not None and 13 in passed),
         proved_by=case.history.head if 13 in passed else None,
         located=trust.blocks is not None and 13 in passed,
+        risk=_risk_figures(case) if 11 in passed else None,
     )
 
 
@@ -140,12 +142,22 @@ def _round_summaries(case: Case) -> tuple[RoundSummary, ...]:
                 model_hash=model,
                 manifest_hash=certified.manifest if certified else None,
                 transcript=trace.closed_at,
-                drift=manifest.drift if manifest else None,
+                drift=manifest.drift if manifest and not manifest.fit else None,
                 stabilised=manifest.stabilised if manifest else None,
                 ended=None if trace.ended is None else trace.ended.at.timestamp,
+                fit=manifest.fit if manifest else None,
             )
         )
     return tuple(found)
+
+
+def _risk_figures(case: Case) -> RiskFigures | None:
+    """Return the figures of the last model; None if there is none, or the members forecast."""
+    newest = [found for _, _, found in case.certified()][-ROUNDS:]
+    if (basis := case.config.risk) is None or not newest:
+        return None
+    rounds = [risk_round(found.manifest, found.evidence, case.history.blobs.__getitem__) for found in newest]
+    return RiskFigures.of(basis, newest[-1].model, rounds)
 
 
 def _member_summaries(case: Case) -> tuple[MemberSummary, ...]:

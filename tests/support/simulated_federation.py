@@ -2,7 +2,7 @@
 
 Its knobs are the lies and accidents of a chain: forks, missing documents, lost and changed events. Programs
 that index and serve a federation are tested with it, and with outcomes made up here; the audit is tested with
-outcomes decided by the rules (`audit.conftest.Walk`). What the contract does is tested on a devnet.
+outcomes decided by the rules (`support.audited_federation`). What the contract does is tested on a devnet.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Manifest, Outcome, Reason, Verdict
 from ledgerfed.protocol.merkle import build_tree
 from ledgerfed.protocol.model import GlobalModel, encode_model
-from ledgerfed.protocol.payload import Update, encode_update, family_tag
+from ledgerfed.protocol.payload import Update, family_tag
 from ledgerfed.protocol.reputation import NEWCOMER, Evidence, Reputation, reputation_tree
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector
 from ledgerfed.protocol.signature import address_of, sign_digest
@@ -39,6 +39,7 @@ from ledgerfed.protocol.typed_data import (
     leaf_digest,
     score_commitment_digest,
 )
+from ledgerfed.protocol.update import write_payload
 from ledgerfed.protocol.versions import NEWEST_CONTRACT
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.replay.epochs import enrolments
@@ -398,7 +399,7 @@ class SimulatedFederation:
             now.round,
             node,
             self.standing.model.hash(),
-            self.blobs.put(encode_update(update)),
+            self.blobs.put(write_payload(update)),
             update.n_samples,
             self.config.schema,
             salt,

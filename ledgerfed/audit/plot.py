@@ -1,0 +1,106 @@
+"""A plot with two axes as SVG, of the few shapes that `audit.pdf` draws too; it needs no script or style."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from math import ceil, floor, log, log10
+
+from markupsafe import Markup, escape
+
+INK, GRID, MAIN, OTHER = "currentColor", "#9999994d", "#1f78c1", "#c77700"
+"""Colours that show on a light and on a dark page."""
+_RIGHT, _TOP, _BOTTOM = 20, 12, 42
+
+Point = tuple[float, float]
+
+
+@dataclass(frozen=True, slots=True)
+class Axis:
+    """The values from `low` to `high`, with `ticks` of value and label."""
+
+    title: str
+    low: float
+    high: float
+    ticks: Sequence[tuple[float, str]]
+    logarithmic: bool = False
+
+    def share(self, value: float) -> float:
+        """Return where a value lies, from 0 to 1; what is beyond an end lies at it."""
+        values = self.low, min(max(value, self.low), self.high), self.high
+        low, inside, high = map(log, values) if self.logarithmic else values
+        return (inside - low) / (high - low)
+
+
+def linear_axis(title: str, low: float, high: float, spelled: str = "g") -> Axis:
+    """Return an axis with round ends that holds both values; `spelled` is the format of its labels."""
+    rough = max(high - low, 0.04) / 5
+    unit = 10.0 ** floor(log10(rough))
+    step = next(unit * k for k in (1, 2, 5, 10) if unit * k >= rough * (1 - 1e-9))
+    first = floor(low / step + 1e-9)
+    values = [k * step for k in range(first, max(ceil(high / step - 1e-9), first + 1) + 1)]
+    return Axis(title, values[0], values[-1], [(value, format(value, spelled)) for value in values])
+
+
+def log_axis(title: str, values: Sequence[float], ticks: Sequence[float]) -> Axis:
+    """Return a logarithmic axis between the nearest of the ascending `ticks` that enclose the values."""
+    low = max((tick for tick in ticks[:-1] if tick < min(values)), default=ticks[0])
+    high = min((tick for tick in ticks if tick > max(*values, low)), default=ticks[-1])
+    return Axis(title, low, high, [(tick, f"{tick:g}") for tick in ticks if low <= tick <= high], True)
+
+
+def rows_axis(labels: Sequence[str]) -> Axis:
+    """Return a vertical axis on which row k, counted from the top, has the value -k."""
+    return Axis("", 0.4 - len(labels), 0.6, [(-k, label) for k, label in enumerate(labels)])
+
+
+@dataclass(slots=True)
+class Plot:
+    """Collects shapes; `left` is the room for the labels of the vertical axis."""
+
+    title: str
+    x: Axis
+    y: Axis
+    width: int = 420
+    height: int = 320
+    left: int = 58
+    _shapes: list[str] = field(default_factory=list)
+
+    def line(self, points: Sequence[Point], colour: str = MAIN, *, dashed: bool = False) -> None:
+        """Draw a line through the points; a dashed one is thin, for reference."""
+        through = " ".join("{},{}".format(*self._at(point)) for point in points)
+        look = 'stroke-dasharray="5 4"' if dashed else f'stroke-width="{1 if colour == GRID else 2}"'
+        self._shapes.append(f'<polyline points="{through}" fill="none" stroke="{colour}" {look} />')
+
+    def dot(self, point: Point, colour: str = MAIN, *, hollow: bool = False) -> None:
+        """Mark a point."""
+        (x, y), fill = self._at(point), "none" if hollow else colour
+        self._shapes.append(
+            f'<circle cx="{x}" cy="{y}" r="3.5" fill="{fill}" stroke="{colour}" stroke-width="1.5" />'
+        )
+
+    def svg(self) -> Markup:
+        """Return the plot over its grid, with all text escaped."""
+        grid = Plot(self.title, self.x, self.y, self.width, self.height, self.left)
+        floor_at, texts = self.height - _BOTTOM, []
+        for value, label in self.x.ticks:
+            grid.line([(value, self.y.low), (value, self.y.high)], GRID)
+            texts.append(_text(self._at((value, self.y.low))[0], floor_at + 16, label, "middle"))
+        for value, label in self.y.ticks:
+            grid.line([(self.x.low, value), (self.x.high, value)], GRID)
+            texts.append(_text(self.left - 6, self._at((self.x.low, value))[1] + 4, label, "end"))
+        texts.append(_text((self.left + self.width - _RIGHT) / 2, self.height - 6, self.x.title, "middle"))
+        texts.append(_text(12, (_TOP + floor_at) / 2, self.y.title, "middle", upright=True))
+        size = f'viewBox="0 0 {self.width} {self.height}" width="{self.width}"'
+        opening = f'<svg class="plot" {size} role="img"><title>{escape(self.title)}</title>'
+        return Markup("".join([opening, *grid._shapes, *self._shapes, *texts, "</svg>"]))
+
+    def _at(self, point: Point) -> Point:
+        across, up = self.width - self.left - _RIGHT, self.height - _TOP - _BOTTOM
+        x, y = self.left + across * self.x.share(point[0]), _TOP + up * (1 - self.y.share(point[1]))
+        return round(x, 1), round(y, 1)
+
+
+def _text(x: float, y: float, words: str, anchor: str, *, upright: bool = False) -> str:
+    turned = f' transform="rotate(-90 {x:g} {y:g})"' if upright else ""
+    return f'<text x="{x:g}" y="{y:g}" text-anchor="{anchor}"{turned}>{escape(words)}</text>' if words else ""

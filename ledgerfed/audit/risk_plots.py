@@ -1,0 +1,125 @@
+"""The plots of a risk model: ROC, calibration, odds ratios, gain by member, and convergence."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from math import ceil, sqrt
+from typing import Final
+
+from markupsafe import Markup
+
+from ledgerfed.audit.plot import INK, OTHER, Axis, Plot, Point, linear_axis, log_axis, rows_axis
+from ledgerfed.consensus.risk import CONVERGED
+from ledgerfed.measures.figures import RiskRound
+from ledgerfed.measures.odds_ratios import OddsRatio
+from ledgerfed.measures.reported import MemberGain, PooledValidation
+from ledgerfed.protocol.score import ONE
+
+SETTLED: Final = sqrt(CONVERGED / ONE)
+"""The step at which a fit has converged, in standard errors."""
+STRONGEST: Final = 15
+MOST_MEMBERS: Final = 40
+_WIDE, _ROW, _LETTER, _LONGEST = 720, 20, 6.6, 42
+"""The width of a plot with rows, the height of a row, the width of a letter, and the letters of a label."""
+_CLOSE_RATIOS: Final = (0.33, 0.5, 0.67, 0.8, 1, 1.25, 1.5, 2, 3)
+_RATIOS: Final = (0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100)
+
+
+def roc_plot(said: PooledValidation) -> Markup:
+    """Return the ROC curve beside the diagonal of chance."""
+    x = linear_axis("false positive rate (1 − specificity)", 0, 1, ".0%")
+    plot = Plot(f"ROC curve, AUROC {said.auroc:.3f}", x, linear_axis("sensitivity", 0, 1, ".0%"))
+    plot.line([(0, 0), (1, 1)], INK, dashed=True)
+    plot.line([(0, 0), *((point.false_positive_rate, point.sensitivity) for point in said.roc)])
+    return plot.svg()
+
+
+def calibration_plot(said: PooledValidation) -> Markup:
+    """Return observed against predicted risk, with intervals."""
+    top = max(max(group.risk, group.upper) for group in said.calibration)
+    x, y = (linear_axis(title, 0, top, ".0%") for title in ("predicted risk", "observed share of events"))
+    plot = Plot("Calibration plot", x, y)
+    plot.line([(0, 0), (x.high, y.high)], INK, dashed=True)
+    for group in said.calibration:
+        plot.line([(group.risk, group.lower), (group.risk, group.upper)])
+        plot.dot((group.risk, group.observed))
+    return plot.svg()
+
+
+def strongest(terms: Sequence[OddsRatio]) -> list[OddsRatio]:
+    """Return the features whose coefficients are most standard errors from zero, highest odds ratio first."""
+    features = [term for term in terms if term.modality and term.std_error]
+    features.sort(key=lambda term: -abs(term.coefficient) / term.std_error)
+    return sorted(features[:STRONGEST], key=lambda term: -term.odds_ratio)
+
+
+def forest_plot(terms: Sequence[OddsRatio]) -> Markup:
+    """Return odds ratios with their intervals, a row each."""
+    ends = [1.0, *(end for term in terms for end in (term.lower, term.upper))]
+    ticks = _CLOSE_RATIOS if _CLOSE_RATIOS[0] < min(ends) and max(ends) < _CLOSE_RATIOS[-1] else _RATIOS
+    x = log_axis("odds ratio: below 1 lower risk, above 1 higher risk", ends, ticks)
+    plot = _with_rows("Forest plot of odds ratios", x, [f"{t.modality}: {t.feature}" for t in terms])
+    plot.line([(1, plot.y.low), (1, plot.y.high)], INK, dashed=True)
+    for row, term in enumerate(terms):
+        plot.line([(term.lower, -row), (term.upper, -row)])
+        plot.dot((term.odds_ratio, -row))
+    return plot.svg()
+
+
+def gain_plot(members: Sequence[MemberGain], name: Callable[[int], str]) -> Markup:
+    """Return each member's AUROC with its local model and with the federated one."""
+    areas = [area for member in members for area in (member.auroc, member.local_auroc)]
+    x = linear_axis("AUROC: higher is better", min(areas), max(areas))
+    plot = _with_rows("AUROC of each member, local and federated", x, [name(m.node) for m in members])
+    for row, member in enumerate(members):
+        plot.line([(member.local_auroc, -row), (member.auroc, -row)], INK, dashed=True)
+        plot.dot((member.local_auroc, -row), OTHER, hollow=True)
+        plot.dot((member.auroc, -row))
+    return plot.svg()
+
+
+def step_plot(rounds: Sequence[RiskRound]) -> Markup:
+    """Return how far the coefficients moved in each round, beside the limit of convergence."""
+    points = [(float(one.number), one.step) for one in rounds]
+    decades = [10.0**power for power in range(-3, 5)]
+    y = log_axis("step, in standard errors", [SETTLED, *(step for _, step in points)], decades)
+    plot = Plot("Newton step by round", _rounds_axis(rounds), y, height=240)
+    plot.line([(plot.x.low, SETTLED), (plot.x.high, SETTLED)], INK, dashed=True)
+    _curve(plot, points)
+    return plot.svg()
+
+
+def loss_plot(rounds: Sequence[RiskRound]) -> Markup:
+    """Return the log loss that members report in each round, beside their local models'; empty if none."""
+    said = [(float(one.number), found) for one in rounds if (found := one.validation)]
+    if not said:
+        return Markup()
+    losses = [loss for _, found in said for loss in (found.log_loss, found.local_log_loss)]
+    y = linear_axis("held-out log loss", min(losses), max(losses))
+    plot = Plot("Held-out log loss by round", _rounds_axis(rounds), y, height=240)
+    local = [(number, found.local_log_loss) for number, found in said]
+    plot.line(local, OTHER, dashed=True)
+    for point in local:
+        plot.dot(point, OTHER, hollow=True)
+    _curve(plot, [(number, found.log_loss) for number, found in said])
+    return plot.svg()
+
+
+def _curve(plot: Plot, points: Sequence[Point]) -> None:
+    plot.line(points)
+    for point in points:
+        plot.dot(point)
+
+
+def _rounds_axis(rounds: Sequence[RiskRound]) -> Axis:
+    first, last = rounds[0].number, rounds[-1].number
+    numbers = range(first, last + 1, ceil((last - first + 1) / 8))
+    return Axis("round", first - 0.5, last + 0.5, [(number, str(number)) for number in numbers])
+
+
+def _with_rows(title: str, x: Axis, labels: Sequence[str]) -> Plot:
+    """Return a plot with a row for each label; a long one loses its middle, and a table has it whole."""
+    half = _LONGEST // 2
+    short = [text if len(text) <= _LONGEST else f"{text[:half]}…{text[1 - half :]}" for text in labels]
+    left = round(16 + _LETTER * max(map(len, short)))
+    return Plot(title, x, rows_axis(short), _WIDE, 58 + _ROW * len(labels), left)
