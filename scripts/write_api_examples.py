@@ -1,6 +1,6 @@
 """Writes the examples of the API's description: `python scripts/write_api_examples.py`.
 
-The federation is simulated, so that the bytes are the same everywhere; a test compares them.
+The federations are simulated, so that the bytes are the same everywhere; a test compares them.
 """
 
 from __future__ import annotations
@@ -11,10 +11,14 @@ import tempfile
 from pathlib import Path
 
 from fastapi.testclient import TestClient
+from httpx import Response
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 
 from ledgerfed_api import Settings, create_app
+from ledgerfed_api.readers import admit
+from ledgerfed_api.routes.risks import EXAMPLE
+from support.risk_walk import converged_walk, index
 from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
 from ledgerfed.observer import Finality, observe
@@ -57,10 +61,36 @@ TOP = {
     "getNodeHealth": "/v1/node/health",
     "getProblemKind": "/problems/not-found",
 }
+RISK_PATHS = {
+    "listCoefficients": "/rounds/latest/coefficients",
+    "getValidation": "/rounds/latest/validation",
+    "listModalities": "/rounds/latest/modalities",
+    "listNewtonSteps": "/convergence",
+}
 
 
 def examples() -> str:
-    """Return the answers of one federation by operation."""
+    """Return the answers by operation."""
+    answers = _of_forecasts() | _of_risks()
+    assert all(answer.status_code == 200 for answer in answers.values())
+    bodies = {name: answer.json() for name, answer in sorted(answers.items())}
+    return json.dumps(bodies, indent=1, ensure_ascii=False) + "\n"
+
+
+def _of_risks() -> dict[str, Response]:
+    with tempfile.TemporaryDirectory() as directory, open_store(Path(directory)) as store:
+        (Path(directory) / "cursor.key").write_bytes(bytes(32))
+        index(walk := converged_walk(), store)
+        key = {"Authorization": f"Bearer {admit(Path(directory), 'examples')}"}
+        with TestClient(create_app(Settings(workspace=Path(directory))), headers=key) as client:
+            base = f"/v1/federations/0x{walk.federation.contract.hex()}"
+            return {name: client.get(base + path) for name, path in RISK_PATHS.items()} | {
+                "listRisks": client.get("/v1/risks?unique_id=007&unique_id=9"),
+                "predictRisks": client.post("/v1/risks", json=EXAMPLE),
+            }
+
+
+def _of_forecasts() -> dict[str, Response]:
     with tempfile.TemporaryDirectory() as directory, open_store(Path(directory)) as store:
         (Path(directory) / "cursor.key").write_bytes(bytes(32))
         chain = SimulatedFederation(store.blobs, room=1, owner=b"\x11" * 20)
@@ -75,10 +105,7 @@ def examples() -> str:
             base = f"/v1/federations/0x{chain.federation.contract.hex()}"
             model = client.get(base + "/rounds/1").json()["round"]["model"]
             paths = TOP | {name: base + path.format(model=model) for name, path in PATHS.items()}
-            answers = {name: client.get(path) for name, path in sorted(paths.items())}
-    assert all(answer.status_code == 200 for answer in answers.values())
-    bodies = {name: answer.json() for name, answer in answers.items()}
-    return json.dumps(bodies, indent=1, ensure_ascii=False) + "\n"
+            return {name: client.get(path) for name, path in paths.items()}
 
 
 if __name__ == "__main__":

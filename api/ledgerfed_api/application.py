@@ -16,6 +16,7 @@ from ledgerfed_api import problems
 from ledgerfed_api.cursors import open_cursor_key
 from ledgerfed_api.memory import Memory
 from ledgerfed_api.openapi import TAGS, describe
+from ledgerfed_api.own_risks import OwnRisks
 from ledgerfed_api.routes import (
     epochs,
     federations,
@@ -26,6 +27,8 @@ from ledgerfed_api.routes import (
     operation,
     pages,
     proofs,
+    risk_models,
+    risks,
     rounds,
     trail,
 )
@@ -63,6 +66,7 @@ def create_app(settings: Settings) -> FastAPI:
     app.state.balances = None  # the same: addresses -> what each owns, in wei
     app.state.observe = None  # the same: hash of a transaction -> what it did, its gas and who paid
     app.state.report = None  # who follows the chain can write one: kind of file -> its bytes
+    app.state.risks = OwnRisks(settings.workspace)
     app.state.desk = Desk(settings, store, open_cursor_key(settings.workspace / "cursor.key"))
     return app
 
@@ -88,6 +92,8 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
         nodes,
         epochs,
         models,
+        risk_models,
+        risks,
         proofs,
         trail,
         live,

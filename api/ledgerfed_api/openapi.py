@@ -18,6 +18,7 @@ TAGS = [
     {"name": "epochs", "description": "Who takes part from when on, and who may propose to change it"},
     {"name": "disputes", "description": "Faults that were proven on chain, and what they led to"},
     {"name": "models", "description": "Global models in exact integers"},
+    {"name": "risk", "description": "Risk federations: odds ratios, validation, and a member's own risks"},
     {"name": "proofs", "description": "Merkle proofs against what stands on chain"},
     {"name": "audit", "description": "Every event of the contract, forks included"},
     {"name": "operation", "description": "Health of this server, and its problem codes"},
@@ -78,6 +79,8 @@ def _describe_problems(operation: dict[str, Any], *, listed: bool) -> None:
     wanted = _PROBLEMS if had_parameters else {}
     if any(parameter["name"] == "cursor" for parameter in operation.get("parameters", ())):
         wanted = wanted | _PAGED
+    if "requestBody" in operation:
+        wanted = wanted | {"413": "The request is too large"}
     if listed:
         wanted = wanted | _EVERYWHERE
         responses["304"] = {"description": "The copy that If-None-Match names still stands"}

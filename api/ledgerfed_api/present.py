@@ -11,10 +11,10 @@ from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.model import decode_model
-from ledgerfed.protocol.predictions import PREDICTIONS
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.update import Exchange
 from ledgerfed.replay.events import Genesis
 from ledgerfed.replay.rounds import CertifiedRound
 from ledgerfed.store.records import ReputationRecord, RoundRecord, TrailRecord
@@ -33,6 +33,7 @@ def federation(view: View) -> schemas.Federation:
         contract=contract,
         first_block=view.record.first_block,
         name=view.title,
+        task=None if view.config is None else "forecast" if view.risk is None else "risk",
         genesis=None if start is None else _genesis(start),
         epoch=None if start is None else epochs.epoch(view, state.epoch),
         proposal=epochs.proposal(state),
@@ -54,7 +55,7 @@ def round_detail(view: View, found: RoundRecord) -> schemas.Round:
     decided = view.decided(found)
     if decided is None:
         nothing: dict[str, Any] = dict.fromkeys(
-            ("admitted", "rejected", "drift", "stabilised", "aggregation", "scorers")
+            ("admitted", "rejected", "drift", "stabilised", "aggregation", "scorers", "fit")
         )
         return schemas.Round(**_round_fields(view, found), **nothing, fallen=fell)
     refused = [v for v in decided.verdicts if not v.admitted]
@@ -62,11 +63,12 @@ def round_detail(view: View, found: RoundRecord) -> schemas.Round:
         **_round_fields(view, found),
         admitted=[v.index for v in decided.verdicts if v.admitted],
         rejected=[schemas.Rejection(node=v.index, reason=v.reason) for v in refused],
-        drift=schemas.Drift(**decided.drift.document()),
+        drift=None if decided.fit else schemas.Drift(**decided.drift.document()),
         stabilised=decided.stabilised,
-        aggregation=schemas.Aggregation(**decided.aggregation.document()),
+        aggregation=None if decided.fit else schemas.Aggregation(**decided.aggregation.document()),
         scorers=[schemas.Scorer(**scorer.document()) for scorer in decided.scorers],
         fallen=fell,
+        fit=schemas.Fit(**decided.fit.document()) if decided.fit else None,
     )
 
 
@@ -154,29 +156,34 @@ def reputation(record: ReputationRecord) -> schemas.Reputation:
 
 def model(view: View, left_by: RoundRecord, digest: bytes) -> schemas.Model:
     """Return the global model with a hash, which a round left."""
-    from ledgerfed.exchange.basis import Basis
-
     found = decode_model(view.store.blobs.get(digest))
     config = FederationConfig.from_bytes(view.store.blobs.get(view.epoch_of(left_by).config_hash))
-    predicts = found.kind == PREDICTIONS
-    names = (
-        [f"prediction {k}" for k in range(found.width)] if predicts else Basis.from_bytes(config.basis).names
-    )
     return schemas.Model(
         hash=to_hex(found.hash()),
         schema_hash=to_hex(found.schema),
-        exchange="predictions" if predicts else "information",
+        exchange=config.exchange.value,
         contributors=found.contributors,
         width=found.width,
         coefficients=[
             schemas.Coefficient(column=column, value=round(ldexp(value, -found.theta.scale), 6))
-            for column, value in zip(names, found.theta.values, strict=True)
+            for column, value in zip(_column_names(config), found.theta.values, strict=True)
         ],
         theta=[str(v) for v in found.theta.values],
         theta_scale=found.theta.scale,
         precision=[str(v) for v in found.precision.values],
         precision_scale=found.precision.scale,
     )
+
+
+def _column_names(config: FederationConfig) -> list[str]:
+    from ledgerfed.exchange.basis import Basis
+
+    if (risk := config.risk) is not None:
+        intercepts = [*(f"interval {k}" for k in range(2, risk.intervals + 1)), "intercept"]
+        return [*(f"{column.modality}: {column.label}" for column in risk.columns), *intercepts]
+    if config.exchange is Exchange.PREDICTIONS:
+        return [f"prediction {k}" for k in range(config.width)]
+    return [*Basis.from_bytes(config.basis).names]
 
 
 def trail_entry(view: View, record: TrailRecord) -> schemas.TrailEntry:

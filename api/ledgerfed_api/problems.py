@@ -41,6 +41,7 @@ CATALOGUE: Mapping[str, Kind] = {
     "not-found": Kind(404, "There is no such resource", "Follow the links of the collection above it."),
     "conflict": Kind(409, "Two statements that cannot both stand", "See detail."),
     "method-not-allowed": Kind(405, "This resource is only read", "Use GET."),
+    "too-large": Kind(413, "The request is too large", "Send fewer cases at a time."),
     "verification-failed": Kind(
         500,
         "What is stored contradicts the chain",
@@ -62,6 +63,12 @@ class CursorStaleError(LedgerFedError):
     """A fork took back the block that the cursor was made at."""
 
     code = "cursor-stale"
+
+
+class TooLargeError(LedgerFedError):
+    """The body of a request is beyond what the server reads."""
+
+    code = "too-large"
 
 
 class FieldProblem(BaseModel):

@@ -1,4 +1,4 @@
-"""Keys with which other programs read a member's forecasts over the network; stored as hashes only."""
+"""Keys with which programs elsewhere read a member's forecasts or risks; stored as hashes only."""
 
 from __future__ import annotations
 

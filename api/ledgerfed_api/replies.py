@@ -22,7 +22,7 @@ from ledgerfed_api.memory import IMMUTABLE
 from ledgerfed_api.view import View
 
 JSON = "application/json"
-REVISION = "3"
+REVISION = "4"
 """Goes up when a round is spelled differently, so that neither clients nor the store repeat old bytes."""
 _MOVING = ("head", "latest", "finalized")
 

@@ -182,6 +182,7 @@ class Federation(Schema):
     contract: Address
     first_block: int = Field(description="The block that the contract was deployed in")
     name: str | None = Field(description="From the configuration; null until that document is here")
+    task: Literal["forecast", "risk"] | None = Field(description="What the members predict; null as the name")
     genesis: Genesis | None = Field(description="Null until the Genesis event was indexed")
     epoch: Epoch | None = Field(description="The present epoch; null until the Genesis event was indexed")
     proposal: Proposal | None = Field(description="What is announced for the next epoch")
@@ -312,6 +313,17 @@ class Scorer(Schema):
     deviation: int | None = Field(description="Q16 distance from the medians; null where nothing was scored")
 
 
+class Fit(Schema):
+    """How far the Newton steps of a risk federation have come, as the manifest has it."""
+
+    ridge: list[int] = Field(description="The penalty of each group of columns, Q16")
+    step: int = Field(description="Mean square of the coefficients' moves in standard errors, Q16")
+    converged: bool = Field(description="No further round is due until members have new outcomes")
+    cases: int = Field(description="As the updates with weight declare")
+    events: int
+    design_effect: int = Field(description="By how much cases of one unit inflate variances, Q16")
+
+
 class Round(RoundSummary):
     """A round with what it decided."""
 
@@ -319,13 +331,14 @@ class Round(RoundSummary):
         description="Indices of the nodes whose update was admitted; null until the documents are here"
     )
     rejected: list[Rejection] | None
-    drift: Drift | None = Field(description="Null until the documents are here")
+    drift: Drift | None = Field(description="Null until the documents are here, and if the task is risk")
     stabilised: int | None = Field(
         description="Q16 factor by which the roots of the model were contracted; null if they lay inside"
     )
-    aggregation: Aggregation | None = Field(description="Null until the documents are here")
+    aggregation: Aggregation | None = Field(description="Null as drift is")
     scorers: list[Scorer] | None = Field(description="One line a committee member, by ascending index")
     fallen: list[Fallen] = Field(description="Certificates of the round that disputes voided")
+    fit: Fit | None = Field(description="Null until the documents are here, and unless the task is risk")
 
 
 class RoundAnswer(Schema):
@@ -430,7 +443,7 @@ class CertificateList(Schema):
 
 
 class Coefficient(Schema):
-    """How much a column counts; both it and the target in units of their own ups and downs."""
+    """How much a standardised column counts: for the standardised target, or in log odds of a risk."""
 
     column: str = Field(description="As the basis names it: riders@7 is the value seven rows before")
     value: float
@@ -441,7 +454,9 @@ class Model(Schema):
 
     hash: Hash
     schema_hash: Hash
-    exchange: Literal["information", "predictions"] = Field(description="What the members' updates hold")
+    exchange: Literal["information", "predictions", "newton"] = Field(
+        description="What the members' updates hold"
+    )
     contributors: int
     width: int
     coefficients: list[Coefficient] = Field(description="theta as real numbers, rounded, with their columns")

@@ -14,6 +14,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest, Verdict
+from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.epochs import Epoch
@@ -57,11 +58,21 @@ class View:
         return self.names[node] if node < len(self.names) else None
 
     @property
-    def title(self) -> str | None:
-        """What people call the federation, None until its configuration is here."""
+    def config(self) -> FederationConfig | None:
+        """The configuration of genesis, None until it is here; no epoch changes its name, task or basis."""
         if self.state.genesis is None or not self._has_configuration:
             return None
-        return FederationConfig.from_bytes(self.store.blobs.get(self.state.genesis.config_hash)).name
+        return _configuration(self.store.blobs, self.state.genesis.config_hash)
+
+    @property
+    def title(self) -> str | None:
+        """What people call the federation, None until its configuration is here."""
+        return None if (config := self.config) is None else config.name
+
+    @property
+    def risk(self) -> RiskBasis | None:
+        """The basis of a risk federation; None if the members forecast, or the configuration is not here."""
+        return None if (config := self.config) is None else config.risk
 
     def begun(self) -> Genesis:
         """Return what the federation started from.
@@ -202,6 +213,11 @@ class View:
         return last_reputation_round(self.connection, self.id, 0) is not None
 
 
+@lru_cache(maxsize=8)
+def _configuration(blobs: BlobStore, digest: bytes) -> FederationConfig:
+    return FederationConfig.from_bytes(blobs.get(digest))
+
+
 @lru_cache(maxsize=64)
 def _manifest(blobs: BlobStore, digest: bytes) -> Manifest:
     return Manifest.from_bytes(blobs.get(digest))
@@ -244,6 +260,15 @@ class Desk:
                     "start the server with LEDGERFED_FEDERATION=<chain id>:<contract>"
                 )
             yield self.view(connection, matching[0])
+
+    @contextmanager
+    def newest(self) -> Iterator[View]:
+        """Yield a view of the federation that this server shows, the newest if there are several."""
+        with self.store.database.read() as connection:
+            found = self.served(connection)
+            if not found:
+                raise NotFoundError("no federation is indexed here yet; reload in a moment")
+            yield self.view(connection, found[-1])
 
     def view(self, connection: Connection, record: FederationRecord) -> View:
         """Return a view of a federation inside the given snapshot."""

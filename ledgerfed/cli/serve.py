@@ -65,7 +65,7 @@ def serve(
 ) -> None:
     """Serve a federation's dashboard and REST API.
 
-    For a member's directory, the dashboard also shows that member's forecasts.
+    For a member's directory, the dashboard also shows that member's forecasts or risks.
 
     Example: ledgerfed serve --dir ledgerfed-node --open
     """

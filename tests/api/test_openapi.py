@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 import write_api_examples
-from ledgerfed_api import schemas
+from ledgerfed_api import risk_schemas, schemas
 from ledgerfed_api.application import bare_app
 from ledgerfed_api.openapi import rendered
 
@@ -42,15 +42,15 @@ def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:
     for _, operation in _operations(document):
         content = operation["responses"]["200"]["content"].get("application/json", {})
         if "$ref" in content.get("schema", {}):
-            model = getattr(schemas, content["schema"]["$ref"].rsplit("/", 1)[1])
+            model = (vars(schemas) | vars(risk_schemas))[content["schema"]["$ref"].rsplit("/", 1)[1]]
             assert model.model_validate(content["example"]).model_dump(mode="json") == content["example"]
             checked += 1
-    assert checked == 28
+    assert checked == 34
 
 
 def test_operations_have_camel_case_names_a_tag_a_summary_and_an_example(document: dict) -> None:
     names = [operation["operationId"] for _, operation in _operations(document)]
-    assert len(set(names)) == len(names) == 33
+    assert len(set(names)) == len(names) == 39
     for path, operation in _operations(document):
         assert re.fullmatch(r"[a-z]+([A-Z][a-z]+)*", operation["operationId"])
         assert operation["tags"]

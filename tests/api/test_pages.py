@@ -172,7 +172,8 @@ def test_every_link_leads_somewhere_and_nothing_comes_from_elsewhere(show, serve
 
 def test_the_reference_shows_every_resource_with_what_it_may_be_asked(show, served):
     text = str(show("/docs"))
-    assert all(path in text for path in served.client.get("/openapi.json").json()["paths"])
+    for path, operations in served.client.get("/openapi.json").json()["paths"].items():
+        assert (path in text) == (operations["get"]["tags"] != ["risk"])
     assert "verdict : Only what became of them (admitted, refused, absent)" in text
 
 

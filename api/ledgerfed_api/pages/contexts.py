@@ -6,8 +6,10 @@ from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from ledgerfed.audit.risk_sections import predicted, questions, risk_sections
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
+from ledgerfed.measures.figures import NO_DEVICE, RiskRound
 from ledgerfed.network.peers_note import read_note
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -15,7 +17,6 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
-from ledgerfed.protocol.statement import ANSWERS
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay.words import told
 from ledgerfed.store.chain_log import canonical_block
@@ -32,6 +33,7 @@ from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.event_names import EventPlace, event_name
 from ledgerfed_api.pages.charts import Line, chart
 from ledgerfed_api.pages.words import NOW, STEPS, ago, next_step, outcome, paid_for
+from ledgerfed_api.risk_figures import figures_of, require_risk, round_as_known
 from ledgerfed_api.statements import newest_statement
 from ledgerfed_api.view import View
 
@@ -61,7 +63,14 @@ class Page:
     def frame(self) -> Context:
         """Return what every page shows."""
         contract = to_hex(self.view.record.federation.contract)
-        return {"federation": self.view.title or "A federation", "contract": contract, "name": self.name}
+        basis = self.view.risk
+        return {
+            "federation": self.view.title or "A federation",
+            "contract": contract,
+            "name": self.name,
+            "risk_of": None if basis is None else predicted(basis),
+            "no_device": NO_DEVICE,
+        }
 
     def known(self) -> dict[str, str]:
         """Return values of the API's parameters that lead to something in this federation."""
@@ -84,6 +93,7 @@ class Page:
             "heard": [] if head is None else self._heard(head),
             "next_step": "" if head is None or view.reached is None else next_step(head, view.reached.number),
             "last": last,
+            "fitted": None if last is None else self._fitted(view.round(str(last["number"]))),
             "members": self._members(),
             "rounds": rounds,
         }
@@ -102,6 +112,7 @@ class Page:
         return {
             "round": found,
             "outcome": outcome(found),
+            "fitted": self._fitted(found),
             "when": self._when(found.ended_block),
             "updates": [(self.name(v.index), v.index, *_verdict(v)) for v in view.verdicts(found)],
             "root": None if found.root is None else to_hex(found.root),
@@ -114,6 +125,15 @@ class Page:
             "final": view.is_final(found),
             "costs": [] if observe is None else self._costs(found.number, observe),
         }
+
+    def model(self, found: RoundRecord) -> Context:
+        """Return the figures of the risk model that a round left; NotFoundError: the members forecast."""
+        require_risk(self.view)
+        figures = figures_of(self.view, found)
+        return {"number": found.number, "sections": figures and risk_sections(figures, self.name)}
+
+    def _fitted(self, found: RoundRecord) -> RiskRound | None:
+        return None if self.view.risk is None else round_as_known(self.view, found)
 
     def _costs(self, number: int, observe: Observe) -> list[tuple[str, str, int]] | None:
         """Return for each transaction of a round what it was for, who paid, and its gas.
@@ -162,7 +182,8 @@ class Page:
     def _said(self, number: int) -> list[tuple[str, str]]:
         found = newest_statement(self.view, number)
         answers = {} if found is None else found[1].answers
-        return [(title, answers[key]) for key, title in ANSWERS.items() if answers.get(key)]
+        asked = questions(self.view.config)
+        return [(title, answers[key]) for key, title in asked.items() if answers.get(key)]
 
     def trail(self, kind: str | None, round_number: int | None, after: EventPlace | None) -> Context:
         """Return events of the ledger, oldest first."""

@@ -11,15 +11,23 @@ _LONGEST: Final = 2000
 """How many characters of an example are shown."""
 
 
-def resources(document: Mapping[str, Any], known: Mapping[str, str]) -> list[dict[str, Any]]:
+def resources(
+    document: Mapping[str, Any], known: Mapping[str, str], *, of_risk: bool = False
+) -> list[dict[str, Any]]:
     """Return the resources of an OpenAPI document by tag, in the order of the tags.
 
     `known` are values of parameters that hold on this server; for others their example stands in the links.
+    Only the page `of_risk` has the resources of risk federations. It has no other examples, since those are
+    of a federation that forecasts.
     """
     groups = {tag["name"]: {**tag, "resources": []} for tag in document["tags"]}
     for path, operations in document["paths"].items():
         for operation in operations.values():
-            groups[operation["tags"][0]]["resources"].append(_resource(path, operation, known))
+            tag, resource = operation["tags"][0], _resource(path, operation, known)
+            if (tag == "risk") == of_risk:
+                groups[tag]["resources"].append(resource)
+            elif of_risk:
+                groups[tag]["resources"].append(resource | {"example": None})
     return [group for group in groups.values() if group["resources"]]
 
 
@@ -27,11 +35,12 @@ def _resource(path: str, operation: Mapping[str, Any], known: Mapping[str, str])
     parameters = [p for p in operation.get("parameters", ()) if p["in"] in ("path", "query")]
     values = {p["name"]: known.get(p["name"]) or _example(p) for p in parameters}
     content = operation["responses"]["200"].get("content", {}).get("application/json", {})
-    needs_more = any(p["in"] == "query" and p["required"] for p in parameters)
+    posts = "requestBody" in operation
+    needs_more = posts or any(p["in"] == "query" and p["required"] for p in parameters)
     example = json.dumps(content.get("example"), indent=1, ensure_ascii=False)
     return {
         "name": operation["operationId"],
-        "path": path,
+        "path": f"POST {path}" if posts else path,
         "summary": operation["summary"],
         "description": operation["description"],
         "parameters": [(p["name"], p.get("description", ""), _choices(p["schema"])) for p in parameters],

@@ -8,8 +8,6 @@ from contextlib import contextmanager
 from functools import cache
 from hashlib import sha256
 from importlib.resources import files
-from ipaddress import ip_address
-from pathlib import Path
 from threading import Lock
 from typing import Annotated, Any, Literal
 
@@ -19,10 +17,11 @@ from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescap
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed_api.accounts import is_somebody_else
+from ledgerfed_api.access import is_at_home, require_home, require_reader
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.reference import resources
+from ledgerfed_api.pages.risks import ranked_list
 from ledgerfed_api.replies import JSON
 from ledgerfed_api.routes.parameters import DeskOf, member_of
 from ledgerfed_api.view import Desk
@@ -40,9 +39,6 @@ _HEADERS = {
 }
 _WRITING = Lock()
 """One report at a time."""
-_LOCAL_NAMES = ("localhost", "127.0.0.1", "[::1]")
-_FROM_ELSEWHERE = frozenset({"forwarded", "x-forwarded-for", "x-real-ip", "via", "origin"})
-"""What proxies add to a request, and browsers when a script of another site asks."""
 
 
 @router.get("/")
@@ -112,7 +108,7 @@ def show_forecasts(request: Request, desk: DeskOf) -> Response:
     """The member's own series; for whoever sits at the machine of its node."""
     from ledgerfed_api.pages.forecasts import newest
 
-    require_home(request)
+    require_home(request, "forecasts")
     with _page(desk) as page:
         return _rendered(request, desk, page, "forecasts.html", newest(desk.settings.workspace))
 
@@ -122,16 +118,39 @@ def get_forecasts(request: Request, desk: DeskOf) -> Response:
     """The same for programs on that machine, and for those with a key that the member gave them."""
     from ledgerfed_api.pages.forecasts import newest_rows
 
-    if not _has_key(request, desk.settings.workspace):
-        require_home(request)
+    require_reader(request, desk.settings.workspace, "forecasts")
     return Response(newest_rows(desk.settings.workspace), media_type=JSON, headers=_HEADERS)
+
+
+@router.get("/model")
+def show_model(request: Request, desk: DeskOf, of_round: str = "latest") -> Response:
+    """A risk model: ROC, calibration, gain by member, odds ratios, convergence and modalities."""
+    with _page(desk) as page:
+        return _rendered(request, desk, page, "model.html", page.model(page.view.round(of_round)))
+
+
+@router.get("/risks")
+def show_risks(
+    request: Request,
+    desk: DeskOf,
+    search: Annotated[str, Query(max_length=200)] = "",
+    everybody: bool = False,
+    start: Annotated[int, Query(ge=0, lt=1 << 32)] = 0,
+) -> Response:
+    """The member's own patients or machines, highest risk first; for whoever sits at its node's machine."""
+    require_home(request, "risks")
+    context = ranked_list(request.app.state.risks, search.strip(), start, everybody=everybody)
+    with _page(desk) as page:
+        answer = _rendered(request, desk, page, "risks.html", context)
+    answer.headers["Cache-Control"] = "no-store"
+    return answer
 
 
 @router.get("/docs")
 def show_docs(request: Request, desk: DeskOf) -> Response:
     """What programs can ask, with links that ask it."""
     with _page(desk) as page:
-        groups = resources(request.app.openapi(), page.known())
+        groups = resources(request.app.openapi(), page.known(), of_risk=page.view.risk is not None)
         return _rendered(request, desk, page, "docs.html", {"groups": groups})
 
 
@@ -148,47 +167,10 @@ def _writes_reports(request: Request) -> Callable[[str], bytes] | None:
     return request.app.state.report if is_at_home(request) else None
 
 
-def require_home(request: Request) -> None:
-    """Raise NotFoundError unless a request comes from this machine."""
-    if not is_at_home(request):
-        raise NotFoundError(
-            "forecasts are shown only on the machine of the member's node, and to programs with a key of its "
-            "(ledgerfed key reader)"
-        )
-
-
-def _has_key(request: Request, directory: Path) -> bool:
-    """Whether a program shows a reader's key; a browser sends none by itself, whatever page asks it to."""
-    from ledgerfed_api.readers import is_reader
-
-    kind, _, key = request.headers.get("authorization", "").partition(" ")
-    return kind.lower() == "bearer" and is_reader(directory, key.strip())
-
-
-def is_at_home(request: Request) -> bool:
-    """Whether the member asks: on this machine, by no proxy and by a name that no other site can have."""
-    if not _FROM_ELSEWHERE.isdisjoint(request.headers):
-        return False
-    host = (
-        request.headers.get("host", "").rsplit(":", 1)[0] if request.url.port else request.headers.get("host")
-    )
-    client, server = request.client, request.scope.get("server")
-    try:
-        if client is None or not ip_address(client.host).is_loopback or host not in _LOCAL_NAMES:
-            return False
-    except ValueError:  # a test client, or a socket without an address
-        return False
-    return server is None or not is_somebody_else(client.port, server[1])
-
-
 @contextmanager
 def _page(desk: Desk) -> Iterator[Page]:
-    """Yield a page about the federation that this server shows, the newest if there are several."""
-    with desk.store.database.read() as connection:
-        found = desk.served(connection)
-        if not found:
-            raise NotFoundError("no federation is indexed here yet; reload in a moment")
-        yield Page(desk.view(connection, found[-1]))
+    with desk.newest() as view:
+        yield Page(view)
 
 
 def _rendered(request: Request, desk: Desk, page: Page, template: str, context: dict[str, Any]) -> Response:

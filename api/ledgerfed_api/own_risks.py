@@ -1,0 +1,222 @@
+"""A member's own risks, from the directory of its node; nobody but its owner and its readers may see them.
+
+Rules:
+- the member's files are read and encoded again only when one of them, or the certified model, has changed;
+- rows that a caller sends become frames in memory, and are kept nowhere. They go only to encoders that are
+  known to open no file, so that no value of a caller is ever taken for a path or a URL.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from functools import cached_property
+from hashlib import sha256
+from pathlib import Path
+from threading import Lock
+from typing import TYPE_CHECKING, Any, Final
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError, NotFoundError
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed_api.problems import TooLargeError
+from ledgerfed_api.risk_schemas import (
+    MOST_CASES,
+    MOST_CELLS,
+    MOST_COLUMNS,
+    RankedRisk,
+    Risk,
+    RiskAnswer,
+    RiskRequest,
+)
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from ledgerfed.risk.predict import Predictor
+    from ledgerfed.runtime.risk_member import RiskMember
+
+LEVEL: Final = 95.0
+OF_TABLES: Final = frozenset({"autoregression", "static", "window"})
+"""The encoders whose whole input stands in their table."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Ranking:
+    """All of a member's units, highest risk first; `version` changes with the model and with the files."""
+
+    version: str
+    source: Mapping[str, Any]
+    risks: Sequence[RankedRisk]
+
+
+class OwnRisks:
+    """Keeps what was made of a member's files; raises NotFoundError where no risk node has a model."""
+
+    def __init__(self, directory: Path) -> None:
+        self._directory, self._lock = directory, Lock()
+        self._kept: _Snapshot | None = None
+
+    def ranking(self) -> Ranking:
+        """Return every unit of the member's files, at its newest time."""
+        with self._lock, _as_invalid(ConfigurationError):
+            return self._present().ranking
+
+    def predict(self, asked: RiskRequest) -> RiskAnswer:
+        """Return the risks of a caller's cases; InvalidValueError: its rows cannot be used."""
+        import pandas as pd
+
+        with self._lock:
+            now = self._present()
+            predictor, notes = now.predictor
+        frames = _frames(predictor.basis, asked)
+        cases = asked.cases and pd.DataFrame([case.model_dump(exclude_none=True) for case in asked.cases])
+        with _as_invalid(ConfigurationError, NotFoundError):
+            found = predictor.predict(cases, frames, asked.level)
+        items = [Risk(**row) for row in _rows(found.frame, predictor.basis, asked.level)]
+        return RiskAnswer(**now.source(asked.level, [*notes, *found.notes]), items=items)
+
+    def _present(self) -> _Snapshot:
+        from ledgerfed.runtime.member import FILE
+        from ledgerfed.runtime.risk_member import open_risk
+
+        if not (self._directory / FILE).exists():
+            raise NotFoundError("risks are a member's own; serve the directory of its node with --dir")
+        member = open_risk(self._directory)
+        version = _version(member)
+        if self._kept is None or self._kept.version != version:
+            self._kept = _Snapshot(member, version)
+        return self._kept
+
+
+class _Snapshot:
+    """A member's files and its last certified model; what follows from them is computed once."""
+
+    def __init__(self, member: RiskMember, version: str) -> None:
+        self.version, self._member, self._last = version, member, member.certified()
+
+    @cached_property
+    def predictor(self) -> tuple[Predictor, list[str]]:
+        """The member's personal model; the shared one, with a note, if its outcomes cannot be read."""
+        from ledgerfed.risk.predict import Predictor
+
+        last, own, notes = self._last, None, []
+        try:
+            own = self._member.cohort()
+        except LedgerFedError as error:
+            notes.append(
+                f"the risks are the shared model's alone, without the member's own outcomes: {error}"
+            )
+        return Predictor.of(self._member.basis, last.model, last.fit, own, last.weight), notes
+
+    @cached_property
+    def ranking(self) -> Ranking:
+        """The risks of all units."""
+        from ledgerfed.runtime.cohort_files import risk_data, work_in
+
+        member, (predictor, notes) = self._member, self.predictor
+        data, work = risk_data(member.data.source, member.data.modalities), work_in(member.directory, None)
+        found = predictor.predict(None, data.modalities, LEVEL, work, data.id_col, data.time_col)
+        frame = found.frame.sort_values("risk", ascending=False, kind="stable")
+        rows = zip(_rows(frame, member.basis, LEVEL), _outcome_known(member, frame), strict=True)
+        risks = [RankedRisk(**row, rank=k, outcome_known=known) for k, (row, known) in enumerate(rows, 1)]
+        return Ranking(self.version, self.source(LEVEL, [*notes, *found.notes]), risks)
+
+    def source(self, level: float, notes: Sequence[str]) -> dict[str, Any]:
+        """Return the fields of a `RiskSource`."""
+        last, basis = self._last, self._member.basis
+        model = {"round": last.round, "model": to_hex(last.model.hash()), "converged": last.fit.converged}
+        return {**model, "outcome": basis.outcome, "horizon": basis.horizon, "level": level, "notes": notes}
+
+
+def _version(member: RiskMember) -> str:
+    """Return what changes with the member's model or files, and from time to time if it reads a server."""
+    from ledgerfed.runtime.cohort_files import SERVER_SECONDS
+    from ledgerfed.runtime.inputs import file_stamp
+    from ledgerfed.tables.read import files_of
+
+    data, period = member.data, time.time() // SERVER_SECONDS
+    places = data.source.place, *data.modalities.values()
+    stamps = [[*map(file_stamp, files_of(place))] or period for place in places]
+    return sha256(repr((data, stamps)).encode()).hexdigest()[:16]
+
+
+def _outcome_known(member: RiskMember, cases: pd.DataFrame) -> list[bool]:
+    """Return for each case whether an outcome (with a horizon: an event) is recorded from its time on."""
+    from ledgerfed.modalities.outcomes import read_cases, read_outcomes
+    from ledgerfed.runtime.cohort_files import risk_data
+
+    source, basis = member.data.source, member.basis
+    data, outcome = risk_data(source, {}), source.target or basis.outcome
+    try:
+        known = read_outcomes(
+            data.outcomes,
+            outcome=outcome,
+            id_col=data.id_col,
+            time_col=data.time_col,
+            log=bool(basis.horizon),
+        )
+    except LedgerFedError:  # the predictor's note says why
+        return [False] * len(cases)
+    ended = (known[known.y > 0] if basis.horizon else known).cases
+    newest = {unit: at for at, unit in sorted(zip(ended.times.tolist(), ended.units, strict=True))}
+    asked = read_cases(cases.set_axis(_keys(cases), axis=1))[0]
+    pairs = zip(asked.units, asked.times.tolist(), strict=True)
+    return [unit in newest and newest[unit] >= at for unit, at in pairs]
+
+
+def _keys(frame: pd.DataFrame) -> list[str]:
+    """Return the columns of predictions, with the usual names for the id and the time before `risk`."""
+    first = [*frame.columns].index("risk")
+    return [*("unique_id", "ds")[:first], *frame.columns[first:]]
+
+
+def _rows(frame: pd.DataFrame, basis: RiskBasis, level: float) -> Iterator[dict[str, Any]]:
+    """Yield the fields of a `Risk` for each prediction."""
+    for row in frame.set_axis(_keys(frame), axis=1).to_dict("records"):
+        ds = row.get("ds")
+        yield {
+            "unique_id": str(row["unique_id"]),
+            "ds": ds.isoformat() if hasattr(ds, "isoformat") else ds,
+            "lower": row[f"risk-lo-{level:g}"],
+            "upper": row[f"risk-hi-{level:g}"],
+            "contributions": {name: row[f"contribution-{name}"] for name in basis.modalities},
+            **{name: row[name] for name in ("risk", "baseline", "reasons")},
+        }
+
+
+def _frames(basis: RiskBasis, asked: RiskRequest) -> dict[str, pd.DataFrame]:
+    """Return a caller's modalities as frames; InvalidValueError, TooLargeError: one may not be read."""
+    import pandas as pd
+
+    from ledgerfed.risk.data import require_known
+
+    require_known(asked.modalities, basis.modalities)
+    for encoding in basis.encodings:
+        if encoding.name in asked.modalities and encoding.encoder not in OF_TABLES:
+            raise InvalidValueError(
+                f"the encoder {encoding.encoder!r} of {encoding.name!r} may open files, and no request can "
+                "name one; leave this modality out, or run `ledgerfed predict` on the member's machine"
+            )
+    for name, rows in asked.modalities.items():
+        columns = len({column for row in rows for column in row})
+        if columns > MOST_COLUMNS or columns * len(rows) > MOST_CELLS:
+            raise TooLargeError(
+                f"{name!r} has {len(rows)} rows of {columns} columns; send at most {MOST_COLUMNS} columns "
+                f"and {MOST_CELLS} cells"
+            )
+    units = {str(row.get("unique_id")) for rows in asked.modalities.values() for row in rows}
+    if asked.cases is None and len(units) > MOST_CASES:
+        raise TooLargeError(f"the rows are of {len(units)} units; send at most {MOST_CASES} at a time")
+    return {name: pd.DataFrame(rows, dtype=object) for name, rows in asked.modalities.items()}
+
+
+@contextmanager
+def _as_invalid(*kinds: type[LedgerFedError]) -> Iterator[None]:
+    """Let errors of these kinds, such as an encoder's failure, reach the caller as an invalid value."""
+    try:
+        yield
+    except kinds as error:
+        raise InvalidValueError(str(error)) from error

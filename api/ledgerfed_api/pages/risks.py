@@ -1,0 +1,49 @@
+"""The member's ranked list of risks as a page; nobody but its owner may see it."""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final
+from urllib.parse import urlencode
+
+from ledgerfed.errors import LedgerFedError
+from ledgerfed_api.own_risks import OwnRisks
+
+ROWS: Final = 50
+
+
+def ranked_list(own: OwnRisks, search: str, start: int, *, everybody: bool) -> dict[str, Any]:
+    """Return ROWS risks from the place `start` on, of the ids that contain `search`, or why there are none.
+
+    Units whose outcome is known are left out, unless they are asked for or there are no others.
+    """
+    try:
+        ranking = own.ranking()
+    except LedgerFedError as error:
+        return {"problem": str(error)}
+    found = [risk for risk in ranking.risks if search.casefold() in risk.unique_id.casefold()]
+    shown = found if search or everybody else [risk for risk in found if not risk.outcome_known] or found
+
+    def link(to: int) -> str:
+        return "/risks?" + urlencode({"search": search, "everybody": int(everybody), "start": to})
+
+    return {
+        "problem": None,
+        "ranking": ranking,
+        "search": search,
+        "start": start,
+        "rows": shown[start : start + ROWS],
+        "count": len(shown),
+        "left_out": len(found) - len(shown),
+        "timed": any(risk.ds is not None for risk in shown),
+        "higher": link(max(0, start - ROWS)) if start else None,
+        "lower": link(start + ROWS) if start + ROWS < len(shown) else None,
+        "when": _when,
+    }
+
+
+def _when(ds: str | float | None) -> str:
+    """Return a time without a midnight, or seconds that are zero."""
+    if not isinstance(ds, str):
+        return f"{ds:.15g}"
+    return re.sub(r"T00:00:00$|(?<=T\d\d:\d\d):00(?!\.)", "", ds).replace("T", " ")

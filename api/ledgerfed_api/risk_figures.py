@@ -1,0 +1,80 @@
+"""The public figures of a risk federation, read from the index and its documents."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from functools import lru_cache
+
+from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
+from ledgerfed.measures.figures import ROUNDS, RiskFigures, RiskRound, risk_round
+from ledgerfed.protocol.evidence import RoundEvidence
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.model import GlobalModel, decode_model
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.store import BlobStore
+from ledgerfed.store.reading import read_rounds
+from ledgerfed.store.records import RoundRecord
+from ledgerfed_api.view import View
+
+
+def require_risk(view: View) -> RiskBasis:
+    """Return the basis of a risk federation; NotFoundError: it is none, as far as is known here."""
+    if view.config is None:
+        raise NotFoundError("the federation's configuration is not here yet; try again")
+    if (basis := view.config.risk) is None:
+        raise NotFoundError("this federation forecasts, and has no risk model; see rounds/latest/model")
+    return basis
+
+
+def fitted(view: View, found: RoundRecord) -> tuple[GlobalModel, Fit]:
+    """Return the model that a round left, and its fit; NotFoundError: there is none here."""
+    decided = view.decided(found)
+    if decided is None or decided.fit is None:
+        raise _no_model(found)
+    return decode_model(view.store.blobs.get(decided.model)), decided.fit
+
+
+def whole_round(view: View, found: RoundRecord) -> RiskRound:
+    """Return a round with its summaries; NotFoundError: it left no model, or a payload is missing."""
+    if found.manifest is None or not found.unfolded:
+        raise _no_model(found)
+    return _round(view.store.blobs, found.manifest)
+
+
+def round_as_known(view: View, found: RoundRecord) -> RiskRound | None:
+    """Return a round, without summaries if a payload cannot be read here; None if its fit is not known."""
+    unreadable = NotFoundError, StoreError, InvalidValueError  # one such file must not spoil a list of rounds
+    with suppress(*unreadable):
+        return whole_round(view, found)
+    with suppress(*unreadable):
+        if (decided := view.decided(found)) is not None and decided.fit is not None:
+            return RiskRound(found.number, decided.fit, {})
+    return None
+
+
+def certified_rounds(view: View, below: int | None, limit: int) -> list[RoundRecord]:
+    """Return so many certified rounds below a number, newest first."""
+    return read_rounds(view.connection, view.id, after=below, limit=limit, phase=Phase.CERTIFIED)
+
+
+def figures_of(view: View, found: RoundRecord) -> RiskFigures | None:
+    """Return the figures of the model that a round left; None if there is none here."""
+    known = (round_as_known(view, one) for one in certified_rounds(view, found.number + 1, ROUNDS))
+    rounds = [*filter(None, known)][::-1]
+    if not rounds or rounds[-1].number != found.number:
+        return None
+    return RiskFigures.of(require_risk(view), fitted(view, found)[0], rounds)
+
+
+def _no_model(found: RoundRecord) -> NotFoundError:
+    return NotFoundError(
+        f"round {found.number} has fitted no model, or its documents are not here yet; see rounds/latest"
+    )
+
+
+@lru_cache(maxsize=4 * ROUNDS)
+def _round(blobs: BlobStore, digest: bytes) -> RiskRound:
+    manifest = Manifest.from_bytes(blobs.get(digest))
+    return risk_round(manifest, RoundEvidence.from_bytes(blobs.get(manifest.evidence)), blobs.get)

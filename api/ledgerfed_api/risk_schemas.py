@@ -1,0 +1,195 @@
+"""What the API takes and answers with in a risk federation. Real numbers have six significant digits."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+from pydantic import AfterValidator, Field, StrictBool, StrictInt
+
+from ledgerfed.measures.figures import NO_DEVICE, SELF_REPORTED
+from ledgerfed_api.schemas import Hash, Meta, Page, Schema
+
+MOST_CASES: Final = 1000
+MOST_COLUMNS: Final = 512
+MOST_CELLS: Final = 1 << 20
+MOST_BYTES: Final = 1 << 23
+
+Real = Annotated[float, AfterValidator(lambda value: float(f"{value:.6g}"))]
+Level = Annotated[float, Field(ge=1, lt=100, description="Of the confidence intervals, in percent")]
+Cell = StrictBool | StrictInt | Annotated[float, Field(strict=True, allow_inf_nan=False)] | str | None
+
+
+class OddsRatio(Schema):
+    """One term of a risk model. The interval is Wald's, widened by the design effect."""
+
+    modality: str = Field(description="Empty for an intercept")
+    feature: str
+    coefficient: Real = Field(description="Log odds for one unit of the feature, or of its logarithm")
+    std_error: Real
+    per: Real = Field(description="The change, in such units, that the odds ratio is for")
+    odds_ratio: Real
+    lower: Real
+    upper: Real
+
+
+class OddsRatioList(Schema):
+    """The terms of the model that a round left, without the columns that its ridge switches off."""
+
+    round: int
+    model: Hash
+    outcome: str
+    horizon: str = Field(description="Empty unless the risk is that of an event within it")
+    level: Level
+    items: list[OddsRatio]
+    notice: str = NO_DEVICE
+    meta: Meta
+
+
+class RocPoint(Schema):
+    """The shares of non-events and of events in the bins whose mean risk is at least the threshold."""
+
+    threshold: Real
+    false_positive_rate: Real
+    sensitivity: Real
+
+
+class CalibrationGroup(Schema):
+    """Cases of similar risk: the mean predicted one, and the share of events with Wilson's 95 % interval."""
+
+    cases: int
+    events: int
+    risk: Real
+    observed: Real
+    lower: Real
+    upper: Real
+
+
+class MemberGain(Schema):
+    """What a member reports of the federated model, and of a local one of its own data alone."""
+
+    node: int
+    cases: int
+    events: int
+    auroc: Real
+    local_auroc: Real
+    log_loss: Real
+    local_log_loss: Real
+
+
+class Validation(Schema):
+    """The admitted members' reports together."""
+
+    cases: int
+    events: int
+    auroc: Real = Field(description="The area under the ROC curve of the bins")
+    log_loss: Real
+    local_log_loss: Real
+    roc: list[RocPoint] = Field(description="By descending threshold; the curve starts at (0, 0)")
+    calibration: list[CalibrationGroup] = Field(description="At most ten, by ascending risk")
+    members: list[MemberGain]
+
+
+class ValidationAnswer(Schema):
+    round: int
+    base_model: Hash = Field(description="The model that the figures are about")
+    validation: Validation | None = Field(description="Null if no member has reported, as in the first round")
+    notice: str = f"{SELF_REPORTED} {NO_DEVICE}"
+    meta: Meta
+
+
+class Modality(Schema):
+    """A kind of data with its encoder, and the admitted members of a round that have or lack it."""
+
+    name: str
+    encoder: str
+    settings: dict[str, Any]
+    weights: str = Field(description="The hash of the encoder's weights; empty if it has none")
+    columns: int
+    having: list[int]
+    lacking: list[int]
+
+
+class ModalityList(Schema):
+    round: int
+    items: list[Modality]
+    meta: Meta
+
+
+class NewtonStep(Schema):
+    """One certified round on the way to convergence."""
+
+    round: int
+    step: Real = Field(description="Root mean square of the coefficients' moves, in standard errors")
+    converged: bool
+    cases: int
+    events: int
+    log_loss: Real | None = Field(description="Self-reported and held out, of the round's base model")
+    local_log_loss: Real | None = Field(description="The same of the members' local models")
+
+
+class Convergence(Page):
+    """Certified rounds whose documents are here, newest first."""
+
+    items: list[NewtonStep]
+
+
+class Risk(Schema):
+    """One case. `baseline` and `contributions` sum to its log odds; with a horizon, to the first hazard's."""
+
+    unique_id: str
+    ds: str | int | float | None = Field(description="The time of the prediction; dates in ISO 8601")
+    risk: Real
+    lower: Real
+    upper: Real
+    baseline: Real
+    contributions: dict[str, Real] = Field(description="By modality; 0 for one that the case lacks")
+    reasons: str = Field(description="The variables that raise the risk most, with values and log odds")
+
+
+class RankedRisk(Risk):
+    """One of the member's patients or machines, at its newest data."""
+
+    rank: int = Field(description="1 is the highest risk of all")
+    outcome_known: bool = Field(description="The member's outcomes already say what followed these data")
+
+
+class RiskSource(Schema):
+    """Which model the risks come from, and what of the input was not used."""
+
+    round: int
+    model: Hash
+    converged: bool
+    outcome: str
+    horizon: str
+    level: Level
+    notes: list[str]
+    notice: str = NO_DEVICE
+
+
+class RiskList(Page, RiskSource):
+    """The member's own risks, highest first."""
+
+    items: list[RankedRisk]
+
+
+class RiskAnswer(RiskSource):
+    """The risks of the cases that were sent, in their order."""
+
+    items: list[Risk]
+
+
+class Case(Schema):
+    """Whom a risk is wanted for, and when; only rows up to `ds` are used."""
+
+    unique_id: StrictInt | str
+    ds: StrictInt | Annotated[float, Field(strict=True, allow_inf_nan=False)] | str | None = None
+
+
+class RiskRequest(Schema):
+    """Cases, and by modality the rows of its table, with `unique_id` and `ds` as in the cases."""
+
+    cases: Annotated[list[Case], Field(min_length=1, max_length=MOST_CASES)] | None = Field(
+        None, description="Without them, every unit of the rows at its newest time"
+    )
+    modalities: dict[str, Annotated[list[dict[str, Cell]], Field(min_length=1)]] = Field(min_length=1)
+    level: Level = 95

@@ -1,0 +1,110 @@
+"""What anybody may see of a risk model: odds ratios, validation, modalities and convergence."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from typing import Annotated
+
+from fastapi import APIRouter, Query
+from fastapi.responses import Response
+
+from ledgerfed.measures.figures import modality_use
+from ledgerfed.measures.odds_ratios import odds_ratios
+from ledgerfed.measures.reported import LEVEL
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed_api.paging import PageAsked, cut
+from ledgerfed_api.replies import reply, reply_live
+from ledgerfed_api.risk_figures import certified_rounds, fitted, require_risk, round_as_known, whole_round
+from ledgerfed_api.risk_schemas import (
+    Convergence,
+    Modality,
+    ModalityList,
+    NewtonStep,
+    OddsRatio,
+    OddsRatioList,
+    Validation,
+    ValidationAnswer,
+)
+from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundId
+
+router = APIRouter(prefix="/v1/federations/{federation}", tags=["risk"])
+LevelQuery = Annotated[float, Query(ge=1, lt=100, description="Of the confidence intervals, in percent")]
+
+
+@router.get("/rounds/{round_id}/coefficients", response_model=OddsRatioList, summary="Odds ratios")
+def list_coefficients(
+    desk: DeskOf, federation: FederationId, round_id: RoundId, level: LevelQuery = LEVEL
+) -> Response:
+    """Of the risk model that the round left, with confidence intervals, in the order of its columns."""
+    with desk.look(federation) as view:
+        basis, found = require_risk(view), view.round(round_id)
+
+        def build() -> OddsRatioList:
+            model, fit = fitted(view, found)
+            return OddsRatioList(
+                round=found.number,
+                model=to_hex(model.hash()),
+                outcome=basis.outcome,
+                horizon=basis.horizon,
+                level=level,
+                items=[OddsRatio(**asdict(term)) for term in odds_ratios(basis, model, fit, level)],
+                meta=view.meta(found),
+            )
+
+        return reply(view, found, round_id, "coefficients", build) if level == LEVEL else reply_live(build())
+
+
+@router.get(
+    "/rounds/{round_id}/validation",
+    response_model=ValidationAnswer,
+    summary="ROC curve, calibration and gain by member",
+)
+def get_validation(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Response:
+    """Self-reported by the admitted members, binned, held out by unit, and about the round's base model."""
+    with desk.look(federation) as view:
+        require_risk(view)
+        found = view.round(round_id)
+
+        def build() -> ValidationAnswer:
+            said = whole_round(view, found).validation
+            return ValidationAnswer(
+                round=found.number,
+                base_model=to_hex(found.base_model),
+                validation=None if said is None else Validation(**asdict(said)),
+                meta=view.meta(found),
+            )
+
+        return reply(view, found, round_id, "validation", build)
+
+
+@router.get("/rounds/{round_id}/modalities", response_model=ModalityList, summary="Modalities and encoders")
+def list_modalities(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Response:
+    """Each with its settings and weight hash, and which of the round's admitted members lack it."""
+    with desk.look(federation) as view:
+        basis, found = require_risk(view), view.round(round_id)
+
+        def build() -> ModalityList:
+            summaries = whole_round(view, found).summaries if found.number else {}
+            items = [Modality(**use.document()) for use in modality_use(basis, summaries)]
+            return ModalityList(round=found.number, items=items, meta=view.meta(found))
+
+        return reply(view, found, round_id, "modalities", build)
+
+
+@router.get("/convergence", response_model=Convergence, summary="Newton steps by round, newest first")
+def list_newton_steps(desk: DeskOf, federation: FederationId, asked: PageAsked) -> Response:
+    """How far the coefficients moved, and the held-out log loss that the members report."""
+    with desk.look(federation) as view:
+        require_risk(view)
+        page = cut(
+            view,
+            desk.cursors,
+            asked,
+            lambda after, limit: certified_rounds(view, int(after[0]) if after else None, limit),
+            lambda found: (found.number,),
+        )
+        known = filter(None, (round_as_known(view, found) for found in page.items))
+        items = [NewtonStep(**one.document()) for one in known]
+        return reply_live(
+            Convergence(items=items, next_cursor=page.next_cursor, next=page.next, meta=view.meta())
+        )

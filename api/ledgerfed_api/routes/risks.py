@@ -1,0 +1,106 @@
+"""A member's own risks: for programs on its machine, and for those with a key that it gave them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine, Sequence
+from typing import Annotated, Any, Final, cast
+
+from fastapi import APIRouter, Body, Depends, Query, Request
+from fastapi.concurrency import run_in_threadpool
+from fastapi.responses import Response
+from fastapi.routing import APIRoute
+from pydantic import BaseModel
+from starlette.types import Message
+
+from ledgerfed_api.access import require_reader
+from ledgerfed_api.own_risks import OwnRisks
+from ledgerfed_api.paging import Key, PageAsked, cut
+from ledgerfed_api.problems import CursorStaleError, TooLargeError
+from ledgerfed_api.replies import JSON
+from ledgerfed_api.risk_schemas import MOST_BYTES, RankedRisk, RiskAnswer, RiskList, RiskRequest
+from ledgerfed_api.routes.parameters import DeskOf
+
+EXAMPLE: Final = {
+    "cases": [{"unique_id": "007", "ds": "2026-03-02T08:00"}],
+    "modalities": {
+        "labs": [{"unique_id": "007", "ds": "2026-03-02T06:30", "lactate": 4.1}],
+        "patients": [{"unique_id": "007", "age": 81}],
+    },
+}
+
+
+class _Private(APIRoute):
+    """A route that refuses a stranger before it reads a body, and reads at most MOST_BYTES."""
+
+    def get_route_handler(self) -> Callable[[Request], Coroutine[Any, Any, Response]]:
+        handle = super().get_route_handler()
+
+        async def guarded(request: Request) -> Response:
+            await run_in_threadpool(
+                require_reader, request, request.app.state.desk.settings.workspace, "risks"
+            )
+            body = bytearray()
+            async for part in request.stream():
+                body += part
+                if len(body) > MOST_BYTES:
+                    raise TooLargeError(
+                        f"a request has at most {MOST_BYTES} bytes; send fewer cases at a time"
+                    )
+
+            async def receive() -> Message:
+                return {"type": "http.request", "body": bytes(body)}
+
+            return await handle(Request(request.scope, receive))
+
+        return guarded
+
+
+def _own(request: Request) -> OwnRisks:
+    return cast(OwnRisks, request.app.state.risks)
+
+
+router = APIRouter(prefix="/v1/risks", tags=["risk"], route_class=_Private)
+Own = Annotated[OwnRisks, Depends(_own)]
+
+
+@router.get("", response_model=RiskList, summary="The member's own risks, highest first; POST: of new cases")
+def list_risks(
+    desk: DeskOf,
+    own: Own,
+    asked: PageAsked,
+    unique_id: Annotated[list[str] | None, Query(description="Only this unit; may be repeated")] = None,
+    outcome_known: Annotated[bool | None, Query(description="Only units with, or without, one")] = None,
+) -> Response:
+    """Each unit of the member's files at its newest time. Only on its machine, or with a reader's key."""
+    ranking = own.ranking()
+
+    def behind(after: Key | None, limit: int) -> Sequence[RankedRisk]:
+        if after is not None and after[0] != ranking.version:
+            raise CursorStaleError(
+                "the model or the member's files have changed; start again without a cursor"
+            )
+        rest = ranking.risks[0 if after is None else int(after[1]) :]
+        named = rest if unique_id is None else [risk for risk in rest if risk.unique_id in unique_id]
+        return [risk for risk in named if outcome_known in (None, risk.outcome_known)][:limit]
+
+    with desk.newest() as view:
+        page = cut(view, desk.cursors, asked, behind, lambda risk: (ranking.version, risk.rank))
+        document = RiskList(
+            **ranking.source,
+            items=[*page.items],
+            next_cursor=page.next_cursor,
+            next=page.next,
+            meta=view.meta(),
+        )
+    return _private(document)
+
+
+@router.post("", response_model=RiskAnswer, summary="The risks of cases that are sent with their rows")
+def predict_risks(own: Own, asked: Annotated[RiskRequest, Body(examples=[EXAMPLE])]) -> Response:
+    """Nothing is stored, and no file can be named. Only on the member's machine, or with a reader's key."""
+    return _private(own.predict(asked))
+
+
+def _private(document: BaseModel) -> Response:
+    headers = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff"}
+    return Response(document.model_dump_json(), media_type=JSON, headers=headers)

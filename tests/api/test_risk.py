@@ -1,0 +1,280 @@
+"""A risk federation over HTTP: its public figures, its pages, and the member's own risks."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from dataclasses import dataclass
+from html import unescape
+from itertools import count
+from math import exp
+from pathlib import Path
+
+import pytest
+from fastapi.testclient import TestClient
+from ledgerfed_api import Settings, create_app
+from ledgerfed_api.readers import admit
+from ledgerfed_api.risk_schemas import MOST_BYTES
+from ledgerfed_api.routes.risks import EXAMPLE
+from support.risk_walk import LABS, NAMES, TRUTH, WEIGHTS, RiskWalk, converged_walk, index
+from support.simulated_federation import FIRST_BLOCK
+
+import ledgerfed as lf
+from ledgerfed.modalities.window import WindowStatistics
+from ledgerfed.observer import Finality, observe
+from ledgerfed.protocol.newton import MAGIC
+from ledgerfed.store import open_store
+
+OF_FORECASTS = re.compile(r"forecast|\blags?\b|drift", re.IGNORECASE)
+PAGES = ("/", "/model", "/risks", "/rounds", "/rounds/1", "/rounds/2", "/members/4", "/trail", "/docs")
+
+
+@dataclass
+class Clinic:
+    """The node of member 0, asked from its own machine and by a `stranger`."""
+
+    directory: Path
+    walk: RiskWalk
+    home: TestClient
+    stranger: TestClient
+
+    def public(self, path: str):
+        return self.stranger.get(f"/v1/federations/0x{self.walk.federation.contract.hex()}{path}")
+
+
+@pytest.fixture(scope="module")
+def walk() -> RiskWalk:
+    return converged_walk()
+
+
+@pytest.fixture(scope="module")
+def new_clinic(tmp_path_factory, empty_store, walk) -> Iterator[Callable[..., Clinic]]:
+    with ExitStack() as stack:
+
+        def serve(walk: RiskWalk = walk, fill: Callable = index) -> Clinic:
+            directory = tmp_path_factory.mktemp("clinic")
+            shutil.copytree(empty_store, directory, dirs_exist_ok=True)
+            fill(walk, stack.enter_context(open_store(directory)))
+            app = create_app(Settings(workspace=directory))
+            home = TestClient(app, client=("127.0.0.1", 50_000), headers={"host": "localhost:8080"})
+            return Clinic(directory, walk, home, stack.enter_context(TestClient(app)))
+
+        yield serve
+
+
+@pytest.fixture(scope="module")
+def clinic(new_clinic) -> Clinic:
+    return new_clinic()
+
+
+def words(page) -> str:
+    assert page.status_code == 200, page.text
+    return " ".join(unescape(re.sub("<[^>]+>", " ", page.text)).split())
+
+
+def ids(answer) -> list[str]:
+    assert answer.status_code == 200, answer.text
+    return [item["unique_id"] for item in answer.json()["items"]]
+
+
+def test_rounds_and_models_are_those_of_newton_steps(clinic):
+    assert clinic.public("").json()["federation"]["task"] == "risk"
+    last = clinic.public("/rounds/latest").json()["round"]
+    assert last["fit"] == clinic.public("/rounds/latest/manifest").json()["fit"]
+    assert (last["fit"]["converged"], last["drift"], last["aggregation"]) == (True, None, None)
+    model = clinic.public("/rounds/latest/model").json()["model"]
+    assert model["exchange"] == "newton"
+    assert [one["column"] for one in model["coefficients"]][::3] == ["labs: lactate.last", "intercept"]
+    refused = clinic.public("/rounds/1/updates?verdict=refused").json()["items"]
+    assert [(one["node"], one["reason"]) for one in refused] == [(4, "V8:contradicts")]
+
+
+def test_every_resource_that_the_docs_page_links_answers(clinic):
+    links = re.findall(r'<a href="([^"]+)">Ask it', clinic.home.get("/docs").text)
+    assert any(link.endswith("/validation") for link in links)
+    assert {link: code for link in links if (code := clinic.home.get(link).status_code) != 200} == {}
+
+
+def test_odds_ratios_hold_the_generating_ones_and_are_those_of_python(clinic):
+    found = clinic.public("/rounds/latest/coefficients").json()["items"]
+    assert all(one["lower"] < exp(truth) < one["upper"] for one, truth in zip(found, TRUTH[:3], strict=False))
+    narrow = clinic.public("/rounds/latest/coefficients?level=50").json()["items"]
+    expected = lf.open(clinic.directory).coefficients(50)["upper"].tolist()
+    assert [one["upper"] for one in narrow] == pytest.approx(expected, rel=1e-5)
+
+
+def test_validation_is_about_the_base_model_and_of_admitted_members_only(clinic):
+    assert clinic.public("/rounds/1/validation").json()["validation"] is None
+    second = clinic.public("/rounds/2/validation").json()
+    assert second["base_model"] == clinic.public("/rounds/1").json()["round"]["model"]
+    assert [member["node"] for member in second["validation"]["members"]] == [0, 1, 2, 3]
+    assert "self-reported" in second["notice"]
+
+
+def test_modalities_name_their_weights_and_who_lacks_them(clinic):
+    *_, xray = clinic.public("/rounds/latest/modalities").json()["items"]
+    assert (xray["weights"], xray["having"], xray["lacking"]) == (WEIGHTS, [0, 2, 3], [1])
+    assert clinic.public("/rounds/genesis/modalities").json()["items"][2]["having"] == []
+
+
+def test_convergence_is_paged_from_the_newest_round(clinic):
+    first = clinic.public("/convergence?limit=2").json()
+    steps = first["items"] + clinic.stranger.get(first["next"].replace("limit=2", "limit=50")).json()["items"]
+    assert [step["round"] for step in steps] == [*range(len(clinic.walk.now.certified), 0, -1)]
+    assert steps[0]["step"] <= 0.1 < steps[1]["step"]
+    assert steps[0]["log_loss"] < steps[-2]["log_loss"]
+
+
+@pytest.mark.parametrize("path", ["genesis/coefficients", "head/coefficients", "head/validation"])
+def test_a_round_without_a_fit_has_no_figures(clinic, path):
+    answer = clinic.public(f"/rounds/{path}")
+    assert (answer.status_code, "has fitted no model" in answer.json()["detail"]) == (404, True)
+
+
+def test_a_federation_that_forecasts_has_no_risk_model(served):
+    assert served.get("").json()["federation"]["task"] == "forecast"
+    assert served.get("/rounds/1").json()["round"]["fit"] is None
+    for answer in (
+        served.get("/rounds/1/validation"),
+        served.get("/convergence"),
+        served.client.get("/model"),
+    ):
+        assert (answer.status_code, "has no risk model" in answer.json()["detail"]) == (404, True)
+
+
+@pytest.mark.parametrize("path", PAGES)
+def test_no_page_speaks_of_forecasts_and_each_says_that_this_is_no_medical_device(clinic, path):
+    page = clinic.home.get(path)
+    assert "no certified medical device" in words(page)
+    assert not OF_FORECASTS.search(page.text)
+    assert "<b>" not in page.text
+    assert "<i>" not in page.text
+
+
+def test_the_model_page_has_the_plots_and_the_figures_of_the_api(clinic):
+    page = clinic.stranger.get("/model")
+    area = clinic.public("/rounds/latest/validation").json()["validation"]["auroc"]
+    assert page.text.count('<svg class="plot"') == 6
+    assert f"The AUROC is {area:.3f}" in words(page)
+    assert f"xray image 1 {NAMES[1]} {WEIGHTS}" in words(page)
+    assert f"an AUROC of {area:.3f}" in words(clinic.stranger.get("/"))
+    assert "has not converged by round 1" in words(clinic.stranger.get("/model?of_round=1"))
+
+
+def test_pages_are_shown_before_the_first_round_and_without_payloads(new_clinic):
+    def without_payloads(walk: RiskWalk, store) -> None:
+        for blob in walk.blobs.values():
+            if not blob.startswith(MAGIC):
+                store.blobs.put(blob)
+        observe(store, walk, walk.federation, FIRST_BLOCK, Finality(0)).advance()
+
+    new, restored = new_clinic(RiskWalk(), without_payloads), new_clinic(fill=without_payloads)
+    assert "No round has ended yet" in words(new.home.get("/model"))
+    assert not OF_FORECASTS.search(words(new.home.get("/")))
+    assert "serve the directory of its node" in words(new.home.get("/risks"))
+    assert "Odds ratios" in words(restored.home.get("/model"))
+    assert restored.public("/rounds/2/validation").status_code == 404
+    assert restored.public("/convergence").json()["items"][0]["log_loss"] is None
+
+
+@pytest.mark.filterwarnings("ignore::UserWarning")
+def test_the_ranked_risks_are_those_of_python_and_can_be_paged_and_filtered(clinic):
+    expected = lf.open(clinic.directory).predict().sort_values("risk", ascending=False)
+    first = clinic.home.get("/v1/risks?limit=3")
+    items = first.json()["items"] + clinic.home.get(first.json()["next"]).json()["items"]
+    assert [(item["rank"], item["unique_id"]) for item in items] == [*enumerate(expected["unique_id"], 1)]
+    assert [item["reasons"] for item in items] == expected["reasons"].tolist()
+    for name, column in (("risk", "risk"), ("lower", "risk-lo-95"), ("upper", "risk-hi-95")):
+        assert [item[name] for item in items] == pytest.approx(expected[column].tolist(), rel=1e-5)
+    assert [i["contributions"]["labs"] for i in items] == pytest.approx(
+        [*expected["contribution-labs"]], 1e-5
+    )
+    assert first.headers["cache-control"] == "no-store"
+    assert ids(clinic.home.get("/v1/risks?unique_id=9&unique_id=007")) == ["007", "9"]
+    assert ids(clinic.home.get("/v1/risks?unique_id=7")) == []
+    assert ids(clinic.home.get("/v1/risks?outcome_known=true")) == ["11", "10"]
+
+
+def test_the_list_on_the_page_leaves_out_known_outcomes_and_says_so(clinic):
+    def shown(query: str) -> list[str]:
+        return [*map(unescape, re.findall('<th scope="row">([^<]+)', clinic.home.get("/risks" + query).text))]
+
+    assert shown("") == ["007", "9", "<i>8</i>"]
+    assert shown("?everybody=1") == ["11", "007", "9", "10", "<i>8</i>"]
+    assert shown("?search=1") == ["11", "10"]
+    text = words(clinic.home.get("/risks"))
+    assert "2 more already have their outcome" in text
+    assert re.search(r"007 2026-03-02 06:30 [\d.]+% [\d.]+% to [\d.]+% lactate.last 4.1 \(\+", text)
+
+
+def test_files_are_encoded_again_only_when_they_have_changed(new_clinic, monkeypatch):
+    clinic, calls, encode = new_clinic(), count(), WindowStatistics.encode
+    before = clinic.home.get("/v1/risks?limit=1")
+    monkeypatch.setattr(WindowStatistics, "encode", lambda *given: (next(calls), encode(*given))[1])
+    assert [clinic.home.get(path).status_code for path in ("/risks", "/v1/risks")] == [200, 200]
+    assert next(calls) == 0
+    LABS.assign(lactate=[0.5, 7.25, 1, 1, 1]).to_csv(clinic.directory / "labs.csv", index=False)
+    assert ids(clinic.home.get("/v1/risks?limit=1")) == ["<i>8</i>"] != ids(before)
+    assert clinic.home.get(before.json()["next"]).json()["code"] == "cursor-stale"
+    (clinic.directory / "labs.csv").unlink()
+    assert re.search("There is no list: .*labs.csv", words(clinic.home.get("/risks")))
+
+
+def test_only_the_member_and_its_readers_get_risks(new_clinic):
+    clinic = new_clinic()
+    key = {"authorization": f"Bearer {admit(clinic.directory, 'ward')}"}
+    askers = [(clinic.stranger, {}), (clinic.stranger, {"authorization": "Bearer wrong"})]
+    for client, headers in (*askers, (clinic.home, {"origin": "https://board.example"})):
+        answers = [client.get(path, headers=headers) for path in ("/risks", "/v1/risks")]
+        answers += [client.post("/v1/risks", json=body, headers=headers) for body in (EXAMPLE, {})]
+        assert {(a.status_code, a.json()["detail"][:20]) for a in answers} == {(404, "risks are shown only")}
+    assert clinic.stranger.get("/v1/risks", headers=key).status_code == 200
+    assert clinic.stranger.post("/v1/risks", json=EXAMPLE, headers=key).status_code == 200
+    assert "/risks" not in clinic.stranger.get("/").text
+
+
+def test_posted_rows_get_the_risk_of_the_same_rows_in_files_and_are_not_stored(clinic):
+    def files() -> dict[Path, bytes]:
+        found = (path for path in clinic.directory.rglob("*") if path.is_file())
+        return {path: path.read_bytes() for path in found if not path.name.endswith("-shm")}
+
+    own, before = clinic.home.get("/v1/risks?unique_id=007").json()["items"][0], files()
+    later = {"unique_id": "007", "ds": "2026-03-02T09:00", "lactate": 0.5}
+    rows = EXAMPLE["modalities"] | {"labs": [*EXAMPLE["modalities"]["labs"], later]}
+    (posted,) = clinic.home.post("/v1/risks", json=EXAMPLE | {"modalities": rows}).json()["items"]
+    assert [posted[name] for name in ("unique_id", "risk", "upper")] == ["007", own["risk"], own["upper"]]
+    (newest,) = clinic.home.post("/v1/risks", json={"modalities": rows, "level": 80}).json()["items"]
+    assert (newest["ds"], newest["risk"] < own["risk"]) == ("2026-03-02T09:00:00", True)
+    assert files() == before
+
+
+@pytest.mark.parametrize(
+    ("body", "status", "said"),
+    [
+        ({"modalities": {"labs": "labs.csv"}}, 422, "valid list"),
+        (EXAMPLE | {"cases": "outcomes.csv"}, 422, "valid list"),
+        ({"modalities": {"xray": [{"unique_id": "1", "path": "labs.csv"}]}}, 422, "may open files"),
+        ({"cases": EXAMPLE["cases"], "modalities": {}}, 422, "at least 1 item"),
+        ({"modalities": {"lab": [{"unique_id": "1"}]}}, 422, "there is no modality 'lab'"),
+        ({"modalities": {"patients": [{"id": "1", "age": 3}]}}, 422, "has no column 'unique_id'"),
+        ({"modalities": {"patients": [{"unique_id": "1", "age": [3]}]}}, 422, "malformed"),
+        (EXAMPLE | {"cases": [{"unique_id": "7", "ds": "2026-03-02"}]}, 422, "write the ids alike"),
+        (EXAMPLE | {"cases": [{"unique_id": "007", "ds": "soon"}]}, 422, "soon"),
+        (EXAMPLE | {"cases": EXAMPLE["cases"] * 1001}, 422, "at most 1000"),
+        (EXAMPLE | {"level": 100}, 422, "less than 100"),
+        ({"modalities": {"labs": [{f"c{k}": 1} for k in range(600)]}}, 413, "600 columns"),
+        ({"modalities": {"patients": [{"unique_id": k, "age": 1} for k in range(1001)]}}, 413, "1001 units"),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_a_request_that_cannot_be_used_is_told_why(clinic, body, status, said):
+    answer = clinic.home.post("/v1/risks", json=body)
+    assert (answer.status_code, answer.headers["content-type"]) == (status, "application/problem+json")
+    assert said in answer.text
+
+
+def test_a_body_is_read_up_to_a_limit_even_if_it_does_not_say_its_length(clinic):
+    answer = clinic.home.post("/v1/risks", content=iter([b" " * MOST_BYTES, b"{}"]))
+    assert (answer.status_code, answer.json()["code"]) == (413, "too-large")
