@@ -139,7 +139,7 @@ def _answer(request: Request, error: Exception) -> Response:
             return problem(request, "invalid-request", "the request is malformed", _fields(error.errors()))
         case HTTPException(status_code=HTTPStatus.METHOD_NOT_ALLOWED):
             refusal = problem(request, "method-not-allowed", f"{request.method} is not allowed here")
-            refusal.headers["Allow"] = "GET"
+            refusal.headers["Allow"] = "GET, POST" if request.url.path == "/v1/risks" else "GET"
             return refusal
         case HTTPException():
             return problem(request, "not-found", f"there is nothing at {request.url.path}")

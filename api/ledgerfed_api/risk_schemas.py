@@ -16,7 +16,9 @@ MOST_BYTES: Final = 1 << 23
 
 Real = Annotated[float, AfterValidator(lambda value: float(f"{value:.6g}"))]
 Level = Annotated[float, Field(ge=1, lt=100, description="Of the confidence intervals, in percent")]
-Cell = StrictBool | StrictInt | Annotated[float, Field(strict=True, allow_inf_nan=False)] | str | None
+Number = StrictInt | Annotated[float, Field(strict=True, allow_inf_nan=False)]
+Text = Annotated[str, Field(max_length=1000)]
+Cell = StrictBool | Number | Text | None
 
 
 class OddsRatio(Schema):
@@ -181,8 +183,8 @@ class RiskAnswer(RiskSource):
 class Case(Schema):
     """Whom a risk is wanted for, and when; only rows up to `ds` are used."""
 
-    unique_id: StrictInt | str
-    ds: StrictInt | Annotated[float, Field(strict=True, allow_inf_nan=False)] | str | None = None
+    unique_id: StrictInt | Text
+    ds: Number | Text | None = None
 
 
 class RiskRequest(Schema):
@@ -191,5 +193,5 @@ class RiskRequest(Schema):
     cases: Annotated[list[Case], Field(min_length=1, max_length=MOST_CASES)] | None = Field(
         None, description="Without them, every unit of the rows at its newest time"
     )
-    modalities: dict[str, Annotated[list[dict[str, Cell]], Field(min_length=1)]] = Field(min_length=1)
+    modalities: dict[Text, Annotated[list[dict[Text, Cell]], Field(min_length=1)]] = Field(min_length=1)
     level: Level = 95

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shutil
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from html import unescape
 from itertools import count
 from math import exp
@@ -25,6 +26,7 @@ import ledgerfed as lf
 from ledgerfed.modalities.window import WindowStatistics
 from ledgerfed.observer import Finality, observe
 from ledgerfed.protocol.newton import MAGIC
+from ledgerfed.runtime.member import remembered
 from ledgerfed.store import open_store
 
 OF_FORECASTS = re.compile(r"forecast|\blags?\b|drift", re.IGNORECASE)
@@ -222,6 +224,19 @@ def test_files_are_encoded_again_only_when_they_have_changed(new_clinic, monkeyp
     assert re.search("There is no list: .*labs.csv", words(clinic.home.get("/risks")))
 
 
+def test_ids_and_times_have_the_usual_names_whatever_the_files_call_them(new_clinic):
+    clinic = new_clinic()
+    expected = clinic.home.get("/v1/risks").json()["items"]
+    for table in clinic.directory.glob("*.csv"):
+        table.write_text(
+            table.read_text("utf-8").replace("unique_id", "mrn").replace(",ds,", ",at,"), "utf-8"
+        )
+    data = remembered(clinic.directory)
+    replace(data, source=replace(data.source, series="mrn", time="at")).write(clinic.directory)
+    assert clinic.home.get("/v1/risks").json()["items"] == expected
+    assert ids(clinic.home.post("/v1/risks", json=EXAMPLE)) == ["007"]
+
+
 def test_only_the_member_and_its_readers_get_risks(new_clinic):
     clinic = new_clinic()
     key = {"authorization": f"Bearer {admit(clinic.directory, 'ward')}"}
@@ -263,6 +278,7 @@ def test_posted_rows_get_the_risk_of_the_same_rows_in_files_and_are_not_stored(c
         (EXAMPLE | {"cases": [{"unique_id": "7", "ds": "2026-03-02"}]}, 422, "write the ids alike"),
         (EXAMPLE | {"cases": [{"unique_id": "007", "ds": "soon"}]}, 422, "soon"),
         (EXAMPLE | {"cases": EXAMPLE["cases"] * 1001}, 422, "at most 1000"),
+        ({"modalities": {"patients": [{"unique_id": "\ud800", "\ud800": 3}]}}, 422, "unicode"),
         (EXAMPLE | {"level": 100}, 422, "less than 100"),
         ({"modalities": {"labs": [{f"c{k}": 1} for k in range(600)]}}, 413, "600 columns"),
         ({"modalities": {"patients": [{"unique_id": k, "age": 1} for k in range(1001)]}}, 413, "1001 units"),
@@ -270,7 +286,9 @@ def test_posted_rows_get_the_risk_of_the_same_rows_in_files_and_are_not_stored(c
     ids=lambda value: value if isinstance(value, str) else "",
 )
 def test_a_request_that_cannot_be_used_is_told_why(clinic, body, status, said):
-    answer = clinic.home.post("/v1/risks", json=body)
+    answer = clinic.home.post(
+        "/v1/risks", content=json.dumps(body), headers={"content-type": "application/json"}
+    )
     assert (answer.status_code, answer.headers["content-type"]) == (status, "application/problem+json")
     assert said in answer.text
 
