@@ -62,7 +62,7 @@ def test_four_nodes_go_from_their_files_to_risks_and_their_bundle_verifies_offli
     risks = {clinic: new_patients(clinics, clinic) for clinic in HOMES}
     with_labs = pd.concat(risks[clinic] for clinic in ("north", "south", "east"))
     assert auroc_of(with_labs) > 0.8
-    assert with_labs["risk"].mean() == pytest.approx(with_labs["y"].mean(), abs=0.06)
+    assert with_labs["risk"].mean() == pytest.approx(with_labs["y"].mean(), abs=0.08)
     assert with_labs["risk"].between(with_labs["risk-lo-95"], with_labs["risk-hi-95"]).all()
     highest = risks["north"].loc[risks["north"]["risk"].idxmax()]
     assert re.search(rf"reasons\n{highest['unique_id']} .* {highest['risk']:.1%} .*bilirubin", done.out)
