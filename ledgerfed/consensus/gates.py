@@ -22,8 +22,11 @@ from ledgerfed.aggregation.space import expand
 from ledgerfed.consensus.authenticate import effective_leaves, equivocators
 from ledgerfed.consensus.copies import Copied, Shown
 from ledgerfed.consensus.round_input import (
+    MEASURE_MAX,
     Candidate,
+    PastUpdate,
     RoundInput,
+    information_of,
     measured,
     order_key,
 )

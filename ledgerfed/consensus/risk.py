@@ -10,7 +10,7 @@ Rules:
   the intercepts have none beyond the configuration's `prior`;
 - the model solves (sum of weight * R'R + penalties) theta = sum of weight * R'z, exactly;
 - the fit has converged when, from a base model with contributors, the coefficients move by at most a tenth of
-  a standard error in the mean square.
+  a standard error in the mean square; without a ridge, whose standard errors are quoted, by a hundredth.
 """
 
 from __future__ import annotations
@@ -40,6 +40,7 @@ from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.protocol.score import ONE, lower_median, weighted_median
 
 CONVERGED: Final = ONE // 100
+CONVERGED_WITHOUT_RIDGE: Final = ONE // 10_000
 LENIENCE: Final = 8
 """An update has full quality from a score of 1/8 on: an unusual site gets less weight, but no bad name."""
 
@@ -57,10 +58,11 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     total = penalised(total, [*(ridge[column.group] for column in basis.columns), *[0] * basis.intervals])
     theta, precision = solve(total, config.theta_scale), precision_triangle(total, config.precision_scale)
     step = _step(total, given.base.theta, theta)
+    tolerance = CONVERGED if basis.is_penalised else CONVERGED_WITHOUT_RIDGE
     fit = Fit(
         ridge,
         step,
-        converged=given.base.contributors > 0 and step <= CONVERGED,
+        converged=given.base.contributors > 0 and step <= tolerance,
         cases=sum(information.update.n_samples for information, _, _ in weighed),
         events=sum(summary.events for _, summary, _ in weighed),
         design_effect=design_effect,

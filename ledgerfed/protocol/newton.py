@@ -44,9 +44,9 @@ class RiskBin(Record):
 
 @dataclass(frozen=True, slots=True)
 class Validation(Record):
-    """What a member says of the round's base model and of its own, both on its held-out units; Q16.
+    """What a member says of its personal blend of the base model, and of its own alone, on held-out units.
 
-    Nobody can check these figures, and no decision depends on them. `bins` are the base model's, by
+    Nobody can check these figures, and no decision depends on them. They are Q16; `bins` are the blend's, by
     ascending risk.
     """
 

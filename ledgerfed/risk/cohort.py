@@ -59,6 +59,11 @@ class Cohort:
         """The number of each case's patient or machine, from 0."""
         return np.unique(self.cases.units.astype(str), return_inverse=True)[1]
 
+    @property
+    def units(self) -> int:
+        """The number of patients or machines."""
+        return int(self.unit.max(initial=-1)) + 1
+
     @cached_property
     def fold(self) -> npt.NDArray[np.intp]:
         """Each case's fold: a unit's cases stay together, and units with events are spread evenly."""

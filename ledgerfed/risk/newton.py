@@ -9,37 +9,51 @@ from scipy.linalg import solve_triangular
 
 from ledgerfed.exchange import Information
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.risk.likelihood import RiskRows
+from ledgerfed.risk.likelihood import INTERCEPT_RIDGE, RiskRows
 from ledgerfed.risk.shared_model import JITTER, Step
 from ledgerfed.series.arrays import Floats
 
-SITE_RIDGE: Final = 1.0
+SITE_VARIANCE: Final = 1.0
 """Site intercepts have a standard normal prior."""
 FARTHEST: Final = 20.0
 """Under a ridge, no row asks for a move of more log odds than this. A badly predicted row has next to no
 weight and a huge working response, on which plain Newton steps overshoot. The solution stays the same."""
 
 
-def newton_step(rows: RiskRows, basis: RiskBasis, theta: Floats | None) -> Step:
-    """Return the step about `theta`; with site intercepts, the member's own is fitted and eliminated.
+def site_intercept(rows: RiskRows, basis: RiskBasis, theta: Floats, units: int) -> tuple[float, float]:
+    """Return a member's own intercept beside `theta`, and its prior variance; 0 and 0 if it has none.
+
+    Without `site_intercepts`, a member still takes one under a ridge if its log odds are off by more than
+    one and by three standard errors. Otherwise its step would be about its event rate alone.
+    """
+    log_odds, variance = rows.log_odds(theta), SITE_VARIANCE
+    if not basis.site_intercepts:
+        found, precision = rows.offset(log_odds, INTERCEPT_RIDGE)
+        variance = max(0.0, found**2 - 1 - 9 / min(precision, units)) if basis.is_penalised else 0.0
+    return (rows.offset(log_odds, 1 / variance)[0], variance) if variance else (0.0, 0.0)
+
+
+def newton_step(rows: RiskRows, basis: RiskBasis, theta: Floats | None, units: int) -> Step:
+    """Return the step about `theta` of rows from so many units; a site intercept is fitted and eliminated.
 
     In the first round `theta` is None. The step is then about the member's event rate, with the weight of
     Jaakkola and Jordan's bound (2000), which cannot overshoot.
     """
     about = np.zeros(rows.width) if theta is None else theta.copy()
-    own = rows.offset(rows.log_odds(about), SITE_RIDGE)[0] if basis.site_intercepts or theta is None else 0.0
+    if theta is None and not basis.site_intercepts:
+        about[-1], own, variance = rows.offset(rows.log_odds(about), 1 / SITE_VARIANCE)[0], 0.0, 0.0
+    else:
+        own, variance = site_intercept(rows, basis, about, units)
     residuals, weights = rows.residuals(rows.log_odds(about) + own)
     if theta is None:
-        weights = rows.at_risk * (np.tanh(own / 2) / (2 * own) if own else 0.25)
+        rate = about[-1] + own
+        weights = rows.at_risk * (np.tanh(rate / 2) / (2 * rate) if rate else 0.25)
     elif basis.is_penalised:
         weights = np.maximum(weights, np.abs(residuals) / FARTHEST)
-    information, gradient = rows.information(weights), rows.summed(residuals)
-    if basis.site_intercepts:
-        information -= np.outer(information[-1], information[-1]) / (information[-1, -1] + SITE_RIDGE)
-    else:
-        about[-1] += own
-    information += JITTER * np.eye(rows.width)
-    return Step(information, information @ about + gradient)
+    information = rows.information(weights)
+    ones = information[-1].copy()
+    information += JITTER * np.eye(rows.width) - np.outer(ones, ones) * variance / (1 + variance * ones[-1])
+    return Step(information, information @ about + rows.summed(residuals))
 
 
 def square_root(step: Step, cases: int) -> Information:

@@ -6,27 +6,44 @@ weight that is estimated freely costs more than it gains.
 
 from __future__ import annotations
 
-from typing import Final
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ledgerfed.measures.metrics import all_measures
+from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.imputation import completed
-from ledgerfed.risk.likelihood import RiskRows
-from ledgerfed.risk.local import LocalFit
-from ledgerfed.risk.newton import SITE_RIDGE
-from ledgerfed.risk.shared_model import SharedModel
+from ledgerfed.risk.likelihood import INTERCEPT_RIDGE, RiskRows, risk_of
+from ledgerfed.risk.local import LocalFit, fit_alone
+from ledgerfed.risk.newton import SITE_VARIANCE
+from ledgerfed.risk.shared_model import SharedModel, in_floats
 from ledgerfed.risk.validation import held_out
 from ledgerfed.series.arrays import Floats
 
-FEWEST_UNITS: Final = 5
-"""The own model is blended in only with so many units in each class."""
+if TYPE_CHECKING:
+    import pandas as pd
+
+FEWEST_UNITS: Final = 10
+"""The own model is blended in only with so many units to hold out."""
 SHARES: Final = np.linspace(0, 1, 11)
 PRIOR: Final = 3.0
 """The log prior odds of the global model alone against the own model alone."""
 DOUBT: Final = 2.0
 """An intercept within this many variances of zero is dropped, and a larger one shrunk (James and Stein)."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Blend:
+    """The `share` of the own model, the `offset` on the global one with its `variance`, and the log odds
+    [n, K] that they give each case when its fold is `held_out`."""
+
+    share: float
+    offset: float
+    variance: float
+    held_out: Floats
 
 
 def blend(
@@ -36,24 +53,43 @@ def blend(
     local: LocalFit,
     weight: float,
     design_effect: float,
-) -> tuple[float, float, float]:
-    """Return the share of the own model, the offset on the global model's log odds, and its variance."""
+) -> Blend:
+    """Return how a member, which had this `weight` in the global model, combines it with its own."""
     rows = cohort.rows(basis, completed(cohort.design, basis, shared.precision))
-    federated = held_out(cohort, rows, shared, weight)
+    federated = held_out(cohort, rows, basis, shared, weight)
     offset, variance = _offset(cohort, rows, federated, design_effect, always=basis.site_intercepts)
-    if min(len({*cohort.unit[cohort.y == value]}) for value in (0, 1)) < FEWEST_UNITS:
-        return 0.0, offset, variance
-    mixed = ((1 - share) * (federated + offset) + share * local.held_out for share in SHARES)
-    losses = np.array([rows.losses(log_odds).sum() for log_odds in mixed]) / design_effect
+
+    def mixed(share: float) -> Floats:
+        return (1 - share) * (federated + offset) + share * local.held_out
+
+    losses = np.array([rows.losses(mixed(share)).sum() for share in SHARES]) / design_effect
     posterior = np.exp(losses.min() - losses - PRIOR * SHARES)
-    return float(posterior @ SHARES / posterior.sum()), offset, variance
+    share = float(posterior @ SHARES / posterior.sum()) if cohort.units >= FEWEST_UNITS else 0.0
+    return Blend(share, offset, variance, mixed(share))
+
+
+def own_comparison(cohort: Cohort, basis: RiskBasis, model: GlobalModel, weight: float) -> pd.DataFrame:
+    """Return a row each for the member's `local` and `federated` model, cross-validated by unit."""
+    import pandas as pd
+
+    local, y, known = fit_alone(cohort, basis), cohort.y[cohort.known], cohort.known
+    log_odds = {
+        "local": local.held_out,
+        "federated": blend(cohort, basis, in_floats(model), local, weight, 1.0).held_out,
+    }
+    return pd.DataFrame(
+        [{"model": name, **all_measures(y, risk_of(v)[known])} for name, v in log_odds.items()]
+    )
 
 
 def _offset(
     cohort: Cohort, rows: RiskRows, log_odds: Floats, design_effect: float, *, always: bool
 ) -> tuple[float, float]:
-    found, precision = rows.offset(log_odds, SITE_RIDGE)
+    found, precision = rows.offset(log_odds, 1 / SITE_VARIANCE if always else INTERCEPT_RIDGE)
     by_unit = np.bincount(cohort.unit, rows.residuals(log_odds + found)[0].sum(1))
+    # in a member without events the precision vanishes at the estimate, so it is taken on the way there
+    gain = float((rows.losses(log_odds) - rows.losses(log_odds + found)).sum())
+    precision = max(precision, 2 * gain / max(found**2, 1e-12))
     variance = design_effect / precision
     if len(by_unit) < len(cohort):  # cases of one unit err alike, and few units cannot show how much
         variance = max(variance, by_unit @ by_unit / precision**2, 1 / len(by_unit))

@@ -75,10 +75,11 @@ class Predictor:
         if own is None or not len(own):
             return cls(basis, shared, shared.theta, np.zeros(basis.width), effect * shared.covariance)
         local, rows = local or fit_alone(own, basis), own.rows(basis)
-        share, offset, variance = blend(own, basis, shared, local, weight, effect)
+        mixed = blend(own, basis, shared, local, weight, effect)
+        share = mixed.share
         theta, covariance = shared.theta.copy(), (1 - share**2) * effect * shared.covariance
-        theta[-1] += offset
-        covariance[-1, -1] += (1 - share) ** 2 * variance
+        theta[-1] += mixed.offset
+        covariance[-1, -1] += (1 - share) ** 2 * mixed.variance
         precision = rows.information(rows.residuals(rows.log_odds(local.theta))[1])
         covariance += share**2 * effect * np.linalg.inv(precision + np.diag(rows.penalty(local.ridge)))
         return cls(basis, shared, (1 - share) * theta, share * local.theta, covariance, own.left_out)

@@ -21,11 +21,12 @@ from ledgerfed.risk.disclosure import masked, shortage
 from ledgerfed.risk.imputation import completed
 from ledgerfed.risk.local import LocalFit, fit_alone
 from ledgerfed.risk.newton import newton_step, square_root
+from ledgerfed.risk.personal import blend
 from ledgerfed.risk.ridge import choose_ridge, first_ridge
 from ledgerfed.risk.shared_model import Step, in_floats
 from ledgerfed.risk.trust import score_steps
 from ledgerfed.risk.units import Design
-from ledgerfed.risk.validation import design_effect, held_out, validation
+from ledgerfed.risk.validation import design_effect, validation
 from ledgerfed.training.task import RoundStart
 
 FAMILY: Final = "logistic"
@@ -50,9 +51,9 @@ class RiskTask:
         effect, checked = ONE, None
         if start.base.contributors:
             effect = design_effect(cohort, rows, shared)
-            federated = held_out(cohort, rows, shared, weight_in(start.last, start.index))
-            checked = validation(cohort, basis, federated, self.local)
-        step = newton_step(rows, basis, shared.theta if start.base.contributors else None)
+            mixed = blend(cohort, basis, shared, self.local, weight_in(start.last, start.index), effect / ONE)
+            checked = validation(cohort, basis, mixed.held_out, self.local)
+        step = newton_step(rows, basis, shared.theta if start.base.contributors else None, cohort.units)
         information = quantise(
             square_root(step, len(cohort)),
             schema=start.config.schema,

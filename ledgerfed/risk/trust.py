@@ -9,7 +9,9 @@ discloses nothing about the validator's own, and honest validators agree. Rules:
    further from the median than chance and the members' usual disagreement explain: flipped labels do that;
 4. among MANY members, a calibration slope or intercept that is only unusual costs weight.
 
-Without a ridge only the third has an effect, so that honest members get the pooled maximum likelihood.
+Without a ridge only the third has an effect, so that honest members get the pooled maximum likelihood. No
+member then has an intercept of its own, and after the first round a step about an event rate far from the
+model's says nothing of the slope: it is refused only if its author's reputation has suffered already.
 """
 
 from __future__ import annotations
@@ -56,7 +58,11 @@ def score_steps(given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         steps = [Step.of(step_of(c)[0].update) for c in survivors]
         prior = np.array([earned[c.index] / ONE for c in survivors])
         penalty = penalty_matrix(basis, np.array(ridge) / ONE)
-        found = shares(steps, prior, basis, in_floats(given.base).theta, penalty, design_effect / ONE)
+        least, base = given.config.genesis_reputation.trainer.value, in_floats(given.base).theta
+        trusted = np.array([given.reputations[c.index].trainer.value > least for c in survivors])
+        found = shares(
+            steps, prior, basis, base, penalty, design_effect / ONE, trusted & (not basis.is_penalised)
+        )
         for candidate, share in zip(survivors, found, strict=True):
             scores[candidate.index] = round(ONE * share)
     return tuple(scores)
@@ -69,13 +75,17 @@ def shares(
     base: Floats,
     penalty: Floats,
     design_effect: float,
+    excused: Flags | bool = False,
 ) -> Floats:
-    """Return for each step the share of its `prior` weight [m] that it keeps, or -1 if it contradicts."""
+    """Return for each step the share of its `prior` weight [m] that it keeps, or -1 if it contradicts.
+
+    The `excused` are not refused while their event rate is far from the model's.
+    """
     H, moments = np.array([s.information for s in steps]), np.array([s.moment for s in steps])
     claimed, pull = np.array([np.linalg.norm(h) for h in H]), np.linalg.norm(moments - H @ base, axis=1)
     clipped = np.minimum(_within(claimed, prior, INFORMATION), _within(pull, prior, GRADIENT))
     filtered = clipped * _filtered(H, moments, prior * clipped, penalty)
-    refused, agreed = _calibrated(steps, prior * filtered, penalty, basis.intervals, design_effect)
+    refused, agreed = _calibrated(steps, prior * filtered, penalty, basis.intervals, design_effect, excused)
     if not basis.is_penalised:
         return np.where(refused, -1.0, 1.0)
     kept = np.where(refused, 0, clipped * agreed)
@@ -90,7 +100,12 @@ def _within(sizes: Floats, prior: Floats, factor: float) -> Floats:
 
 
 def _calibrated(
-    steps: Sequence[Step], weights: Floats, penalty: Floats, intervals: int, design_effect: float
+    steps: Sequence[Step],
+    weights: Floats,
+    penalty: Floats,
+    intervals: int,
+    design_effect: float,
+    excused: Flags | bool,
 ) -> tuple[Flags, Floats]:
     """Return which steps contradict the others, and the shares [m] that their calibration allows.
 
@@ -101,7 +116,8 @@ def _calibrated(
         used = np.where(refused, 0, weights)
         slope, slope_weight, level, level_weight = _calibrations(steps, used, penalty, intervals).T
         below = -_beside_median(slope, slope_weight, used > 0, design_effect)
-        suspects = np.where(~refused & (slope < 0) & (below > REFUSED), below, 0)
+        judged = ~refused & ~(excused & (np.abs(level) > 1))
+        suspects = np.where(judged & (slope < 0) & (below > REFUSED), below, 0)
         worst = int(suspects.argmax())
         if not suspects[worst] or 2 * ((used > 0).sum() - voters[worst]) <= voters.sum():
             break

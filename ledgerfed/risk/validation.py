@@ -2,52 +2,52 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import numpy as np
 
-from ledgerfed.measures.metrics import all_measures, auroc, log_loss
-from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.measures.metrics import auroc, log_loss
 from ledgerfed.protocol.newton import MAX_BINS, MAX_DESIGN_EFFECT, RiskBin, Validation
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.imputation import completed
 from ledgerfed.risk.likelihood import RiskRows, risk_of
-from ledgerfed.risk.local import LocalFit, fit_alone
-from ledgerfed.risk.shared_model import SharedModel, in_floats
+from ledgerfed.risk.local import LocalFit
+from ledgerfed.risk.newton import site_intercept
+from ledgerfed.risk.shared_model import SharedModel
 from ledgerfed.series.arrays import Floats
-
-if TYPE_CHECKING:
-    import pandas as pd
 
 TERMS: Final = 4
 
 
-def held_out(cohort: Cohort, rows: RiskRows, shared: SharedModel, weight: float) -> Floats:
+def held_out(cohort: Cohort, rows: RiskRows, basis: RiskBasis, shared: SharedModel, weight: float) -> Floats:
     """Return each case's log odds [n, K] under the global model without its fold.
 
     The fold is taken out by one Newton step, with the `weight` that the member had in the model; the inverse
     is the first TERMS of its Neumann series.
     """
     found = rows.log_odds(shared.theta)
+    site, variance = site_intercept(rows, basis, shared.theta, cohort.units)
     for k in np.unique(cohort.fold) if weight else ():
         fold = cohort.fold == k
         own = rows[fold]
-        residuals, weights = own.residuals(found[fold])
+        residuals, weights = own.residuals(found[fold] + site)
         move = np.zeros_like(residuals)
         for _ in range(TERMS):
-            move = own.log_odds(weight * shared.covariance @ own.summed(residuals + weights * move))
+            pull = residuals + weights * move
+            if variance:  # the fold's event rate went into the site intercept, not into the global model
+                pull -= weights * pull.sum() / (weights.sum() + 1e-12)
+            move = own.log_odds(weight * shared.covariance @ own.summed(pull))
         found[fold] -= move
     return found
 
 
 def design_effect(cohort: Cohort, rows: RiskRows, shared: SharedModel) -> int:
     """Return by how much the gradient varies more between units than between independent cases, Q16."""
-    if cohort.unit.max() + 1 == len(cohort):
+    if cohort.units == len(cohort):
         return ONE
     by_case = rows.by_case(rows.residuals(rows.log_odds(shared.theta))[0])
-    by_unit = np.zeros((cohort.unit.max() + 1, rows.width))
+    by_unit = np.zeros((cohort.units, rows.width))
     np.add.at(by_unit, cohort.unit, by_case)
     between, within = (np.sum(parts @ shared.covariance * parts) for parts in (by_unit, by_case))
     return int(np.clip(ONE * between / max(within, 1e-300), ONE, MAX_DESIGN_EFFECT))
@@ -70,19 +70,3 @@ def validation(cohort: Cohort, basis: RiskBasis, federated: Floats, local: Local
     figures = auroc(y, ours), log_loss(y, ours), auroc(y, own), log_loss(y, own)
     area, loss, local_area, local_loss = (round(ONE * figure) for figure in figures)
     return Validation(area, loss, local_area, local_loss, bins)
-
-
-def own_comparison(cohort: Cohort, basis: RiskBasis, model: GlobalModel, weight: float) -> pd.DataFrame:
-    """Return a row each for the member's `local` and the `federated` model, cross-validated by unit."""
-    import pandas as pd
-
-    shared = in_floats(model)
-    rows = cohort.rows(basis, completed(cohort.design, basis, shared.precision))
-    log_odds = {
-        "local": fit_alone(cohort, basis).held_out,
-        "federated": held_out(cohort, rows, shared, weight),
-    }
-    y, known = cohort.y[cohort.known], cohort.known
-    return pd.DataFrame(
-        [{"model": name, **all_measures(y, risk_of(v)[known])} for name, v in log_odds.items()]
-    )

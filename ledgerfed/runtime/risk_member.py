@@ -172,7 +172,7 @@ class RiskMember:
 
     def compare(self) -> pd.DataFrame:
         """Return the member's local model against the federated one, on its own held-out units."""
-        from ledgerfed.risk.validation import own_comparison
+        from ledgerfed.risk.personal import own_comparison
 
         last = self.certified()
         return own_comparison(self.cohort(), self.basis, last.model, last.weight)

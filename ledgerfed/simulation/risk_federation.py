@@ -110,7 +110,9 @@ class RiskFederation:
         model, theta = SharedModel(np.zeros(basis.width), np.eye(basis.width)), None
         for _ in range(MOST_ROUNDS):
             rows = (c.rows(basis, completed(c.design, basis, model.precision)) for c in self.cohorts.values())
-            steps = [newton_step(own, basis, theta) for own in rows]
+            steps = [
+                newton_step(own, basis, theta, units=1) for own in rows
+            ]  # one unit: no intercept of its own
             ridge, whole = choose_ridge(steps, basis, ridge, effect), total(steps)
             precision = whole.information + penalty_matrix(basis, ridge)
             theta = np.linalg.solve(precision, whole.moment)
