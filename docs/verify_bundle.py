@@ -546,11 +546,12 @@ def newton_step(config, manifest, openings, blobs):
     ridge = [fit["ridge"][column["group"]] for column in config["basis"]["columns"]]
     matrix, theta, precision = pool(config, weights.values(), [steps[index][1] for index in weights], ridge)
     contributors, *before = struct.unpack_from(f"<I4x{len(theta)}q", blobs[manifest["base_model"]], 40)
+    is_penalised = config["basis"]["ridge"].partition("e")[0].strip("0.") != ""  # "auto", or above 0
     move = [new - old for new, old in zip(theta, before, strict=True)]
     size = dot(move, [dot(row, move) for row in matrix]) // (len(move) << 80 + 2 * config["theta_scale"])
     return model_hash(config, len(weights), theta, precision), fit | {
         "step": min(size, (1 << 53) - 1),
-        "converged": contributors > 0 and size <= ONE // 100,
+        "converged": contributors > 0 and size <= ONE // (100 if is_penalised else 10_000),
         "cases": sum(openings[index]["n_samples"] for index in weights),
         "events": sum(steps[index][0]["events"] for index in weights),
     }

@@ -9,14 +9,13 @@ from typing import Final
 from markupsafe import Markup
 
 from ledgerfed.audit.plot import INK, OTHER, Axis, Plot, Point, linear_axis, log_axis, rows_axis
-from ledgerfed.consensus.risk import CONVERGED
+from ledgerfed.consensus.risk import CONVERGED, CONVERGED_WITHOUT_RIDGE
 from ledgerfed.measures.figures import RiskRound
 from ledgerfed.measures.odds_ratios import OddsRatio
 from ledgerfed.measures.reported import MemberGain, PooledValidation
+from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 
-SETTLED: Final = sqrt(CONVERGED / ONE)
-"""The step at which a fit has converged, in standard errors."""
 STRONGEST: Final = 15
 MOST_MEMBERS: Final = 40
 _WIDE, _ROW, _LETTER, _LONGEST = 720, 20, 6.6, 42
@@ -78,13 +77,14 @@ def gain_plot(members: Sequence[MemberGain], name: Callable[[int], str]) -> Mark
     return plot.svg()
 
 
-def step_plot(rounds: Sequence[RiskRound]) -> Markup:
+def step_plot(rounds: Sequence[RiskRound], basis: RiskBasis) -> Markup:
     """Return how far the coefficients moved in each round, beside the limit of convergence."""
     points = [(float(one.number), one.step) for one in rounds]
+    limit = sqrt((CONVERGED if basis.is_penalised else CONVERGED_WITHOUT_RIDGE) / ONE)
     decades = [10.0**power for power in range(-3, 5)]
-    y = log_axis("step, in standard errors", [SETTLED, *(step for _, step in points)], decades)
+    y = log_axis("step, in standard errors", [limit, *(step for _, step in points)], decades)
     plot = Plot("Newton step by round", _rounds_axis(rounds), y, height=240)
-    plot.line([(plot.x.low, SETTLED), (plot.x.high, SETTLED)], INK, dashed=True)
+    plot.line([(plot.x.low, limit), (plot.x.high, limit)], INK, dashed=True)
     _curve(plot, points)
     return plot.svg()
 

@@ -113,6 +113,12 @@ def test_a_quorum_cannot_certify_another_model_than_its_weights_make(verify, tmp
     assert str(refusal(tmp_path / "bundle.zip")).startswith("the model of round 1")
 
 
+def test_both_verifiers_know_that_a_fit_without_a_ridge_converges_later(verify, report):
+    found = verify(converged_walk(ridge="0").history())
+    assert found.passed
+    assert len(found.rounds) > len(report.rounds)
+
+
 def test_the_quick_solver_of_the_second_verifier_gives_the_exact_solution():
     second, random = second_verifier(), Random(1)
     for width, least in ((2, 1 << 86), (9, 1 << 70), (9, 1)):
@@ -179,6 +185,7 @@ def test_no_report_speaks_of_forecasts(verify):
         assert not OF_FORECASTS.search(text)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 @pytest.mark.filterwarnings("ignore::UserWarning")
 def test_the_commands_audit_a_hazard_that_real_nodes_fitted_on_a_chain(tmp_path):

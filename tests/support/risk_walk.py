@@ -92,8 +92,8 @@ def _validation(node: int, theta: np.ndarray) -> Validation:
 class RiskWalk(Walk):
     """Five members, of whom four are the committee."""
 
-    def __init__(self) -> None:
-        config = risk_configuration("five clinics", risk_basis(), len(NAMES))
+    def __init__(self, ridge: str = "auto") -> None:
+        config = risk_configuration("five clinics", replace(risk_basis(), ridge=ridge), len(NAMES))
         windows = Windows(commit=4, force=2, score=4, certify=4, challenge=2)
         super().__init__(replace(config, committee=(0, 1, 2, 3), windows=windows), nodes=len(NAMES))
 
@@ -116,9 +116,9 @@ class RiskWalk(Walk):
         return replace(made, scores=tuple(scores))
 
 
-def converged_walk() -> RiskWalk:
+def converged_walk(ridge: str = "auto") -> RiskWalk:
     """Return the federation when its fit has converged, and nothing about it can change any more."""
-    walk = RiskWalk()
+    walk = RiskWalk(ridge)
     while not walk.run_round().fit.converged:
         assert walk.now.round < 10
     walk.mine(walk.config.windows.challenge + 1)
