@@ -65,7 +65,7 @@ def demo(
 ) -> None:
     """Run and audit two federations with Byzantine nodes.
 
-    Eight railway stations forecast their riders, and eight clinics predict their patients' risks.
+    Eight railway stations forecast their riders, and six clinics predict their patients' risks.
 
     Example: ledgerfed demo --seed 7 --dir /tmp/federation
     """

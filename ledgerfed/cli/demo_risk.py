@@ -106,6 +106,8 @@ def _story(demo: RiskDemo, report: AuditReport, *, converged: bool) -> Iterator[
     yield f"{patients} patients of a Mayo Clinic trial, dealt out at random to {len(members)} made-up clinics"
     yield f"modalities: {', '.join(demo.federation.basis.modalities)}; {WITHOUT_LABS} has no labs"
     yield f"{FLIPPER} flipped its labels on purpose, to show what happens:"
+    if missed := [str(entry.number) for entry in report.rounds if members.index(FLIPPER) in entry.admitted]:
+        yield f"{FLIPPER} passed the gates in round {', '.join(missed)}"
     yield from refusals(report, members)
     yield f"the fit {'converged' if converged else 'has not converged'} in {len(report.rounds)} rounds"
 

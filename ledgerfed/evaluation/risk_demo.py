@@ -1,6 +1,6 @@
-"""The demonstration of risk prediction: eight clinics with liver patients, one hostile, one without a lab.
+"""The demonstration of risk prediction: six clinics with liver patients, one hostile, one without a lab.
 
-The patients are dealt out in twelve equal parts. Eight are the clinics; the other four, a third of all
+The patients are dealt out in nine equal parts. Six are the clinics; the other three, a third of all
 patients, are held out, and every clinic's models are measured on all of those.
 """
 
@@ -16,8 +16,8 @@ import pandas as pd
 from ledgerfed.datasets.liver import load_liver
 from ledgerfed.simulation.risk import RiskSimulation, simulate_risk
 
-CLINICS, PARTS = 8, 12
-WITHOUT_LABS, FLIPPER = "clinic-7", "clinic-8"
+CLINICS, PARTS = 6, 9
+WITHOUT_LABS, FLIPPER = "clinic-5", "clinic-6"
 ENCODERS: Final = {"labs": {"statistics": ["last", "first"]}, "signs": {"statistics": ["last"]}}
 """Visits are about a year apart, so the newest value and that at enrolment describe a history."""
 MEASURES: Final = ("auroc", "auprc", "log_loss")

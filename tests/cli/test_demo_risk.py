@@ -46,16 +46,16 @@ def test_a_second_run_tells_the_story_from_the_same_bundle(demonstration: Demons
     assert Path(risk["bundle"]).read_bytes() == before
     assert "round 1" not in ended.err
     for said in (
-        "clinic-8 was refused in round 1, 2",
+        "clinic-6 was refused in round 1, 2",
         f"the fit converged in {len(risk['rounds'])} rounds",
-        f"{len(risk['gain'])} of 7 clinics gain",
+        f"{len(risk['gain'])} of 5 clinics gain",
         f"{risk['risks']['risk'][0]:.1%}",
         risk["risks"]["reasons"][0],
         "no certified medical device",
         "replayed offline",
     ):
         assert said in ended.out
-    assert "clinic-8" in Path(risk["report"]).read_text("utf-8")
+    assert "clinic-6" in Path(risk["report"]).read_text("utf-8")
 
 
 def test_a_damaged_bundle_is_not_replaced_but_fails_the_run(
