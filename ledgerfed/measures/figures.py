@@ -22,7 +22,7 @@ ROUNDS: Final = 30
 """So many of the newest rounds show the convergence."""
 SELF_REPORTED: Final = (
     "Validation figures are self-reported by the admitted members, binned, held out by unit, and about the "
-    "round's base model."
+    "round's base model with each member's own intercept and local model blended in."
 )
 NO_DEVICE: Final = (
     "A risk is a statistical estimate, not a diagnosis. ledgerfed is no certified medical device."

@@ -1,7 +1,7 @@
 """What the members of a risk federation publish about a model's quality, pooled for ROC and calibration.
 
 Nobody can check these figures. They are binned, measured on units that each member holds out, and about the
-model that the round started from.
+model that the round started from, in each member's personal blend.
 """
 
 from __future__ import annotations

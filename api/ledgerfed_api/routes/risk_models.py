@@ -60,7 +60,7 @@ def list_coefficients(
     summary="ROC curve, calibration and gain by member",
 )
 def get_validation(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Response:
-    """Self-reported by the admitted members, binned, held out by unit, and about the round's base model."""
+    """Self-reported, binned, held out by unit, and about the round's base model as each member uses it."""
     with desk.look(federation) as view:
         require_risk(view)
         found = view.round(round_id)
