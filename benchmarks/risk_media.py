@@ -1,11 +1,11 @@
 """Risk federations from waveform files and from image files, through the public API with default settings.
 
     python benchmarks/risk_media.py [--ecg FOLDER] [--images FOLDER] [--seeds 0 1 2 3 4] [--cache FOLDER]
-        [--min-units 1]
 
 A seed deals three groups each to ten members; every member is tested on all the other groups. Figures are
 means over members and seeds, with the standard deviation over seeds. A deal in which too few members may send
-an update is counted as refused; --min-units relaxes that rule, and is then named in the heading.
+an update is counted as refused. "federated" is a member's personal model, which has adapted to its own three
+groups; "global" is what `predict` gives cases of no member, as the other groups are.
 
 --ecg: the MIT-BIH Arrhythmia Database (Moody and Mark) as WFDB records. A group is a patient, without the
 paced ones and with one record each. The cases are 300 beats of each patient, and the event is a ventricular
@@ -14,7 +14,7 @@ it has come by then. The times of the beats are those of the reference annotatio
 
 --images: the folder with labels.csv of the ELPV data set of solar cells (Buerhop-Lutz, Deitsch and others;
 CC BY-NC-SA). The event is a certain defect; a quarter of those cells is kept, and all sound ones. The data
-set names no modules, so a group is a run of 60 cells.
+set names no modules, so a group is a run of 60 cells, or as many cells at random.
 """
 
 from __future__ import annotations
@@ -35,6 +35,7 @@ import pandas as pd
 
 import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.measures.metrics import all_measures
 
 MEMBERS, GROUPS = 10, 3
 MEASURES = ["auroc", "auprc", "log_loss"]
@@ -85,9 +86,13 @@ def solar_cells(folder: Path) -> Iterator[Scenario]:
     cells = cells[(cells.y == 0) | ((cells.y == 1) & (np.random.default_rng(0).random(len(cells)) < 0.25))]
     files = cells[["unique_id"]].assign(path=[str(folder / name) for name in cells.unique_id])
     yield Scenario("solar cells", cells[["unique_id", "y"]].assign(group=cells.index // 60), {"image": files})
+    mixed = np.random.default_rng(0).permutation(cells.index // 60)
+    yield Scenario(
+        "solar cells, dealt at random", cells[["unique_id", "y"]].assign(group=mixed), {"image": files}
+    )
 
 
-def measured(scenario: Scenario, seed: int, cache: Path, changed: Mapping[str, int]) -> pd.DataFrame | None:
+def measured(scenario: Scenario, seed: int, cache: Path) -> pd.DataFrame | None:
     """Return the measures of each member's models for one deal; None if the federation is refused."""
     groups = np.random.default_rng(seed).permutation(np.unique(scenario.outcomes.group))
     sites = {group: f"site {at // GROUPS}" for at, group in enumerate(groups[: MEMBERS * GROUPS])}
@@ -99,13 +104,15 @@ def measured(scenario: Scenario, seed: int, cache: Path, changed: Mapping[str, i
 
     with warnings.catch_warnings(action="ignore"):  # of members with too few events, which is the scenario
         try:
-            fed = lf.simulate_risk(train, modalities=tables(train), member_col="site", cache=cache, **changed)
+            fed = lf.simulate_risk(train, modalities=tables(train), member_col="site", cache=cache)
         except InvalidValueError as error:
             sys.stderr.write(f"{scenario.name}, seed {seed}: {error}\n")
             return None
         found = fed.compare(test.drop(columns="site"), modalities=tables(test))
+        risk = fed.predict(test.drop(columns="site"), modalities=tables(test)).risk.to_numpy()
+    whole = found[found.model == "local"].assign(model="global", **all_measures(test.y.to_numpy(float), risk))
     sys.stderr.write(f"{scenario.name}, seed {seed}: {fed!r}\n")
-    return found.assign(seed=seed)
+    return pd.concat([found, whole]).assign(seed=seed)
 
 
 def report(name: str, deals: Sequence[pd.DataFrame | None]) -> str:
@@ -134,16 +141,14 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--images", type=Path)
     parser.add_argument("--seeds", type=int, nargs="+", default=range(5))
     parser.add_argument("--cache", type=Path, help="keeps the encodings for another run")
-    parser.add_argument("--min-units", type=int, help="patients behind a member's events, if not the default")
     given = parser.parse_args(arguments)
-    changed = {"min_units": given.min_units} if given.min_units else {}
     if not given.ecg and not given.images:
         parser.error("give --ecg, --images or both")
     scenarios = [*(ecg(given.ecg) if given.ecg else ()), *(solar_cells(given.images) if given.images else ())]
     with tempfile.TemporaryDirectory() as scratch:
         for scenario in scenarios:
-            deals = [measured(scenario, seed, given.cache or Path(scratch), changed) for seed in given.seeds]
-            sys.stdout.write(report(f"{scenario.name} with {changed or 'defaults'}", deals))
+            deals = [measured(scenario, seed, given.cache or Path(scratch)) for seed in given.seeds]
+            sys.stdout.write(report(scenario.name, deals))
             sys.stdout.flush()
 
 

@@ -15,6 +15,7 @@ from ledgerfed.ledger.views import Notice
 from ledgerfed.membership.defaults import MAX_COMMITTEE, fewest_updates, hostile_bound
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.risk_defaults import fewest_steps
 from ledgerfed.network import Peer
 from ledgerfed.protocol.change import MAX_ENTRIES, VACANT, Change
 
@@ -88,12 +89,14 @@ def without_member(file: FederationFile, present: Sequence[bytes], name: str) ->
     )
     staying = [index for index, peer in enumerate(members) if peer.address != VACANT]
     committee = tuple(staying[:MAX_COMMITTEE])
-    fewest = fewest_updates(len(committee))
+    fewest = (fewest_updates if file.config.risk is None else fewest_steps)(len(committee))
     if len(staying) <= fewest:
         raise ConflictError(
             f"{len(staying)} members would be left, and a round needs more than {fewest}; let another one "
             "join first (`ledgerfed invite`)"
         )
-    aggregation = replace(file.config.aggregation, hostile=hostile_bound(len(committee)))
+    aggregation = replace(
+        file.config.aggregation, hostile=min(hostile_bound(len(committee)), (fewest - 1) // 2)
+    )
     config = replace(file.config, committee=committee, min_updates=fewest, aggregation=aggregation)
     return replace(file, configuration=config, members=members)

@@ -12,7 +12,6 @@ from ledgerfed.membership.defaults import (
     PRECISION_SCALE,
     THETA_SCALE,
     WINDOWS,
-    fewest_updates,
     hostile_bound,
 )
 from ledgerfed.protocol.configuration import FederationConfig
@@ -34,6 +33,14 @@ SUMMARY_BYTES: Final = 1 << 12
 NO_CAP: Final = 1 << 40
 
 
+def fewest_steps(committee: int) -> int:
+    """Return how many Newton steps a round needs: more than the Byzantine members that a committee tolerates.
+
+    Forecasts ask for twice as many. Here, members with too few events send nothing, and may be half of all.
+    """
+    return max(3, hostile_bound(committee) + 1)
+
+
 def risk_configuration(name: str, basis: RiskBasis, members: int) -> FederationConfig:
     """Return the configuration of a new risk federation with so many members.
 
@@ -51,13 +58,13 @@ def risk_configuration(name: str, basis: RiskBasis, members: int) -> FederationC
         width=basis.width,
         depth=max(1, (members - 1).bit_length()),
         committee=tuple(range(committee)),
-        min_updates=fewest_updates(committee),
+        min_updates=fewest_steps(committee),
         windows=WINDOWS,
         gates=gates,
         genesis_reputation=Reputation(EARNED, EARNED),
         prior=PRIOR,
         theta_scale=THETA_SCALE,
         precision_scale=PRECISION_SCALE,
-        aggregation=Aggregation(hostile=hostile_bound(committee)),
+        aggregation=Aggregation(hostile=(fewest_steps(committee) - 1) // 2),
         exchange=Exchange.NEWTON,
     )

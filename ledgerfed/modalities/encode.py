@@ -13,6 +13,7 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
+from ledgerfed.modalities import image_files, recording_files
 from ledgerfed.modalities.clocks import require_same_clock, time_text
 from ledgerfed.modalities.durations import duration_text
 from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Work
@@ -20,7 +21,7 @@ from ledgerfed.modalities.labels import counted, label, positions
 from ledgerfed.modalities.registry import load_encoder
 from ledgerfed.protocol.encoding import Encoding
 
-_BY_SUFFIX: Final = {"bands": (".wav", ".flac", ".hea", ".dat"), "image": (".png", ".jpg", ".jpeg", ".dcm")}
+_BY_SUFFIX: Final = {"bands": recording_files.SUFFIXES, "image": image_files.SUFFIXES}
 _SAMPLE: Final = 20
 """So many cells of a column are looked at to see whether it names files."""
 

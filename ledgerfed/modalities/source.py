@@ -90,7 +90,8 @@ def open_source(
 ) -> Source:
     """Return a table. `name` is what a frame is called in messages, and a database's table without `query`.
 
-    In a file, the columns `texts` stay text whatever they look like.
+    In a file, the columns `texts` stay text whatever they look like. A folder is the table of its recordings
+    or images, whose names are the ids in the first of those columns.
     Raises:
         NotFoundError: there is no such file.
         InvalidValueError: it is no table, or has no rows.
@@ -102,6 +103,11 @@ def open_source(
     if "://" in place:
         return _from_table(read_table(place, query or name), Path(), texts, time_col)
     path = Path(place).expanduser()
+    if query is None and path.is_dir():
+        from ledgerfed.modalities.folder import folder_table
+
+        frame, notes = folder_table(path, next(filter(None, texts)))
+        return Source(str(path), frame, path, notes)
     if query is None and path.is_file() and (frame := _directly(path, keys)) is not None:
         return _checked(Source(str(path), frame, path.parent), keys)
     return _from_table(read_table(str(path), query), path.parent, texts, time_col)

@@ -10,6 +10,7 @@ Rules:
 from __future__ import annotations
 
 from dataclasses import dataclass
+from itertools import takewhile
 
 from ledgerfed.consensus.reputation import influence
 from ledgerfed.node.archive import Archive
@@ -26,12 +27,14 @@ class Standing:
     """Where the fit stands after the last certified round.
 
     It is `unsettled` if another round would change the model, and `stalled` if it has had its MOST_ROUNDS.
-    `present` are the members that committed to an update in that round.
+    `present` are the members that committed to an update in that round, and `streak` counts the newest rounds
+    that have not converged.
     """
 
     unsettled: bool = True
     stalled: bool = False
     present: frozenset[int] = frozenset()
+    streak: int = 0
 
 
 def standing(archive: Archive, config: FederationConfig, view: FederationState) -> Standing:
@@ -48,6 +51,7 @@ def standing(archive: Archive, config: FederationConfig, view: FederationState) 
         not converged or has_new_rules or has_left or grew,
         len(recent) == MOST_ROUNDS and max(cases) == cases[0],
         frozenset(verdict.index for verdict in last.verdicts if verdict.reason is not Reason.ABSENT),
+        len([*takewhile(lambda manifest: not (manifest.fit and manifest.fit.converged), reversed(recent))]),
     )
 
 

@@ -13,7 +13,7 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count, takewhile
 from typing import Final
 
@@ -145,7 +145,8 @@ class NodeRisk:
         offer = self._offer()
         if not offer.record:
             raise InvalidValueError("too few events stand behind an update of this member")
-        update = unless_refused(start, offer.task.update(start))
+        began = start.round - (self._standing() or Standing()).streak
+        update = unless_refused(start, offer.task.update(replace(start, fit_began=began)))
         self._behind.add(offer.record)
         return update
 

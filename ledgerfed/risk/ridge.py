@@ -30,6 +30,9 @@ SMALL: Final = 0.4
 CALIBRATION: Final = 3.0
 """Miscalibration counts so many times more: the held-out loss is flat near its best, the slope is not."""
 STRIDE: Final = 1.5
+TUNED: Final = 9
+REACH: Final = 4.0
+"""After n rounds, the logarithm of the penalties moves by at most REACH / n."""
 
 
 def first_ridge(basis: RiskBasis) -> Floats:
@@ -37,9 +40,14 @@ def first_ridge(basis: RiskBasis) -> Floats:
     return np.full(basis.groups, basis.width / 4 if basis.ridge == AUTO else float(basis.ridge))
 
 
-def choose_ridge(steps: Sequence[Step], basis: RiskBasis, before: Floats, design_effect: float) -> Floats:
-    """Return the penalties [groups] for the next round; those `before`, unless others are clearly better."""
-    if basis.ridge != AUTO or len(steps) < 2:
+def choose_ridge(
+    steps: Sequence[Step], basis: RiskBasis, before: Floats, design_effect: float, rounds: int
+) -> Floats:
+    """Return the penalties [groups] for the next round; those `before`, unless others are clearly better.
+
+    The more `rounds` the fit has had, the less they move, and from TUNED on they stay: then it converges.
+    """
+    if basis.ridge != AUTO or len(steps) < 2 or rounds >= TUNED:
         return before
     folds = [total(steps[k::FOLDS]) for k in range(min(FOLDS, len(steps)))]
     whole = total(folds)
@@ -62,9 +70,12 @@ def choose_ridge(steps: Sequence[Step], basis: RiskBasis, before: Floats, design
             loss, ridge = with_bent, other
     if loss >= held_out(before) - WORTH * design_effect:
         return before
-    # The steps are valid near their base model only: going all the way, the votes can swing for ever.
-    both = np.maximum(ridge, before) < SWITCHED_OFF
-    return _times(ridge, float(np.exp(np.log(before / ridge)[both].mean() / 2)))
+    # The steps are valid near their base model only, so the penalties go half the way.
+    way, reach = (
+        np.log(ridge / before)[np.maximum(ridge, before) < SWITCHED_OFF].mean(),
+        REACH / max(1, rounds),
+    )
+    return _times(ridge, float(np.exp(np.clip(way / 2, -reach, reach) - way)))
 
 
 def _loss(fold: Step, theta: Floats, without: Floats) -> float:

@@ -62,7 +62,7 @@ class RiskTask:
             bits=BITS_MIN if basis.is_penalised and len(cohort) < MANY_CASES else BITS_MAX,
         )
         absent = tuple(np.flatnonzero(~self._masked.present.any(0)).tolist())
-        vote = _ridge_vote(basis, start.history, start.last)
+        vote = _ridge_vote(basis, start.history, start.last, start.round - start.fit_began)
         summary = Summary(cohort.events, len(cohort) - cohort.events, vote, effect, absent, checked)
         return NewtonUpdate.of(information, summary)
 
@@ -94,7 +94,9 @@ def weight_in(manifest: Manifest | None, index: int) -> float:
 
 
 @lru_cache(maxsize=1)
-def _ridge_vote(basis: RiskBasis, history: tuple[PastUpdate, ...], last: Manifest | None) -> tuple[int, ...]:
+def _ridge_vote(
+    basis: RiskBasis, history: tuple[PastUpdate, ...], last: Manifest | None, rounds: int
+) -> tuple[int, ...]:
     """Return the penalties that the last round's steps suggest, Q16; cached, as all members ask alike."""
     if last is None or last.fit is None:
         ridge = first_ridge(basis)
@@ -103,5 +105,7 @@ def _ridge_vote(basis: RiskBasis, history: tuple[PastUpdate, ...], last: Manifes
         steps = [
             Step.of(update, weight) for update, weight in weighed if weight and isinstance(update, Update)
         ]
-        ridge = choose_ridge(steps, basis, np.array(last.fit.ridge) / ONE, last.fit.design_effect / ONE)
+        ridge = choose_ridge(
+            steps, basis, np.array(last.fit.ridge) / ONE, last.fit.design_effect / ONE, rounds
+        )
     return tuple(round(ONE * penalty) for penalty in ridge.tolist())

@@ -11,7 +11,8 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.defaults import MAX_COMMITTEE, fewest_updates
+from ledgerfed.membership.defaults import MAX_COMMITTEE
+from ledgerfed.membership.risk_defaults import fewest_steps
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.cohort import Cohort
@@ -64,7 +65,7 @@ class RiskFederation:
     ) -> RiskFederation:
         """Run the rounds; InvalidValueError: too few members may send an update."""
         able = sum(shortage(cohort, basis) is None for cohort in cohorts.values())
-        if able < (needed := fewest_updates(min(len(cohorts), MAX_COMMITTEE))):
+        if able < (needed := fewest_steps(min(len(cohorts), MAX_COMMITTEE))):
             raise InvalidValueError(
                 f"{able} of {len(cohorts)} members have {basis.min_events} events and as many non-events "
                 f"from {basis.min_units} patients or machines each, and a round needs {needed}; give more "
@@ -108,12 +109,12 @@ class RiskFederation:
         """The same model on everybody's true rows in one place, without limits, weights or rounding."""
         basis, ridge, effect = self.basis, first_ridge(self.basis), self.rounds.fit.design_effect / ONE
         model, theta = SharedModel(np.zeros(basis.width), np.eye(basis.width)), None
-        for _ in range(MOST_ROUNDS):
+        for done in range(MOST_ROUNDS):
             rows = (c.rows(basis, completed(c.design, basis, model.precision)) for c in self.cohorts.values())
             steps = [
                 newton_step(own, basis, theta, units=1) for own in rows
             ]  # one unit: no intercept of its own
-            ridge, whole = choose_ridge(steps, basis, ridge, effect), total(steps)
+            ridge, whole = choose_ridge(steps, basis, ridge, effect, done), total(steps)
             precision = whole.information + penalty_matrix(basis, ridge)
             theta = np.linalg.solve(precision, whole.moment)
             move, model = theta - model.theta, SharedModel(theta, precision)

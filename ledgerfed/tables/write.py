@@ -90,12 +90,20 @@ def _csv(like: Writing, columns: Columns) -> bytes:
 
 def _excel(like: Writing, columns: Columns) -> bytes:
     from openpyxl import Workbook
+    from openpyxl.cell import WriteOnlyCell
 
     book, file = Workbook(write_only=True), io.BytesIO()
     sheet = book.create_sheet()
-    sheet.append(list(columns))
-    for row in zip(*(_cells(values, like) for values in columns.values()), strict=True):
-        sheet.append(row)
+
+    def cell(value: Any) -> Any:
+        if not isinstance(value, str):
+            return value
+        text = WriteOnlyCell(sheet, value)
+        text.data_type = "s"  # else a name such as =1+1 becomes a formula
+        return text
+
+    for row in (columns, *zip(*(_cells(values, like) for values in columns.values()), strict=True)):
+        sheet.append([cell(value) for value in row])
     book.save(file)
     return file.getvalue()
 

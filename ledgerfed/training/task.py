@@ -21,7 +21,8 @@ class RoundStart:
     """What member `index` knows when a round opens.
 
     `history` has the updates of the remembered rounds. `last` is the manifest of the last certified round;
-    None before the first, or if it has not arrived.
+    None before the first, or if it has not arrived. A task that iterates has been doing so, without
+    converging, since round `fit_began`.
     """
 
     config: FederationConfig
@@ -30,6 +31,7 @@ class RoundStart:
     base: GlobalModel
     history: tuple[PastUpdate, ...] = ()
     last: Manifest | None = None
+    fit_began: int = 1
 
 
 class Task(Protocol):

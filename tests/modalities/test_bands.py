@@ -270,3 +270,5 @@ def test_a_folder_becomes_a_table_of_its_recordings_by_their_names(tmp_path) -> 
     frame, (note,) = folder_table(tmp_path, "id")
     assert frame.to_dict("list") == {"id": ["007", "100"], "path": ["007.wav", "100.hea"]}
     assert "left out 1 other file, such as README" in note
+    table = read_modality("sound", tmp_path)
+    assert (table.units.tolist(), table.folder, table.notes) == (["007", "100"], tmp_path, (note,))

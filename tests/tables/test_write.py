@@ -161,3 +161,13 @@ def test_times_with_a_zone_are_written_by_the_same_clock_again(tmp_path):
     to_come = [last + timedelta(hours=1), last + timedelta(hours=2)]
     like = written_like(str(own), "kwh")
     assert like.times("time", to_come) == ["2026-12-23T20:00:00+01:00", "2026-12-23T21:00:00+01:00"]
+
+
+def test_a_name_that_looks_like_a_formula_stays_text_in_excel(tmp_path):
+    from openpyxl import load_workbook
+
+    from ledgerfed.tables.write import encode_table
+
+    (tmp_path / "t.xlsx").write_bytes(encode_table(".xlsx", {"=A1": ["=1+1"]}))
+    cells = [row[0] for row in load_workbook(tmp_path / "t.xlsx").active]
+    assert [(cell.value, cell.data_type) for cell in cells] == [("=A1", "s"), ("=1+1", "s")]
