@@ -114,7 +114,8 @@ class _Snapshot:
     @cached_property
     def ranking(self) -> Ranking:
         """The risks of all units."""
-        from ledgerfed.runtime.cohort_files import risk_data, work_in
+        from ledgerfed.runtime.cohort_files import risk_data
+        from ledgerfed.runtime.encoding_work import work_in
 
         member, (predictor, notes) = self._member, self.predictor
         data, work = risk_data(member.data.source, member.data.modalities), work_in(member.directory, None)

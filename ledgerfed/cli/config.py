@@ -11,7 +11,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import Teller
-from ledgerfed.cli.risk_text import basis_lines
+from ledgerfed.cli.risk_text import basis_lines, modality_lines
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.directory import BLOCK_SECONDS, founded
@@ -60,6 +60,10 @@ def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
 
         decisions = replace(decisions, basis=shown_basis(directory, founder, Teller(as_json=False)))
         what += "; all of this would be public"
+    elif decisions.modalities:
+        from ledgerfed.runtime.forecast_founding import with_encodings
+
+        decisions = with_encodings(founder, decisions)
     return decisions.configuration(decisions.members, BLOCK_SECONDS), what
 
 
@@ -192,9 +196,14 @@ def _lines(config: FederationConfig) -> list[str]:
 
 def _of_forecasts(config: FederationConfig, members: str) -> list[str]:
     from ledgerfed.exchange.basis import Basis
+    from ledgerfed.exchange.observed import observed_in
 
+    basis = Basis.from_bytes(config.basis)
+    observed = ", ".join(map(str, observed_in(basis)))
     return [
-        f"columns      {config.width}: {', '.join(Basis.from_bytes(config.basis).names)}",
+        f"columns      {config.width}: {', '.join(basis.names)}",
+        *([f"observed     {observed}"] if observed else []),
+        *modality_lines(basis.encodings),
         members,
         f"series       {config.min_series} or more of a member's stand behind what it sends",
     ]

@@ -10,6 +10,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import aligned, emit
+from ledgerfed.cli.progress import Teller
 from ledgerfed.files import require_spared
 from ledgerfed.runtime.inputs import node_inputs
 
@@ -31,10 +32,12 @@ def forecast(
         typer.Option("--output", "-o", help="Write them to this file: .csv, .xlsx, .json or .parquet."),
     ] = None,
     as_json: options.AsJson = False,
+    modality: options.Modalities = None,
 ) -> None:
     """Forecast all series of a member.
 
-    It uses the member's table as it is now, and the last certified global model.
+    It uses the member's table and modalities as they are now, and the last certified global model. A file
+    that --modality names replaces the member's own of that name.
 
     Run it where the member's node runs, or ran; it needs neither the node nor the chain.
 
@@ -42,15 +45,18 @@ def forecast(
     """
     from ledgerfed.forecasting.frame import TIME, for_people, forecast_columns
     from ledgerfed.forecasting.plugins import added_models
+    from ledgerfed.membership.modality_tables import named_places, resolved_places
     from ledgerfed.runtime.member import open_node
-    from ledgerfed.tables.read import written_like
+    from ledgerfed.tables.read import files_of, written_like
     from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
 
+    places = resolved_places(named_places(modality))
     if output is not None:
-        require_spared(node_inputs(directory), [output])
+        named = [file for place in places.values() for file in files_of(place)]
+        require_spared([*node_inputs(directory), *named], [output])
         checked_ending(output)
-    member = open_node(directory)
-    found, rows = member.forecasts(horizon, level or [80], series)
+    member = open_node(directory, Teller(as_json=False))
+    found, rows = member.forecasts(horizon, level or [80], series, places)
     beside = "series" if len(found.found) > 1 else None  # columns of the table, each of them a series
     columns = forecast_columns(found.found, rows.series or beside, rows.time or TIME)
     headed = for_people(found.found, rows.series or beside, rows.time or TIME)

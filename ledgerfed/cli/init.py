@@ -38,6 +38,8 @@ def init(
 
     Example: ledgerfed init north.csv --target riders
 
+    Example: ledgerfed init north.csv --target riders --modality weather=weather.csv
+
     Example: ledgerfed init outcomes.csv --task risk --modality labs=labs.csv --publish-units
     """
     from ledgerfed.membership.modality_tables import named_places

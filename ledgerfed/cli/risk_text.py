@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -11,6 +11,7 @@ from ledgerfed.cli.output import aligned
 if TYPE_CHECKING:
     import pandas as pd
 
+    from ledgerfed.protocol.encoding import Encoding
     from ledgerfed.protocol.risk_basis import RiskBasis
 
 SHOWN: Final = 20
@@ -78,19 +79,24 @@ def outcome_in_words(basis: RiskBasis) -> str:
     return f"an event within {basis.horizon}" if basis.horizon else f"the outcome {basis.outcome!r}"
 
 
-def basis_lines(basis: RiskBasis) -> Iterator[str]:
-    """Yield all that a basis publishes of the founder's files: encoders' settings, centres and scales."""
+def modality_lines(encodings: Sequence[Encoding]) -> Iterator[str]:
+    """Yield each modality with its encoder, the settings and the hash of the weights."""
     from ledgerfed.membership.modality_tables import spelled
 
+    for one in encodings:
+        weights = f", weights {one.weights}" if one.weights else ""
+        yield f"modality     {one.name}: encoder {one.encoder} {spelled(one.settings)}{weights}"
+
+
+def basis_lines(basis: RiskBasis) -> Iterator[str]:
+    """Yield all that a basis publishes of the founder's files: encoders' settings, centres and scales."""
     intercepts = "one for each member" if basis.site_intercepts else "shared"
     yield f"task         the risk of {outcome_in_words(basis)}; ridge {basis.ridge}; intercept {intercepts}"
     yield (
         f"events       {basis.min_events} or more, of {basis.min_units} or more patients or machines, stand "
         "behind what a member sends"
     )
-    for one in basis.encodings:
-        weights = f", weights {one.weights}" if one.weights else ""
-        yield f"modality     {one.name}: encoder {one.encoder} {spelled(one.settings)}{weights}"
+    yield from modality_lines(basis.encodings)
     yield f"units        of {len(basis.columns)} columns:"
     units = {
         "column": [f"{column.modality}: {column.label}" for column in basis.columns],

@@ -26,6 +26,7 @@ from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.files import require_spared, write_whole
 from ledgerfed.membership.first_settings import decide
 from ledgerfed.membership.invitees import GuestBook, invited
+from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
 from ledgerfed.runtime.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
 from ledgerfed.runtime.inputs import require_table_spared
@@ -65,7 +66,7 @@ class Tables:
         """
         table = read_table(self.source.place, self.source.query)
         layout = lay_out(table, self.source.target, self.source.time, self.source.series)
-        for rows in series_of(table, layout, list(self.columns)):
+        for rows in series_of(table, layout, [name for name in self.columns if name in table.columns]):
             if rows.name in self.names:
                 own = {"time": rows.times, layout.target: rows.target, **rows.columns}
                 (self.home / rows.name).mkdir(parents=True, exist_ok=True)
@@ -86,7 +87,7 @@ def run_simulated(source: Source, home: Path, rounds: int | None, poll: float, *
     for name in names:
         require_known(home / name)
         require_table_spared(home / name, source.place)
-    tables = Tables(source, home, names, found.known)
+    tables = Tables(source, home, names, (*found.known, *_observed_columns(found, home)))
     tables.write()
     if not (home / DECISIONS).exists():
         _decide(tables, found, home)
@@ -99,6 +100,12 @@ def run_simulated(source: Source, home: Path, rounds: int | None, poll: float, *
             options += ["--keep-unusual"] * source.keep_unusual
             stack.enter_context(_member(name, [*command, *options], said))
         return _watch(set(names), said, tables, book, stop, as_json=as_json)
+
+
+def _observed_columns(found: Survey, home: Path) -> list[str]:
+    """Return the observed covariates that were decided, or else those that the table suggests."""
+    decided = read_founder(home / DECISIONS).decisions if (home / DECISIONS).exists() else found
+    return [one.column for one in decided.observed] if isinstance(decided, Decisions | Survey) else []
 
 
 def _decide(tables: Tables, found: Survey, home: Path) -> None:

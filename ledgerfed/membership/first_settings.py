@@ -40,6 +40,7 @@ def decide(found: Survey, name: str | None, members: int) -> Decisions:
         members=members,
         min_series=FEWEST_PEOPLE if are_people(found) else 1,
         logarithm=suits_logarithm(found.panels),
+        observed=found.observed,
     )
 
 

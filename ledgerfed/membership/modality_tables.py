@@ -6,12 +6,12 @@ import json
 import math
 import os
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.tables.member import Source
 
@@ -38,6 +38,14 @@ class ModalitySettings:
     weights: str = ""
     units: Mapping[str, tuple[float, float]] = field(default_factory=dict)
 
+    def require_weights(self, encoding: Encoding) -> None:
+        """Raise ConfigurationError if the modality's encoder has other weights here than are named."""
+        if self.weights not in ("", encoding.weights):
+            raise ConfigurationError(
+                f"[modalities.{encoding.name}] names the weights {self.weights}, and its encoder has "
+                f"{encoding.weights or 'none'} here; install those weights, or remove the line"
+            )
+
 
 def named_places(texts: Iterable[str] | None) -> dict[str, str]:
     """Return the places that `--modality NAME=PATH` names; InvalidValueError: one is malformed or doubled."""
@@ -52,9 +60,29 @@ def named_places(texts: Iterable[str] | None) -> dict[str, str]:
     return places
 
 
+def as_places(modalities: Mapping[str, str | os.PathLike[str]] | None) -> dict[str, str]:
+    """Return the places that a Python caller names; InvalidValueError: one is no path or URL."""
+    for name, place in (modalities or {}).items():
+        if not isinstance(place, str | os.PathLike):
+            raise InvalidValueError(
+                f"a node reads {name!r} from a file, got a {type(place).__name__}; write it to one"
+            )
+    return {name: os.fspath(place) for name, place in (modalities or {}).items()}
+
+
+def require_among(names: Iterable[str], known: Sequence[str]) -> None:
+    """Raise ConfigurationError if a modality is named that is none of those `known` to the federation."""
+    for name in names:
+        if name not in known:
+            has = (
+                f"only {', '.join(known)}; use one of these names" if known else "nor any other; leave it out"
+            )
+            raise ConfigurationError(f"the federation has no modality {name!r}, {has}")
+
+
 def resolved_places(places: Mapping[str, str | os.PathLike[str]] | None) -> dict[str, str]:
     """Return the places with absolute paths, so that later commands work from any directory."""
-    return {name: Source(_expanded(place)).resolved().place for name, place in (places or {}).items()}
+    return {name: Source(_expanded(place)).resolved().place for name, place in as_places(places).items()}
 
 
 def read_modalities(tables: object, file: Path) -> dict[str, ModalitySettings]:

@@ -11,13 +11,15 @@ from typing import Any, Final, Self
 
 from ledgerfed.errors import InvalidValueError, shown_url
 from ledgerfed.exchange import Basis
-from ledgerfed.exchange.basis import ANY, HELD, ChannelTerm
+from ledgerfed.exchange.basis import ANY, HELD, PAST, ChannelTerm
 from ledgerfed.exchange.features import shared_columns
+from ledgerfed.exchange.observed import Observed
 from ledgerfed.ledger.endpoint import is_endpoint
 from ledgerfed.membership.defaults import WINDOWS, configuration
 from ledgerfed.network.links import DEGREE, FULL, Links
 from ledgerfed.protocol.configuration import MAX_SERIES, FederationConfig, Windows
-from ledgerfed.protocol.document import Record, field_names
+from ledgerfed.protocol.document import Record, field_names, plain
+from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.tables.dataframe import KNOWN
 
@@ -34,6 +36,8 @@ DEEPEST_FORK: Final = 256
 """A member that was left out proves it within the fork's depth, and the EVM knows so many blocks' hashes."""
 FEWEST_BLOCKS: Final = 12
 """The shortest window: a transaction may take several blocks."""
+_IF_ANY: Final = ("observed", "encodings")
+"""Keys that are written only if they are not empty: earlier releases refuse them, and ask for an upgrade."""
 
 
 class Terms(Record):
@@ -97,7 +101,7 @@ class Terms(Record):
     def from_document(cls, document: object) -> Self:
         """Read a JSON object, in which keys with a default may be missing."""
         record: Any = cls
-        usual = {field.name: field.default for field in fields(record) if field.default is not MISSING}
+        usual = {field.name: plain(field.default) for field in fields(record) if field.default is not MISSING}
         return cls.completed(usual | document if isinstance(document, dict) else document)
 
 
@@ -106,6 +110,7 @@ class Decisions(Terms):
     """The founder's decisions, as `federation.toml` explains them (`founding.file`); times are in seconds.
 
     The reasons are in ADR 25, ADR 29 (`min_series`), ADR 46 (`anchor_every`) and docs/forecasting.md.
+    `encodings` are those of the modalities in `observed`; the founder's node makes them from its files.
     """
 
     name: str
@@ -129,6 +134,8 @@ class Decisions(Terms):
     fork_depth: int = WINDOWS.challenge
     closed: bool = False
     leaves_on_chain: bool = False
+    observed: tuple[Observed, ...] = ()
+    encodings: tuple[Encoding, ...] = ()
 
     def __post_init__(self) -> None:
         self.require_terms()
@@ -144,7 +151,7 @@ class Decisions(Terms):
         for what in ("columns", "flags"):
             if not all(isinstance(name, str) and name for name in getattr(self, what)):
                 raise InvalidValueError(f"{what} is a list of column names, got {getattr(self, what)!r}")
-        names = (self.target, *self.columns, *self.flags)
+        names = (self.target, *self.columns, *self.flags, *(covariate.name for covariate in self.observed))
         if len(set(names)) < len(names):
             raise InvalidValueError(f"a column is named twice in {', '.join(names)}; name each once")
 
@@ -153,12 +160,23 @@ class Decisions(Terms):
         """How many new rows make another round worth its gas."""
         return max(1, self.every // self.step)
 
+    @property
+    def modalities(self) -> tuple[str, ...]:
+        """The names of the modalities that have a feature among the observed covariates."""
+        return tuple(dict.fromkeys(one.modality for one in self.observed if one.modality != PAST))
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object."""
+        return {key: value for key, value in Record.document(self).items() if value or key not in _IF_ANY}
+
     def basis(self) -> Basis:
         """Return the columns of the shared model."""
         numbers = [ChannelTerm(KNOWN, (name,), 0, HELD) for name in self.columns]
         flags = [ChannelTerm(KNOWN, (name,), 0, ANY) for name in self.flags]
-        known = [*numbers, *flags]
-        return shared_columns(self.target, self.unit, self.step, self.rows, known, logarithm=self.logarithm)
+        given = self.target, self.unit, self.step, self.rows, [*numbers, *flags]
+        return shared_columns(
+            *given, logarithm=self.logarithm, observed=self.observed, encodings=self.encodings
+        )
 
     def configuration(self, members: int, block_seconds: float) -> FederationConfig:
         """Return the configuration for `members` founding members on a chain with this block time."""

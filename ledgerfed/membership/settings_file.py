@@ -16,6 +16,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, shown_url
+from ledgerfed.exchange.basis import PAST
+from ledgerfed.exchange.observed import Observed
 from ledgerfed.files import read_toml, write_whole
 from ledgerfed.ledger.endpoint import is_endpoint
 from ledgerfed.membership.modality_tables import (
@@ -45,9 +47,13 @@ unit = {unit}  # what it counts, such as "riders"; the same for everybody
 step = {step}  # from one row to the next
 columns = {columns}  # further columns, known for the days to come; every member needs them
 flags = {flags}  # the same, for columns of 0 and 1 such as holidays
-rows = {rows}  # how many rows an ordinary member has
+{observed}rows = {rows}  # how many rows an ordinary member has
 horizon = {horizon}  # how many rows ahead members forecast after each round
 every = {every}  # there is a round when so much is new
+"""
+_OBSERVED: Final = """\
+observed = [  # known up to the present, and used so many rows later; a member may lack them
+{}]
 """
 _MIN_SERIES: Final = """\
 min_series = {min_series}  # who has fewer series sends nothing; 5 or more where each is a person
@@ -176,7 +182,17 @@ def _of_task(founder: Founder, values: Mapping[str, str], size: int | None) -> t
     if told is None and size is not None:
         magnitude = f"# {_SIZE.format(size, size)}"
     spans = {name: spelled(step_in_words(getattr(decisions, name))) for name in ("step", "every")}
-    return _FORECAST.format_map({**values, **spans, "magnitude": magnitude}), _MIN_SERIES.format(**values)
+    optional = {"magnitude": magnitude, "observed": _observed_text(decisions.observed)}
+    return _FORECAST.format_map({**values, **spans, **optional}), _MIN_SERIES.format(**values)
+
+
+def _observed_text(observed: Sequence[Observed]) -> str:
+    """Return the setting `observed` with a line for each covariate; nothing if there is none."""
+    documents = [covariate.document() for covariate in observed]
+    for document in documents:
+        if document["modality"] == PAST:
+            del document["modality"]
+    return _OBSERVED.format("".join(f"    {spelled(one)},\n" for one in documents)) if observed else ""
 
 
 def read_founder(path: Path) -> Founder:
@@ -211,10 +227,24 @@ def read_founder(path: Path) -> Founder:
 
 
 def _forecast_decisions(document: dict[str, Any], modalities: Mapping[str, ModalitySettings]) -> Decisions:
-    if modalities:
-        raise InvalidValueError(f'[modalities.{next(iter(modalities))}] needs task = "{RISK}"')
+    if "encodings" in document:
+        raise InvalidValueError("encodings is no setting: it follows from the modalities; remove it")
+    if not isinstance(observed := document.get("observed", []), list):
+        raise InvalidValueError(
+            f'observed is a list such as ["sensor", {{column = "rain", lags = [1, 2]}}], got {observed!r}'
+        )
+    for name, one in modalities.items():
+        if one.units:
+            raise InvalidValueError(f'units in [modalities.{name}] needs task = "{RISK}"; remove it')
     spans = {name: _seconds(name, document[name]) for name in ("step", "every") if name in document}
-    return Decisions.from_document(document | spans)
+    decisions = Decisions.from_document(document | spans)
+    for name in decisions.modalities:
+        if name not in modalities:
+            raise InvalidValueError(
+                f"observed names the modality {name!r}, and there is no [modalities.{name}]; add it with "
+                f'data = "{name}.csv", or remove its features'
+            )
+    return decisions
 
 
 def _risk_decisions(document: dict[str, Any], modalities: Mapping[str, ModalitySettings]) -> RiskDecisions:

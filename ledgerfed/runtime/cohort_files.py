@@ -16,7 +16,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import Cohort, read_cohort
 from ledgerfed.risk.data import RiskData
 from ledgerfed.risk.disclosure import shortage
-from ledgerfed.runtime.directory import ENCODINGS
+from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.inputs import file_stamp
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.tables.member import Source
@@ -26,8 +26,6 @@ SETTLED_SECONDS: Final = 3.0
 """Files are read when they have stayed as they are for so long: a program may be writing several."""
 SERVER_SECONDS: Final = 600.0
 """A database on a server does not say when it has changed, so it is read again after so long."""
-QUIET_SECONDS: Final = 2.0
-"""Between two reports of progress, and before the first."""
 
 
 def risk_data(source: Source, places: Places) -> RiskData:
@@ -41,19 +39,6 @@ def risk_data(source: Source, places: Places) -> RiskData:
             "one with each modality's name"
         )
     return RiskData(source.place, places, source.series or "unique_id", source.time or "ds")
-
-
-def work_in(home: Path | None, tell: Reporter | None, clock: Callable[[], float] = time.monotonic) -> Work:
-    """Return what caches encodings in a node's directory, and reports the progress of long work."""
-    told = clock()
-
-    def on_progress(what: str, done: int, total: int) -> None:
-        nonlocal told
-        if tell is not None and done < total and clock() >= told + QUIET_SECONDS:
-            told = clock()
-            tell("progress", f"{what}: {done} of {total}", done=done, total=total)
-
-    return Work(None if home is None else home / ENCODINGS, on_progress)
 
 
 def own_cohort(source: Source, places: Places, basis: RiskBasis, work: Work) -> Cohort:

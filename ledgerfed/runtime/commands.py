@@ -18,6 +18,7 @@ from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, VerificationError
 from ledgerfed.membership.invitation import Invitation
+from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.runtime.admission import approve_partners, invite_partners
 from ledgerfed.runtime.control import Control, Stopped
 from ledgerfed.runtime.directory import DEFAULT_FILE, DEFAULT_NODE, make_private
@@ -51,7 +52,7 @@ def init(
 ) -> tuple[str, ...]:
     """Write the founder's settings from its table, a file or a database URL; return notes on what was chosen.
 
-    With the `task` "risk", the table has the outcomes, and `modalities` maps names to further tables.
+    `modalities` maps names to further tables. With the `task` "risk", the table has the outcomes.
     Raises:
         ConfigurationError: the `file` exists, or cannot be written.
         InvalidValueError: the table holds no series that can be forecast.
@@ -59,7 +60,7 @@ def init(
     """
     source = Source(os.fspath(table), target, time, series, query, keep_unusual)
     with _file_errors():
-        wanted = Wanted(task, _places(modalities), None if horizon is None else str(horizon), publish_units)
+        wanted = Wanted(task, as_places(modalities), None if horizon is None else str(horizon), publish_units)
         written = write_task_settings(Path(file), source, name, members, wanted)
     return *written.table_notes, *written.choices
 
@@ -139,7 +140,7 @@ def join(
     asked, run = Invitation.from_text(invitation), _run(rounds, poll)
     source = Source(os.fspath(data), target, time, series, query, keep_unusual)
     partner = Partner(
-        asked, source, family, listen, tuple(peers), rpc, anchor_chain, other_size, _places(modalities)
+        asked, source, family, listen, tuple(peers), rpc, anchor_chain, other_size, as_places(modalities)
     )
     with _controlled(stop, on_event) as control:
         run_partner(_private(directory), partner, run, control)
@@ -178,15 +179,6 @@ def up(
             anchor_chain=anchor_chain,
             keep_unusual=keep_unusual,
         )
-
-
-def _places(modalities: Mapping[str, Place] | None) -> dict[str, str]:
-    for name, place in (modalities or {}).items():
-        if not isinstance(place, str | os.PathLike):
-            raise InvalidValueError(
-                f"a node reads {name!r} from a file, got a {type(place).__name__}; write it to one"
-            )
-    return {name: os.fspath(place) for name, place in (modalities or {}).items()}
 
 
 def _run(rounds: int | None, poll: float, following: Sequence[Place] = ()) -> Run:

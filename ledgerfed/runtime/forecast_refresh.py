@@ -1,4 +1,4 @@
-"""Renews a node's forecasts: after each round, and when its table has changed since.
+"""Renews a node's forecasts: after each round, and when its table or a modality has changed since.
 
 New rows do not always bring a round, and columns that are known ahead, such as weather forecasts, change
 between two rounds. A table that cannot be read stops no node: it says so, and tries again with the next
@@ -41,7 +41,7 @@ class Renewing:
     _rested: float = 0.0
 
     def __post_init__(self) -> None:
-        self._stamp = file_stamp(Path(self._data.source.place))
+        self._stamp = self._stamps()
 
     def after_round(self, manifest: Manifest) -> None:
         """Say how a certified round went, and forecast with its model."""
@@ -50,8 +50,8 @@ class Renewing:
         self._renew(manifest, again=False)
 
     def look(self, agent: NodeAgent) -> None:
-        """Forecast again some seconds after the table has changed."""
-        now, stamp = time.monotonic(), file_stamp(Path(self._data.source.place))
+        """Forecast again some seconds after one of the member's files has changed."""
+        now, stamp = time.monotonic(), self._stamps()
         if stamp != self._stamp:
             self._stamp, self._due = stamp, self._due or now + SETTLED_SECONDS
         if self._due is None or now < max(self._due, self._rested):
@@ -63,6 +63,10 @@ class Renewing:
             self._renew(agent.node.archive.manifest(done.manifest), again=True)
             ended = time.monotonic()
             self._rested = ended + REST * (ended - now)
+
+    def _stamps(self) -> list[tuple[int, int] | None]:
+        places = self._data.source.place, *self._data.modalities.values()
+        return [file_stamp(Path(place)) for place in places]
 
     def _renew(self, manifest: Manifest, *, again: bool) -> None:
         try:

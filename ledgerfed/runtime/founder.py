@@ -41,11 +41,11 @@ from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.runtime.control import Control, Pause
 from ledgerfed.runtime.directory import BLOCK_SECONDS, bound, founded, own_signer, startup_of
+from ledgerfed.runtime.forecast_founding import told_founder
 from ledgerfed.runtime.inputs import require_table_spared
 from ledgerfed.runtime.node import Run, await_chain, run_node
-from ledgerfed.runtime.progress import Reporter, tell_table
+from ledgerfed.runtime.progress import Reporter
 from ledgerfed.store.chain_place import OWN_CHAIN
-from ledgerfed.tables.member import read_member
 
 IDLE_SECONDS: Final = 15.0
 """Between two blocks while nobody sends a transaction. Nodes read their tables every ten blocks, so they find
@@ -105,7 +105,7 @@ def run_founder(
 
 
 def _checked(home: Path, founder: Founder, tell: Reporter) -> Founder:
-    """Say what the founder's files hold; return its settings, those of a risk federation with the basis."""
+    """Say what the founder's files hold; return its settings with the encodings, or the risk basis."""
     decisions, file = founder.decisions, founded(home)
     if file is not None and (file.config.risk is None) == isinstance(decisions, RiskDecisions):
         raise ConfigurationError(
@@ -113,8 +113,7 @@ def _checked(home: Path, founder: Founder, tell: Reporter) -> Founder:
             "another directory with --dir"
         )
     if not isinstance(decisions, RiskDecisions):
-        tell_table(tell, read_member(founder.source, decisions.basis()), decisions.min_series)
-        return founder
+        return told_founder(home, founder, decisions, tell)
     from ledgerfed.runtime.cohort_files import told_files
     from ledgerfed.runtime.risk_founding import settled_basis
 

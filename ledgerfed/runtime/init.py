@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -13,12 +14,15 @@ from ledgerfed.membership.first_settings import FEWEST_PEOPLE, are_people, decid
 from ledgerfed.membership.log_transform import in_logarithms
 from ledgerfed.membership.modality_tables import ModalitySettings, Places, resolved_places
 from ledgerfed.membership.risk_settings import FORECAST, RISK, RiskDecisions, RiskPlan, require_task
+from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import Founder, require_new, write_founder
 from ledgerfed.runtime.directory import FOUNDER_PORTS, free_ports
+from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.tables.member import Source
-from ledgerfed.tables.profile import Survey, survey
+from ledgerfed.tables.profile import Survey
 from ledgerfed.tables.read import files_of
+from ledgerfed.training.reading import survey_with
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,28 +50,41 @@ def write_task_settings(
     """Write the settings for the task that is `wanted`; it raises what `write_settings` raises."""
     if require_task(wanted.task) == RISK:
         return _write_risk(file, source, name, members, wanted, tell)
-    if wanted != Wanted():
-        raise ConfigurationError("--modality, --horizon and --publish-units belong to --task risk; add it")
-    return write_settings(file, source, name, members)
+    if wanted.horizon is not None or wanted.publish_units:
+        raise ConfigurationError("--horizon and --publish-units belong to --task risk; add it")
+    return write_settings(file, source, name, members, wanted.modalities, tell)
 
 
-def write_settings(file: Path, source: Source, name: str | None, members: int) -> Written:
+def write_settings(
+    file: Path,
+    source: Source,
+    name: str | None,
+    members: int,
+    modalities: Places | None = None,
+    tell: Reporter | None = None,
+) -> Written:
     """Profile a table, and write the settings that it suggests for a federation of so many `members`.
 
+    The table's other columns and the features of `modalities` become observed covariates if they help.
     Raises:
         ConfigurationError: the file exists, or cannot be written.
         InvalidValueError: the table holds no series that can be forecast.
     """
-    require_spared(files_of(source.place), [file], "choose another --file")
-    found = survey(source)
+    places = modalities or {}
+    _require_writable(file, source, places)
+    found, encodings = survey_with(source, places, work=work_in(None, tell))
     decisions = decide(found, name, members)
     own = own_name(source, found.target)
     if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
-        source = source.resolved()
-    founder = Founder(decisions, own, source, "127.0.0.1", free_ports(FOUNDER_PORTS, file))
-    write_founder(file, founder, found.magnitude)
+        source, places = source.resolved(), resolved_places(places)
+    founder = Founder(
+        *(decisions, own, source, "127.0.0.1", free_ports(FOUNDER_PORTS, file)),
+        modalities={one.name: ModalitySettings(places[one.name]) for one in encodings},
+    )
+    write_founder(file, founder, found.magnitude, encodings)
     choices = (
         *([in_logarithms(found.target)] if decisions.logarithm else []),
+        *_about_observed(decisions, file),
         *_about_people(found, decisions.min_series, file),
         _known_as(own, file),
     )
@@ -77,15 +94,13 @@ def write_settings(file: Path, source: Source, name: str | None, members: int) -
 def _write_risk(
     file: Path, source: Source, name: str | None, members: int, wanted: Wanted, tell: Reporter | None
 ) -> Written:
-    from ledgerfed.runtime.cohort_files import cohort_in_words, own_cohort, work_in
+    from ledgerfed.runtime.cohort_files import cohort_in_words, own_cohort
     from ledgerfed.runtime.risk_founding import proposed
 
     places, target = wanted.modalities, source.target or "y"
     if not places:
         raise ConfigurationError("a risk model needs a modality; add one such as --modality labs=labs.csv")
-    inputs = [path for place in (source.place, *places.values()) for path in files_of(place)]
-    require_spared(inputs, [file], "choose another --file")
-    require_new(file)
+    _require_writable(file, source, places)
     own = own_name(source, f"{target} outcomes events")
     if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
         source, places = source.resolved(), resolved_places(places)
@@ -110,6 +125,19 @@ def _write_risk(
         _known_as(own, file),
     )
     return Written(founder, tuple(dict.fromkeys((*held, *notes))), choices)
+
+
+def _require_writable(file: Path, source: Source, places: Places) -> None:
+    inputs = [path for place in (source.place, *places.values()) for path in files_of(place)]
+    require_spared(inputs, [file], "choose another --file")
+    require_new(file)
+
+
+def _about_observed(decisions: Decisions, file: Path) -> Iterator[str]:
+    if decisions.observed:
+        yield f"partners learn the names of the observed covariates, and may lack them (`observed` in {file})"
+    for name in decisions.modalities:
+        yield f"a partner that has {name!r} joins with --modality {name}=FILE"
 
 
 def _known_as(own: str, file: Path) -> str:

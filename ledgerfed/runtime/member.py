@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -18,14 +19,17 @@ from ledgerfed.forecasting.plugins import added_models
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.result import Forecasts
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
-from ledgerfed.membership.modality_tables import resolved_places
+from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import adopt_model
 from ledgerfed.runtime.directory import is_risk, write_record
+from ledgerfed.runtime.encoding_work import work_in
+from ledgerfed.runtime.progress import Reporter
 from ledgerfed.store import BlobStore
 from ledgerfed.store.directory_version import from_fields, require_known
 from ledgerfed.tables.member import MemberRows, Source, read_member
+from ledgerfed.training.reading import read_rows
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -35,6 +39,7 @@ STATEMENT: Final = "statement.json"
 """The file with the member's newest signed statement on purpose, data and people."""
 SHOWN: Final = 20
 """The most series that an error message lists."""
+Files = Mapping[str, str | os.PathLike[str]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,8 +104,8 @@ def signed_statement(directory: Path) -> bytes:
         return b""
 
 
-def open_node(directory: str | Path) -> Member:
-    """Open the directory of a node that forecasts, whether the node runs or not.
+def open_node(directory: str | Path, tell: Reporter | None = None) -> Member:
+    """Open the directory of a node that forecasts, whether the node runs or not; `tell` hears of long work.
 
     Raises:
         NotFoundError: no node has run there, or one that predicts risks.
@@ -111,7 +116,7 @@ def open_node(directory: str | Path) -> Member:
             f"the federation of {directory} predicts risks, and has no forecasts; use `ledgerfed predict` "
             "and `ledgerfed model`"
         )
-    return Member(Path(directory), remembered(Path(directory)))
+    return Member(Path(directory), remembered(Path(directory)), tell)
 
 
 def refusals(manifest: Manifest, names: Sequence[str]) -> Iterator[str]:
@@ -121,15 +126,25 @@ def refusals(manifest: Manifest, names: Sequence[str]) -> Iterator[str]:
             yield f"{names[verdict.index]} {verdict.reason.words}"
 
 
+def _only(rows: MemberRows, series: str | None) -> MemberRows:
+    found = tuple(panel for panel in rows.panels if series in (None, panel.name))
+    if not found:
+        names = [panel.name for panel in rows.panels]
+        shown = ", ".join(names[:SHOWN]) + (", …" if len(names) > SHOWN else "")
+        raise NotFoundError(f"no series {series!r}; there are {shown}")
+    return replace(rows, panels=found)
+
+
 @dataclass(frozen=True)
 class Member:
     """A member's forecasts, their errors and the rounds behind them; made by `ledgerfed.open`.
 
-    `forecast` reads the member's table and the last certified model again on each call.
+    `forecast` reads the member's table, its modalities and the last certified model again on each call.
     """
 
     directory: Path
     data: MemberData
+    tell: Reporter | None = field(default=None, repr=False, compare=False)
 
     @cached_property
     def basis(self) -> Basis:
@@ -143,26 +158,33 @@ class Member:
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """Messages on what of the member's table is used, and what is not."""
-        return self.rows().notes
+        """Messages on what of the member's table and modalities is used, and what is not."""
+        return self._encoded().notes
 
     def rows(self, series: str | None = None) -> MemberRows:
-        """Read the member's rows, of one series or of all; NotFoundError: the member has no such series."""
-        rows = read_member(self.data.source, self.basis)
-        found = tuple(panel for panel in rows.panels if series in (None, panel.name))
-        if not found:
-            names = [panel.name for panel in rows.panels]
-            shown = ", ".join(names[:SHOWN]) + (", …" if len(names) > SHOWN else "")
-            raise NotFoundError(f"no series {series!r}; there are {shown}")
-        return replace(rows, panels=found)
+        """Read the rows of the member's table, of one series or of all; NotFoundError: no such series."""
+        return _only(read_member(self.data.source, self.basis), series)
+
+    def _encoded(self, modalities: Files | None = None) -> MemberRows:
+        """Read the rows with the features of the member's modalities; `modalities` names other files."""
+        named = resolved_places(modalities)
+        require_among(named, [encoding.name for encoding in self.basis.encodings])
+        places = {**self.data.modalities, **named}
+        return read_rows(self.data.source, self.basis, places, work_in(self.directory, self.tell))
 
     def forecasts(
-        self, h: int | None = None, level: Iterable[float] = (), series: str | None = None
+        self,
+        h: int | None = None,
+        level: Iterable[float] = (),
+        series: str | None = None,
+        modalities: Files | None = None,
     ) -> tuple[Forecasts, MemberRows]:
         """Return forecasts of the next `h` rows with notes on missing data, and the rows they are made from.
 
-        By default `h` is the federation's horizon.
+        By default `h` is the federation's horizon. A file in `modalities` replaces the member's own of that
+        name.
         Raises:
+            ConfigurationError: the federation has no such modality.
             NotFoundError: no round has been certified yet, or the member has no such series.
             InvalidValueError: a level is no percentage, or no series can be forecast.
         """
@@ -170,13 +192,17 @@ class Member:
             raise NotFoundError(
                 "no round has been certified yet; the first forecasts come with the first model"
             )
-        digest, rows = from_hex("model", self.data.model, 32), self.rows(series)
+        digest, rows = from_hex("model", self.data.model, 32), _only(self._encoded(modalities), series)
         model = adopt_model(BlobStore(self.directory / "blobs").get(digest), digest)
         steps, added = h or self.data.horizon, added_models()
         return forecast_all(rows.panels, self.basis, model, steps, level, rows.newest, added), rows
 
     def forecast(
-        self, h: int | None = None, level: Iterable[float] | None = None, series: str | None = None
+        self,
+        h: int | None = None,
+        level: Iterable[float] | None = None,
+        series: str | None = None,
+        modalities: Files | None = None,
     ) -> pd.DataFrame:
         """Return a table of the next `h` rows: unique_id, ds, ledgerfed, and a band for each level.
 
@@ -184,7 +210,7 @@ class Member:
         """
         import pandas as pd
 
-        found, _ = open_node(self.directory).forecasts(h, level or (), series)
+        found, _ = open_node(self.directory, self.tell).forecasts(h, level or (), series, modalities)
         for note in found.notes:
             warnings.warn(note, stacklevel=2)
         return pd.DataFrame(forecast_columns(found.found))

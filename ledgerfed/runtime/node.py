@@ -38,6 +38,7 @@ from ledgerfed.protocol.versions import NEWEST_CONTRACT
 from ledgerfed.runtime.chain_replica import BLOCKS, ChainCopy
 from ledgerfed.runtime.control import Control, Pause, Stopped
 from ledgerfed.runtime.directory import Startup, own_signer
+from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.forecast_refresh import Renewing
 from ledgerfed.runtime.member import MemberData, continued, signed_statement
 from ledgerfed.runtime.progress import Reporter
@@ -94,14 +95,15 @@ class Equipment:
     task: TaskMaker | None = None
 
     @classmethod
-    def of(cls, home: Path, startup: Startup) -> Equipment:
+    def of(cls, home: Path, startup: Startup, tell: Reporter | None = None) -> Equipment:
         """Return what the node of a directory that `up` or `join` has made runs with."""
         file, family = read_federation_file(home / FOUNDED), load_family(startup.family)
+        source, places = startup.source, startup.modalities
         return cls(
             home / FOUNDED,
             file,
             own_signer(home),
-            lambda: read_table(startup.source, Basis.from_bytes(file.config.basis)),
+            lambda: read_table(source, Basis.from_bytes(file.config.basis), places, work_in(home, tell)),
             family,
             startup.rpc,
             startup.url,
@@ -109,7 +111,7 @@ class Equipment:
             startup.news_rows,
             startup.links,
             startup.anchor_chain,
-            MemberData(startup.source, horizon=startup.horizon, modalities=startup.modalities),
+            MemberData(source, horizon=startup.horizon, modalities=places),
         )
 
 
@@ -127,7 +129,7 @@ def run_node(
         Stopped: `control.stop` ended it before.
     """
     say, stop = control.tell, control.stop
-    own = startup if isinstance(startup, Equipment) else Equipment.of(home, startup)
+    own = startup if isinstance(startup, Equipment) else Equipment.of(home, startup, say)
     own = _with_task(home, own, say)
     file, signer = own.file, own.signer
     following = following_files(run, file)

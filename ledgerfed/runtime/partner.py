@@ -2,20 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, WaitTimeoutError
+from ledgerfed.exchange import Basis
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership import join_client
 from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
 from ledgerfed.membership.invitation import Invitation, fingerprint, node_document
 from ledgerfed.membership.join_client import Welcome
 from ledgerfed.membership.join_server import APPROVED
-from ledgerfed.membership.modality_tables import Places, resolved_places
+from ledgerfed.membership.modality_tables import Places, require_among, resolved_places
 from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.settings import Decisions
 from ledgerfed.models import load_family
@@ -35,12 +36,13 @@ from ledgerfed.runtime.directory import (
     require_founded,
     startup_of,
 )
+from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.inputs import require_table_spared
 from ledgerfed.runtime.node import Run, run_node
 from ledgerfed.runtime.progress import Reporter, tell_table
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import require_magnitude
-from ledgerfed.training.reading import usable
+from ledgerfed.training.reading import read_rows, usable
 
 ASK_SECONDS: Final = 1.0
 
@@ -158,24 +160,15 @@ def _patiently(ask: Callable[[], Welcome], control: Control) -> Welcome:
 def _require_modalities_fit(home: Path, startup: Startup) -> None:
     """Raise ConfigurationError if a modality is named that the directory's federation does not have."""
     if startup.modalities:
-        basis = require_founded(home).config.risk
-        _require_known(startup.modalities, () if basis is None else basis.modalities)
-
-
-def _require_known(places: Places, known: Sequence[str]) -> None:
-    for name in places:
-        if name not in known:
-            has = (
-                f"only {', '.join(known)}; use one of these names" if known else "nor any other; leave it out"
-            )
-            raise ConfigurationError(f"the federation has no modality {name!r}, {has}")
+        config = require_founded(home).config
+        basis = Basis.from_bytes(config.basis) if config.risk is None else config.risk
+        require_among(startup.modalities, [encoding.name for encoding in basis.encodings])
 
 
 def _check_files(home: Path, partner: Partner, decisions: Decisions | RiskDecisions, tell: Reporter) -> None:
     """Hold the partner's files against what was decided, before anybody is asked for anything."""
     if not isinstance(decisions, RiskDecisions):
-        _require_known(partner.modalities, ())
-        _check_table(partner.source, decisions, tell, other_size=partner.other_size)
+        _check_table(home, partner, decisions, tell)
         return
     from ledgerfed.runtime.cohort_files import told_files
 
@@ -184,15 +177,17 @@ def _check_files(home: Path, partner: Partner, decisions: Decisions | RiskDecisi
             f"{decisions.name!r} predicts risks; leave out --family, --other-size and --keep-unusual"
         )
     basis = decisions.require_basis()
-    _require_known(partner.modalities, basis.modalities)
+    require_among(partner.modalities, basis.modalities)
     told_files(home, partner.source.resolved(), resolved_places(partner.modalities), basis, tell)
 
 
-def _check_table(source: Source, decisions: Decisions, tell: Reporter, *, other_size: bool) -> None:
-    rows = read_member(source, decisions.basis())
+def _check_table(home: Path, partner: Partner, decisions: Decisions, tell: Reporter) -> None:
+    require_among(partner.modalities, decisions.modalities)
+    places = resolved_places(partner.modalities)
+    rows = read_rows(partner.source, decisions.basis(), places, work_in(home, tell))
     tell_table(tell, rows, decisions.min_series)
     usable(rows, decisions.basis())  # a node that cannot read its rows would end after the founding
-    if decisions.magnitude is not None and not other_size:
+    if decisions.magnitude is not None and not partner.other_size:
         try:
             require_magnitude(rows, decisions.magnitude)
         except InvalidValueError as error:

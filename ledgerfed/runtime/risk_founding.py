@@ -11,7 +11,7 @@ from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.files import write_whole
 from ledgerfed.membership.risk_settings import RiskPlan
 from ledgerfed.membership.settings_file import Founder
@@ -19,8 +19,9 @@ from ledgerfed.modalities.encoder import Work
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.founding import propose_basis
 from ledgerfed.risk.options import RiskOptions
-from ledgerfed.runtime.cohort_files import risk_data, work_in
+from ledgerfed.runtime.cohort_files import risk_data
 from ledgerfed.runtime.directory import BASIS, founded
+from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.progress import Reporter
 
 
@@ -42,11 +43,7 @@ def proposed(founder: Founder, work: Work, *, publish: bool = True) -> tuple[Ris
     data = risk_data(founder.source, founder.places)
     basis, notes = propose_basis(data, options, work, publish_units=publish)
     for encoding in basis.encodings:
-        if (wanted := modalities[encoding.name].weights) not in ("", encoding.weights):
-            raise ConfigurationError(
-                f"[modalities.{encoding.name}] names the weights {wanted}, and its encoder has "
-                f"{encoding.weights or 'none'} here; install those weights, or remove the line"
-            )
+        modalities[encoding.name].require_weights(encoding)
     return basis, tuple(notes)
 
 

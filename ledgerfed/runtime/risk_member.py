@@ -18,6 +18,7 @@ from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.runtime.directory import is_risk
+from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.member import FILE, Member, MemberData, open_node, refusals, remembered
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.store import BlobStore
@@ -98,7 +99,7 @@ class RiskMember:
 
     def cohort(self) -> Cohort:
         """Read the member's cases with their outcomes."""
-        from ledgerfed.runtime.cohort_files import own_cohort, work_in
+        from ledgerfed.runtime.cohort_files import own_cohort
 
         data = self.data
         return own_cohort(data.source, data.modalities, self.basis, work_in(self.directory, self.tell))
@@ -126,7 +127,7 @@ class RiskMember:
     ) -> Predictions:
         """Return what `predict` does with its notes beside it, by the model `last` if one is given."""
         from ledgerfed.risk.predict import Predictions, Predictor
-        from ledgerfed.runtime.cohort_files import risk_data, work_in
+        from ledgerfed.runtime.cohort_files import risk_data
 
         last, data, own, notes = last or self.certified(), self.data, None, []
         try:

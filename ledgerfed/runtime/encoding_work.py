@@ -1,0 +1,28 @@
+"""Where a member caches the features of its modalities, and how it reports the progress of encoding them."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.modalities.encoder import Work
+from ledgerfed.runtime.directory import ENCODINGS
+from ledgerfed.runtime.progress import Reporter
+
+QUIET_SECONDS: Final = 2.0
+"""Between two reports of progress, and before the first."""
+
+
+def work_in(home: Path | None, tell: Reporter | None, clock: Callable[[], float] = time.monotonic) -> Work:
+    """Return what caches encodings in a node's directory, and reports the progress of long work."""
+    told = clock()
+
+    def on_progress(what: str, done: int, total: int) -> None:
+        nonlocal told
+        if tell is not None and done < total and clock() >= told + QUIET_SECONDS:
+            told = clock()
+            tell("progress", f"{what}: {done} of {total}", done=done, total=total)
+
+    return Work(None if home is None else home / ENCODINGS, on_progress)
