@@ -45,6 +45,7 @@ ENVIRONMENT: Final = """
 | `LEDGERFED_FINALITY` | which blocks count as final: a number of blocks, `safe` or `finalized` |
 | `LEDGERFED_MODEL` | a file with a model of your own that takes part in forecasts \
 ([how](models.md#a-model-of-your-own)) |
+| `LEDGERFED_NETWORKS` | the folder of downloaded image networks |
 | `LEDGERFED_ORIGINS` | sites whose scripts may read the API in a browser, with commas between them |
 | `LEDGERFED_PRETRAINED` | the weights of Chronos-2; empty: forecast without it |
 """
@@ -109,7 +110,8 @@ def _resources() -> str:
     described = json.loads((ROOT / "api" / "ledgerfed_api" / "openapi.json").read_text("utf-8"))
     rows = (f"| `{path}` | {found['get']['summary']} |\n" for path, found in described["paths"].items())
     about = (
-        "All are read with GET. A running node and `ledgerfed serve` describe them with examples at `/docs`, "
+        "All are read with GET; `POST /v1/risks` also takes cases, and stores nothing. "
+        "A running node and `ledgerfed serve` describe them with examples at `/docs`, "
         "and for programs at `/openapi.json`."
     )
     return f"\n## REST\n\n{about}\n\n| resource | what it has |\n|---|---|\n{''.join(rows)}"

@@ -36,7 +36,8 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.predict import forecast_all, newest
 from ledgerfed.forecasting.zero_shot import place
 from ledgerfed.membership.defaults import hostile_bound
-from ledgerfed.models.chronos import MEDIAN, QUANTILES, Chronos, Singles
+from ledgerfed.models.chronos import MEDIAN, QUANTILES, Chronos
+from ledgerfed.models.safetensors import Singles
 from ledgerfed.protocol.rule import Rule
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats

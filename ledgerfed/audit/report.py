@@ -321,7 +321,7 @@ def _risk_lines(figures: RiskFigures) -> Iterator[str]:
     last = figures.rounds[-1]
     for use in modality_use(figures.basis, last.summaries):
         weights = f", weights {use.encoding.weights}" if use.encoding.weights else ""
-        lacking = f"; lacking at {_listed(use.lacking)}" if use.lacking else ""
+        lacking = f"; lacking at member {_listed(use.lacking)}" if use.lacking else ""
         yield f"modality {use.encoding.name!r}: encoder {use.encoding.encoder!r}{weights}{lacking}"
     if (said := last.validation) is not None:
         yield (

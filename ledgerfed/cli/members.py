@@ -39,8 +39,8 @@ def invite(
             sys.stderr.write(f"{name} has joined already; another partner needs a name of its own.\n")
     if not as_json:
         sys.stderr.write(
-            "Send each partner its line; the partner adds --data and its own table. It must reach "
-            f"{invitations[names[0]].url}.\n"
+            "Send each partner its line; the partner adds its own table, and --modality for each further "
+            f"file. It must reach {invitations[names[0]].url}.\n"
         )
     emit({"invitations": lines}, as_json=as_json, lines=lines.values())
 

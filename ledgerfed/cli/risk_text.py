@@ -20,7 +20,9 @@ NO_DEVICE: Final = "a statistical estimate, not a diagnosis; ledgerfed is no cer
 
 
 def ranked(risks: pd.DataFrame) -> pd.DataFrame:
-    """Return the cases by descending risk."""
+    """Return the cases by descending risk; times that are whole numbers are shown as such."""
+    keys = risks.iloc[:, : list(risks).index("risk")].select_dtypes("float")
+    risks = risks.astype({name: int for name in keys if (keys[name] % 1 == 0).all()})
     return risks.sort_values("risk", ascending=False, kind="stable")
 
 

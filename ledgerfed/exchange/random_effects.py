@@ -30,8 +30,6 @@ from ledgerfed.series.arrays import Booleans, Floats
 LEAST: Final = 1 / 64
 """The least share that a member claims. With less, two members with long and similar series would look like
 copies (`twin_distance` of gate V6 is a quarter of this)."""
-_FAINTEST: Final = 1 / 4
-"""The least residual per row that an update states; twice what gate V5 asks for."""
 
 
 def claimed(info: Information, theta: Floats) -> Information:
@@ -48,21 +46,6 @@ def claimed_share(info: Information, theta: Floats) -> float:
     error = info.z - info.R @ theta
     distance = float(error @ error) / info.width
     return min(1.0, max(1 / max(1.0, distance), SAMPLES_PER_COLUMN * info.width / info.n, LEAST))
-
-
-def with_more_noise(info: Information, theta: Floats, least: float) -> Information:
-    """Return claimed information with what `theta` misses in its rows counted as noise.
-
-    An observed covariate can explain nearly all of a target. Then even the fewest rows that gate V5 admits
-    are so precise that members' own units set them apart at gate V7, and so does lacking the covariate. So
-    the discount goes on in the stated noise, down to the share `least` of the information.
-    """
-    error = info.z - info.R @ theta
-    share = max(least, info.n / max(float(error @ error), info.n))
-    if share >= 1:
-        return info
-    residual = max(share * info.residual, _FAINTEST * info.n)
-    return replace(forget(info, share), n=info.n, s2=info.s2 / share, residual=residual)
 
 
 def forget(info: Information, share: float) -> Information:

@@ -14,7 +14,7 @@ from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import MAGIC, Fit, Summary
+from ledgerfed.protocol.newton import Fit, Summary, read_summary
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 
@@ -111,18 +111,12 @@ def risk_round(manifest: Manifest, evidence: RoundEvidence, payload: Callable[[b
         raise InvalidValueError(f"round {manifest.round} has no fit, so it is no round of a risk federation")
     admitted = {verdict.index for verdict in manifest.verdicts if verdict.admitted}
     summaries = {
-        opening.index: _summary(payload(opening.update_hash))
+        opening.index: read_summary(payload(opening.update_hash))[0]
         for opening in evidence.openings
         if opening.index in admitted
     }
     refused = (v.index for v in manifest.verdicts if v.reason not in (Reason.ADMITTED, Reason.ABSENT))
     return RiskRound(manifest.round, manifest.fit, summaries, tuple(refused))
-
-
-def _summary(payload: bytes) -> Summary:
-    """Return the summary of an admitted payload; its information would take far longer to decode."""
-    start = len(MAGIC) + 2
-    return Summary.from_bytes(payload[start : start + int.from_bytes(payload[len(MAGIC) : start], "little")])
 
 
 def modality_use(basis: RiskBasis, summaries: Mapping[int, Summary]) -> list[ModalityUse]:

@@ -8,13 +8,13 @@ from statistics import NormalDist
 from typing import Final
 
 import numpy as np
+import numpy.typing as npt
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.score import ONE
-from ledgerfed.series.arrays import Floats
 
 SWITCHED_OFF: Final = 1e7
 """The penalty of a group of columns that held-out members do not support."""
@@ -78,7 +78,7 @@ def _ratios(log_odds: float, half_width: float) -> tuple[float, ...]:
     return tuple(exp(min(log_odds + side * half_width, _LARGEST_EXPONENT)) for side in (0, -1, 1))
 
 
-def _to_natural_units(basis: RiskBasis) -> Floats:
+def _to_natural_units(basis: RiskBasis) -> npt.NDArray[np.float64]:
     """Return the matrix [d, d] that turns coefficients in shared units into those of recorded values."""
     matrix = np.eye(basis.width)
     for j, column in enumerate(basis.columns):

@@ -94,8 +94,8 @@ class Variables:
             notes.append(f"{origin} lacks {listed(lacking)}, which the model takes as unknown")
         if unused := [name for name in self.named if name not in used]:
             notes.append(
-                f"{origin}: left out {listed(unused)}, not among the setting 'variables'. By default these "
-                "are the founder's numbers and categories, without free text, rare levels and empty columns"
+                f"{origin}: left out {listed(unused)}, which the setting 'variables' does not name; by "
+                "default it omits what at the founder is empty, free text, or a category of too few units"
             )
         return notes
 

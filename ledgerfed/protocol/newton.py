@@ -116,8 +116,13 @@ def encode_newton(update: NewtonUpdate) -> bytes:
 
 def decode_newton(payload: bytes, opening: Opening) -> NewtonUpdate:
     """Decode a payload together with its opening; InvalidValueError: it is not that of a Newton step."""
+    summary, end = read_summary(payload)
+    return NewtonUpdate.of(decode_update(payload[end:], opening), summary)
+
+
+def read_summary(payload: bytes) -> tuple[Summary, int]:
+    """Return a payload's summary, and where its information begins; raises as `decode_newton`."""
     if len(payload) < _HEADER.size or not payload.startswith(MAGIC):
         raise InvalidValueError(f"the payload of a Newton step begins with {MAGIC!r}, got {payload[:4]!r}")
     end = _HEADER.size + _HEADER.unpack_from(payload)[1]
-    summary = Summary.from_bytes(payload[_HEADER.size : end])
-    return NewtonUpdate.of(decode_update(payload[end:], opening), summary)
+    return Summary.from_bytes(payload[_HEADER.size : end]), end

@@ -76,7 +76,7 @@ class Cohort:
 
     def as_seen_by(self, member: Cohort, basis: RiskBasis) -> Cohort:
         """Return these cases without the modalities that a member has for none of its own."""
-        has = member.design.present.any(0)
+        has = np.asarray(member.design.present.any(0))
         if has.all():
             return self
         return replace(

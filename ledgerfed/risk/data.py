@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.encode import encode
@@ -14,7 +13,6 @@ from ledgerfed.modalities.outcomes import Outcomes, read_outcomes
 from ledgerfed.modalities.read import Data, read_modality
 from ledgerfed.protocol.encoding import Encoding
 
-MANY_UNITS: Final = 50
 Tables = Mapping[str, ModalityTable]
 """A member's modalities by name, as they were read."""
 
@@ -42,6 +40,13 @@ def read_tables(
     }
 
 
+def with_rows(modalities: Mapping[str, Data]) -> Mapping[str, Data]:
+    """Return the modalities without empty frames: a selection of a few cases' rows may well have none."""
+    if not isinstance(modalities, Mapping):
+        return modalities
+    return {name: data for name, data in modalities.items() if getattr(data, "shape", (1,))[0]} or modalities
+
+
 def labelled(
     data: RiskData, tables: Tables, outcome: str, horizon: str, every: str, member_col: str | None = None
 ) -> Outcomes:
@@ -63,7 +68,7 @@ def encode_asked(
     """Return `encode_all` for cases that may be few of the tables' units, and may all lack a modality.
 
     Raises:
-        InvalidValueError: no table has any of the cases' ids, or one has none of MANY_UNITS.
+        InvalidValueError: no table has any of the cases' ids.
     """
     import pandas as pd
 
@@ -73,8 +78,6 @@ def encode_asked(
         if (rows := pd.Series(table.units, dtype=object).isin(asked).to_numpy()).any():
             frame = table.frame[rows].reset_index(drop=True)
             theirs[name] = replace(table, frame=frame, units=table.units[rows], times=table.times[rows])
-        elif len(asked) >= MANY_UNITS:
-            theirs[name] = table
     return encode_all(encodings, theirs or tables, cases, work)
 
 

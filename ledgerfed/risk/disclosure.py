@@ -20,6 +20,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.modalities.labels import counted
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.units import Design, modality_of_columns
@@ -52,13 +53,13 @@ class Behind:
 
 def shortage(cohort: Cohort, basis: RiskBasis) -> str | None:
     """Return the line for a member that may send no update; None if it has cases enough."""
-    for value, kind in ((1, "events"), (0, "non-events")):
+    for value, kind in ((1, "event"), (0, "non-event")):
         units = cohort.unit[cohort.y == value]
         if len(units) < basis.min_events or len({*units}) < basis.min_units:
             return (
-                f"{len(units)} {kind} from {len({*units})} patients or machines, and an update needs "
-                f"{basis.min_events} from {basis.min_units}, or it would disclose them: this member receives "
-                "the model but sends nothing until it has more"
+                f"{counted(len(units), kind)} from {counted(len({*units}), 'unit')}, and an update needs "
+                f"{basis.min_events} from {basis.min_units} patients or machines, or it would disclose them: "
+                "this member receives the model but sends nothing until it has more"
             )
     return None
 
@@ -112,7 +113,7 @@ def _hashed(cohort: Cohort) -> list[_Case]:
         return hashlib.blake2b(data, digest_size=8).digest()
 
     # rounded, since running sums may differ in their last bits once a table has grown
-    values = np.round(np.c_[cohort.design.X, cohort.followed], 4) + 0.0
+    values = np.column_stack([cohort.design.X, cohort.followed]).round(4) + 0.0
     cases = zip(cohort.cases.units, cohort.cases.times, values, cohort.y, strict=True)
     return [
         (short(unit.encode()), short(time.tobytes() + unit.encode()), short(row.tobytes()), bool(y))

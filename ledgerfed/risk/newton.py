@@ -58,5 +58,5 @@ def newton_step(rows: RiskRows, basis: RiskBasis, theta: Floats | None, units: i
 
 def square_root(step: Step, cases: int) -> Information:
     """Return a step as a payload carries it: R'R is its information and R'z its moment."""
-    lower = np.linalg.cholesky(step.information)
+    lower = np.asarray(np.linalg.cholesky(step.information), np.float64)
     return Information(cases, 1.0, lower.T, solve_triangular(lower, step.moment, lower=True), 0.0)

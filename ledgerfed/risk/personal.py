@@ -29,8 +29,9 @@ if TYPE_CHECKING:
 FEWEST_UNITS: Final = 10
 """The own model is blended in only with so many units to hold out."""
 SHARES: Final = np.linspace(0, 1, 11)
-PRIOR: Final = 3.0
-"""The log prior odds of the global model alone against the own model alone."""
+ENOUGH_EVENTS: Final = 150.0
+"""With n events, the prior odds of blending at all are exp(-ENOUGH_EVENTS / n): on a few events, an
+overconfident own model wins a cross-validation by luck, and then costs far more than it could gain."""
 DOUBT: Final = 2.0
 """An intercept within this many variances of zero is dropped, and a larger one shrunk (James and Stein)."""
 
@@ -63,7 +64,9 @@ def blend(
         return (1 - share) * (federated + offset) + share * local.held_out
 
     losses = np.array([rows.losses(mixed(share)).sum() for share in SHARES]) / design_effect
-    posterior = np.exp(losses.min() - losses - PRIOR * SHARES)
+    events = max(1, min(cohort.events, len(cohort) - cohort.events))
+    losses[1:] += ENOUGH_EVENTS / events + np.log(len(SHARES) - 1)
+    posterior = np.exp(losses.min() - losses)
     share = float(posterior @ SHARES / posterior.sum()) if cohort.units >= FEWEST_UNITS else 0.0
     return Blend(share, offset, variance, mixed(share))
 
@@ -92,6 +95,6 @@ def _offset(
     precision = max(precision, 2 * gain / max(found**2, 1e-12))
     variance = design_effect / precision
     if len(by_unit) < len(cohort):  # cases of one unit err alike, and few units cannot show how much
-        variance = max(variance, by_unit @ by_unit / precision**2, 1 / len(by_unit))
+        variance = max(variance, float(by_unit @ by_unit) / precision**2, 1 / len(by_unit))
     kept = 1.0 if always else max(0.0, 1 - DOUBT * variance / max(found**2, 1e-300))
     return kept * found, kept * variance

@@ -10,6 +10,7 @@ import numpy as np
 
 from ledgerfed.measures.odds_ratios import normal_quantile
 from ledgerfed.modalities.encoder import Encoded, Work
+from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.outcomes import latest_cases, read_cases
 from ledgerfed.modalities.read import Data
 from ledgerfed.protocol.model import GlobalModel
@@ -18,7 +19,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.checks import Variable, in_other_units, without
 from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.data import Tables, encode_asked, notes_of, read_tables
+from ledgerfed.risk.data import Tables, encode_asked, notes_of, read_tables, with_rows
 from ledgerfed.risk.imputation import completed, patterns
 from ledgerfed.risk.likelihood import intercepts, risk_of
 from ledgerfed.risk.local import LocalFit, fit_alone
@@ -31,6 +32,8 @@ from ledgerfed.series.arrays import Floats
 if TYPE_CHECKING:
     import pandas as pd
 
+MANY_CASES: Final = 10
+"""A few cases may all lack a modality; where so many do, ids are more likely written differently."""
 _NO_WORK: Final = Work()
 
 
@@ -99,7 +102,7 @@ class Predictor:
             InvalidValueError: a table cannot be used, or the level is no percentage.
         """
         normal_quantile(level)
-        tables = read_tables(modalities, id_col, time_col)
+        tables = read_tables(with_rows(modalities), id_col, time_col)
         if cases is None:
             found, frame = latest_cases(tables.values(), id_col=id_col, time_col=time_col)
         else:
@@ -139,7 +142,7 @@ class Predictor:
 
     def _log_odds(self, terms: Floats, baseline: Floats) -> Floats:
         by_interval = intercepts((self.shared_part + self.own_part)[-self.basis.intervals :])
-        return (terms.sum(1) + baseline)[:, None] + by_interval - by_interval[0]
+        return np.asarray((terms.sum(1) + baseline)[:, None] + by_interval - by_interval[0])
 
     def _terms(self, design: Design) -> tuple[Floats, Floats]:
         """Return each column's part of the log odds [n, p], and the rest [n].
@@ -162,9 +165,13 @@ def doubts(basis: RiskBasis, tables: Tables, encoded: Mapping[str, Encoded]) -> 
     """Return notes on the input of a prediction: what was not read, other units, cases without any data."""
     origins = {name: table.origin for name, table in tables.items()}
     notes = [*notes_of(encoded), *in_other_units(basis, encoded, origins).values()]
-    if empty := int(np.sum(~np.any([modality.present for modality in encoded.values()], 0))):
-        notes.append(
-            f"{empty} cases have no data in any modality by their time, and get the usual risk; check their "
-            "ids and ds"
-        )
+    has_data = np.any([modality.present for modality in encoded.values()], 0)
+    notes += [
+        f"no id of {table.origin}, such as {table.units[0]!r}, is that of a case, so all are predicted "
+        "without it; if they have it, write the ids alike in both tables"
+        for name, table in tables.items()
+        if name not in encoded and len(has_data) >= MANY_CASES
+    ]
+    if empty := int(np.sum(~has_data)):
+        notes.append(f"there are no data of {counted(empty, 'case')} by their time; check their ids and ds")
     return tuple(notes)

@@ -42,7 +42,7 @@ def reasons(basis: RiskBasis, encoded: Mapping[str, Encoded], design: Design, te
         said = _in_words(column.modality, feature, encoded[column.modality].values[case, k])
         return f"{said} ({sums[group, case]:+.2f})"
 
-    order, has_data = np.argsort(-sums, 0)[:SHOWN].T, design.present.any(1)
+    order, has_data = np.argsort(-sums, 0)[:SHOWN].T, np.asarray(design.present.any(1))
     return [
         "; ".join(reason(case, g) for g in top if sums[g, case] >= LEAST) if has_data[case] else "no data"
         for case, top in enumerate(order)

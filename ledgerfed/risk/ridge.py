@@ -7,6 +7,7 @@ common factor, and whether the sizes of deviations enter at all, is what predict
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from math import sqrt
 from typing import Final
 
 import numpy as np
@@ -14,7 +15,7 @@ import numpy as np
 from ledgerfed.measures.odds_ratios import SWITCHED_OFF
 from ledgerfed.modalities.encoder import Flags
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, Shape
-from ledgerfed.risk.shared_model import Step, along, penalty_matrix, total
+from ledgerfed.risk.shared_model import Step, along, penalty_matrix, solved, total
 from ledgerfed.series.arrays import Floats
 
 LEAST: Final = 0.1
@@ -54,8 +55,8 @@ def choose_ridge(
 
     def held_out(ridge: Floats) -> float:
         penalised = whole.information + penalty_matrix(basis, ridge)
-        theta = np.linalg.solve(penalised, whole.moment)
-        others = [np.linalg.solve(penalised - f.information, whole.moment - f.moment) for f in folds]
+        theta = solved(penalised, whole.moment)
+        others = [solved(penalised - f.information, whole.moment - f.moment) for f in folds]
         loss = sum(_loss(fold, theta, without) for fold, without in zip(folds, others, strict=True))
         return loss + CALIBRATION * _miscalibration(folds, others, basis.intervals)
 
@@ -85,7 +86,7 @@ def _loss(fold: Step, theta: Floats, without: Floats) -> float:
     separable rows falls from round to round.
     """
     move, diagonal = without - theta, np.diag(fold.information)
-    size = np.sqrt(max(move @ fold.information @ move, 0) / max(diagonal[-1], diagonal.mean()))
+    size = sqrt(max(move @ fold.information @ move, 0) / max(diagonal[-1], diagonal.mean()))
     return fold.loss(without) + max(0.0, size - SMALL) * abs(fold.loss(without) - fold.loss(theta))
 
 

@@ -50,6 +50,11 @@ class Step:
         return float(theta @ self.information @ theta / 2 - self.moment @ theta)
 
 
+def solved(matrix: Floats, right: Floats) -> Floats:
+    """Return the solution of a linear system."""
+    return np.asarray(np.linalg.solve(matrix, right), np.float64)
+
+
 def total(steps: Sequence[Step]) -> Step:
     """Return the sum of at least one step."""
     return Step(np.sum([s.information for s in steps], 0), np.sum([s.moment for s in steps], 0))

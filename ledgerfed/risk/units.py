@@ -38,8 +38,8 @@ class Design:
 def column_of(modality: str, feature: Feature, values: Floats, *, plain: bool) -> Column | None:
     """Return a feature's units from one member's values [n]; None if there are too few, or all are equal.
 
-    A skewed measurement enters by its logarithm, unless the model is `plain`. The scale has two significant
-    digits, and the centre is rounded to a tenth of it or less.
+    A skewed measurement enters by its logarithm, unless the model is `plain` or it has only a few grades.
+    The scale has two significant digits, and the centre is rounded to a tenth of it or less.
     """
     known = values[~np.isnan(values)]
     if len(known) < FEWEST_VALUES or known.min() == known.max():
@@ -48,7 +48,8 @@ def column_of(modality: str, feature: Feature, values: Floats, *, plain: bool) -
         return Column(modality, feature.name, f"{known.mean():.1f}", FLAG_SCALE, flag=True)
     inner = np.clip(known, *np.quantile(known, [TAIL, 1 - TAIL]))
     inner, shift = inner if inner.min() < inner.max() else known, None
-    if feature.scale is Scale.MEASUREMENT and not plain and inner.min() >= 0 and _skewness(inner) > SKEWED:
+    is_measured = feature.scale is Scale.MEASUREMENT and len(np.unique(known)) >= FEWEST_VALUES
+    if is_measured and not plain and inner.min() >= 0 and _skewness(inner) > SKEWED:
         shift = f"{np.median(inner[inner > 0]) / 10:.1g}"
         inner = np.log(inner + float(shift))
     scale = float(inner.std())

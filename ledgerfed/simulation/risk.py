@@ -23,7 +23,7 @@ from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.checks import leaks
 from ledgerfed.risk.cohort import Cohort, cohort_of
-from ledgerfed.risk.data import RiskData, Tables, encode_asked, labelled, notes_of, read_tables
+from ledgerfed.risk.data import RiskData, Tables, encode_asked, labelled, notes_of, read_tables, with_rows
 from ledgerfed.risk.disclosure import shortage
 from ledgerfed.risk.founding import Survey, basis_of, survey
 from ledgerfed.risk.options import RiskOptions
@@ -255,7 +255,7 @@ class RiskSimulation:
         return {"id_col": self._data.id_col, "time_col": self._data.time_col}
 
     def _tables(self, modalities: Mapping[str, Data] | None) -> Tables:
-        given = self._data.modalities if modalities is None else modalities
+        given = self._data.modalities if modalities is None else with_rows(modalities)
         return read_tables(given, **self._columns, member_col=self._member_col)
 
     def _encoded(

@@ -23,7 +23,7 @@ from ledgerfed.risk.local import LocalFit, fit_alone
 from ledgerfed.risk.newton import newton_step
 from ledgerfed.risk.predict import Predictor
 from ledgerfed.risk.ridge import choose_ridge, first_ridge
-from ledgerfed.risk.shared_model import SharedModel, penalty_matrix, total
+from ledgerfed.risk.shared_model import SharedModel, penalty_matrix, solved, total
 from ledgerfed.risk.task import MOST_ROUNDS, RiskTask, weight_in
 from ledgerfed.risk.units import Design
 from ledgerfed.series.arrays import Floats
@@ -116,7 +116,7 @@ class RiskFederation:
             ]  # one unit: no intercept of its own
             ridge, whole = choose_ridge(steps, basis, ridge, effect, done), total(steps)
             precision = whole.information + penalty_matrix(basis, ridge)
-            theta = np.linalg.solve(precision, whole.moment)
+            theta = solved(precision, whole.moment)
             move, model = theta - model.theta, SharedModel(theta, precision)
             if move @ precision @ move < SETTLED * basis.width:
                 break

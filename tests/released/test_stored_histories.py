@@ -55,7 +55,7 @@ def test_it_fails_under_the_other_releases_rule(release, name, rule, step, tmp_p
         monkeypatch.setattr(steps, "contract_source", str)
     else:
         swapped = replace(own.rules, **{rule: not getattr(own.rules, rule)})
-        for module in ("consensus.gates", "audit.round_checks"):
+        for module in ("consensus.round_input", "audit.round_checks"):
             monkeypatch.setattr(f"ledgerfed.{module}.rules_of", lambda *_: swapped)
     assert verify_bundle(history_file(release, name, tmp_path)).failure.number == step
 

@@ -22,7 +22,7 @@ def without(cohort, events, others):
 def test_four_events_or_four_non_events_are_too_few(member):
     basis, cohort = member
     assert shortage(without(cohort, cohort.events - 5, 0), basis) is None
-    assert shortage(without(cohort, cohort.events - 4, 0), basis).startswith("4 events from 4 patients")
+    assert shortage(without(cohort, cohort.events - 4, 0), basis).startswith("4 events from 4 units")
     said = shortage(without(cohort, 0, len(cohort) - cohort.events - 4), basis)
     assert said.startswith("4 non-events")
     assert "receives the model but sends nothing" in said
@@ -31,7 +31,7 @@ def test_four_events_or_four_non_events_are_too_few(member):
 def test_many_events_of_one_patient_are_too_few(member):
     basis, cohort = member
     units = np.where(cohort.y == 1, "the one", cohort.cases.units).astype(object)
-    assert "from 1 patients" in shortage(replace(cohort, cases=replace(cohort.cases, units=units)), basis)
+    assert "from 1 unit," in shortage(replace(cohort, cases=replace(cohort.cases, units=units)), basis)
 
 
 @pytest.mark.parametrize(("events", "others", "waits"), [(1, 50, True), (20, 4, True), (5, 5, False)])

@@ -37,6 +37,13 @@ def test_a_founder_that_publishes_nothing_gives_all_units_by_hand():
     assert {column.centre for column in basis.columns} == {"50", "70", "2", "140", "0"}
 
 
+def test_a_rare_sign_of_0_and_1_enters_without_a_logarithm():
+    outcomes, tables = sites(4)
+    signs = tables["labs"][["unique_id"]].assign(ds=0, ascites=(outcomes.index % 10 == 0).astype(int))
+    basis, _ = propose_basis(RiskData(outcomes.assign(ds=1), {"signs": signs}), RiskOptions())
+    assert linear(basis)["ascites.last"].log_shift is None
+
+
 def test_a_constant_variable_is_left_out_by_name():
     outcomes, tables = sites(4)
     basis, notes = propose_basis(

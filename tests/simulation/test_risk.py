@@ -51,6 +51,14 @@ def test_one_case_gets_the_risk_that_it_gets_among_many_even_without_a_modality(
     assert [fed.predict(CASES[k : k + 1], tables).risk.item() for k in (0, 1)] == pytest.approx([*among[:2]])
 
 
+def test_a_modality_that_is_left_out_empty_or_of_other_units_gives_the_same_risks(fed):
+    patients, labs = TEST_TABLES["patients"], TEST_TABLES["labs"]
+    expected = fed.predict(CASES[:20], {"patients": patients}).risk.tolist()
+    assert fed.predict(CASES[:20], {"patients": patients, "labs": labs[:0]}).risk.tolist() == expected
+    with pytest.warns(UserWarning, match="no id of the table 'labs', such as '100020', is that of a case"):
+        assert fed.predict(CASES[:20], {"patients": patients, "labs": labs[20:]}).risk.tolist() == expected
+
+
 def test_members_with_few_events_gain_and_match_the_centralized_model():
     found = trained(*sites(12, 40, seed=2), min_events=3).compare(TEST.drop(columns="site"), TEST_TABLES)
     loss = found.pivot(index="member", columns="model", values="log_loss")
@@ -144,7 +152,7 @@ def test_a_ring_that_adapts_to_the_scores_does_little_harm():
 def test_a_member_with_one_event_sends_nothing_and_still_gets_risks():
     outcomes, tables = sites()
     outcomes.loc[:119, "y"] = [1] + [0] * 119
-    with pytest.warns(UserWarning, match="'s0' has 1 events .* receives the model but sends nothing"):
+    with pytest.warns(UserWarning, match="'s0' has 1 event .* receives the model but sends nothing"):
         fed = trained(outcomes, tables)
     assert set(fed.verdicts().query("member == 's0'").reason) == {"absent"}
     assert auroc(TEST.y.to_numpy(), fed.predict(CASES.assign(site="s0"), TEST_TABLES).risk.to_numpy()) > 0.75
