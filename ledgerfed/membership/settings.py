@@ -37,7 +37,7 @@ DEEPEST_FORK: Final = 256
 FEWEST_BLOCKS: Final = 12
 """The shortest window: a transaction may take several blocks."""
 _IF_ANY: Final = ("observed", "encodings")
-"""Keys that are written only if they are not empty: earlier releases refuse them, and ask for an upgrade."""
+"""Keys that are written only if they are not empty: earlier releases refuse them."""
 
 
 class Terms(Record):

@@ -17,14 +17,16 @@ from ledgerfed.exchange import (
     noise_about,
     quantise,
 )
-from ledgerfed.exchange.random_effects import LEAST, age_weights, claimed, with_more_noise
+from ledgerfed.exchange.random_effects import age_weights, claimed
 from ledgerfed.models.state_space import restarts
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
+from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series.drift import errors_grew
 from ledgerfed.series.frequency import DAY
+from ledgerfed.training.discount import discounted, last_fits
 from ledgerfed.training.local import LocalModel, PreparedSeries
 
 FORGET: Final = 0.99
@@ -79,18 +81,20 @@ def make_update(
     drift: bool = False,
     *,
     forgets: bool = False,
+    history: Sequence[PastUpdate] = (),
 ) -> Update:
     """Return the update of one series in integers, relative to the base model.
 
     It is information on the basis, scaled to what concerns the shared coefficients
     (`exchange.random_effects`). A member sends the sum over its series. `drift`: the node's detector fired;
-    for `forgets` see `inform`. InvalidValueError: a value does not fit its integers.
+    for `forgets` see `inform`, and for `history` `training.discount`. InvalidValueError: a value does not
+    fit its integers.
     """
     whole, theta = inform(prepared, local, base, forgets=forgets), model_to_theta(base)
     sent = claimed(whole, theta)
     if prepared.train.basis.observed:
-        kept = sent.residual / whole.n  # the share of the information that is left, beside the own noise
-        sent = with_more_noise(sent, theta, LEAST / 2 / kept)
+        seed = keccak(base.hash() + prepared.train.sample()[1].astype("<f2").tobytes())
+        sent = discounted(sent, whole.n, theta, last_fits(history), np.random.default_rng(list(seed)))
     return quantise(
         sent,
         schema=prepared.train.basis.basis_id,
@@ -150,4 +154,5 @@ UpdateMaker = Callable[[TrainingContext], Update]
 
 def honest_update(context: TrainingContext) -> Update:
     """Return the update of an honest node."""
-    return make_update(context.prepared, context.local, context.base, context.drift, forgets=context.forgets)
+    given = context.prepared, context.local, context.base, context.drift
+    return make_update(*given, forgets=context.forgets, history=context.history)
