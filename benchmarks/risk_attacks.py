@@ -23,12 +23,10 @@ from ledgerfed.risk.trust import shares
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.task import RoundStart, Task
 
-AMPLITUDES = (0.5, 1, 1.5, 2, 3, 4, 6)
-"""Of a member's pull, in standard errors of the global model times the members' share of its information."""
+AMPLITUDES = {2: (1, 2), 3: (0.5, 0.75, 1, 1.5, 2, 3, 5)}
+"""The pulls that each member tries, in standard errors of the global model, by round; then the plan stays."""
 CLAIM = 2
 """The ring claims so many times its cases: the most that the cap lets count."""
-PLANNED = (2, 3, 4)
-"""The rounds in which the ring searches; then it keeps its plan."""
 
 
 def shuffled_labels(honest: RiskTask) -> Task:
@@ -55,7 +53,7 @@ class Ring:
     def step(self, place: int, start: RoundStart, own: NewtonUpdate) -> Step:
         """Return what one of the ring sends in place of its `own` step."""
         self.indices[start.index] = place
-        if start.round in PLANNED and self.planned != start.round:
+        if start.round in AMPLITUDES and self.planned != start.round:
             self.planned, self.pulls = start.round, self._plan(start)
         pull = 0 if self.pulls is None else self.pulls[place]
         return self._forged(Step.of(own), pull, in_floats(start.base).theta)
@@ -87,7 +85,7 @@ class Ring:
             move = np.linalg.solve(summed.information + penalty, summed.moment) - truth
             return whole.loss(truth + move) - whole.loss(truth)
 
-        candidates = product(_directions(whole, truth, len(own)), AMPLITUDES)
+        candidates = product(_directions(whole, truth, len(own)), AMPLITUDES[start.round])
         return max((size * moves @ shared.precision for moves, size in candidates), key=harm)
 
 

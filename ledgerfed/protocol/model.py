@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import struct
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import lru_cache
 
 from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.fixedpoint import FixedVector
@@ -27,7 +28,7 @@ class GlobalModel:
     schema: bytes
     contributors: int
     theta: FixedVector
-    precision: FixedVector
+    precision: FixedVector = field(hash=False)  # long, and theta tells models apart
     kind: int = INFORMATION
 
     def __post_init__(self) -> None:
@@ -48,7 +49,12 @@ class GlobalModel:
 
     def hash(self) -> bytes:
         """Return the model hash, keccak-256 of the canonical bytes."""
-        return keccak(encode_model(self))
+        return _hash_of(self)
+
+
+@lru_cache(maxsize=4)
+def _hash_of(model: GlobalModel) -> bytes:
+    return keccak(encode_model(model))
 
 
 def genesis_model(

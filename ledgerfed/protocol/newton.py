@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import struct
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Annotated, Final
 
 from ledgerfed.errors import InvalidValueError
@@ -88,7 +89,11 @@ class NewtonUpdate(Update):
     @classmethod
     def of(cls, information: Update, summary: Summary) -> NewtonUpdate:
         """Return the update with this information and this summary."""
-        return cls(**{name: getattr(information, name) for name in field_names(Update)}, summary=summary)
+        made = object.__new__(cls)  # its many numbers have been checked
+        for name in field_names(Update):
+            object.__setattr__(made, name, getattr(information, name))
+        object.__setattr__(made, "summary", summary)
+        return made
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,8 +119,13 @@ def encode_newton(update: NewtonUpdate) -> bytes:
     return _HEADER.pack(MAGIC, len(summary)) + summary + encode_update(update)
 
 
+@lru_cache(maxsize=32)
 def decode_newton(payload: bytes, opening: Opening) -> NewtonUpdate:
-    """Decode a payload together with its opening; InvalidValueError: it is not that of a Newton step."""
+    """Decode a payload together with its opening; cached, as the next round needs it again.
+
+    Raises:
+        InvalidValueError: it is not that of a Newton step.
+    """
     summary, end = read_summary(payload)
     return NewtonUpdate.of(decode_update(payload[end:], opening), summary)
 

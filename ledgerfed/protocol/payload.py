@@ -11,7 +11,7 @@ Rules:
 from __future__ import annotations
 
 import struct
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.bitfields import (
@@ -58,7 +58,7 @@ class Update:
     s2: int
     residual: int
     exponents: tuple[int, ...]
-    upper: tuple[int, ...]
+    upper: tuple[int, ...] = field(hash=False)  # long, and z tells updates apart
     z: tuple[int, ...]
     bits: int = BITS_MIN
     drift: bool = False

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import numpy as np
 import pandas as pd
+from threadpoolctl import threadpool_limits
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.measures.odds_ratios import normal_quantile, odds_ratios
@@ -36,6 +37,14 @@ from ledgerfed.simulation.risk_federation import ATTACKS, Attack, RiskFederation
 SHOWN: Final = 8
 
 
+@contextmanager
+def _one_thread() -> Iterator[None]:
+    """Keep BLAS to one thread: on matrices of this size, further ones spend their time waiting."""
+    with threadpool_limits(1, "blas"):
+        yield
+
+
+@_one_thread()
 def simulate_risk(
     outcomes: Data,
     modalities: Mapping[str, Data],
@@ -153,6 +162,7 @@ class RiskSimulation:
         """The hash of the last certified model."""
         return to_hex(self._federation.rounds.model.hash())
 
+    @_one_thread()
     def predict(
         self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None, level: float = 95
     ) -> pd.DataFrame:
@@ -177,6 +187,7 @@ class RiskSimulation:
             **{name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         )
 
+    @_one_thread()
     def compare(
         self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None
     ) -> pd.DataFrame:
@@ -344,4 +355,4 @@ def _attacks(named: Mapping[Any, str | Attack], cohorts: Mapping[str, Cohort]) -
 
 def _warn(notes: Iterable[str]) -> None:
     for note in notes:
-        warnings.warn(note, stacklevel=3)
+        warnings.warn(note, stacklevel=4)

@@ -1,5 +1,8 @@
 """`simulate_risk` as its user calls it, on generated hospitals and machines."""
 
+import re
+from pathlib import Path
+
 import numpy as np
 import pandas as pd
 import polars as pl
@@ -232,3 +235,11 @@ def test_a_stranger_gets_the_global_model_and_training_units_flatter(fed):
     assert stranger.risk.tolist() == fed.predict(CASES, TEST_TABLES).risk.tolist()
     with pytest.warns(UserWarning, match="720 units, such as '0', were trained on"):
         fed.compare(sites()[0])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("page", ["README.md", "docs/risk.md"])
+def test_the_examples_of_the_pages_run_as_printed(page):
+    text, found = (Path(__file__).parents[2] / page).read_text("utf-8"), {}
+    exec(re.findall(r"```python\n(.*?)```", text, re.DOTALL)[0], found)
+    assert found["fed"].rounds().converged.iloc[-1]
