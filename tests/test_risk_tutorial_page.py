@@ -13,9 +13,9 @@ from support.command_line import Ended, commands_of, run_in_shell
 
 import ledgerfed as lf
 from ledgerfed.measures.metrics import auroc
-from studies.sources.liver_tutorial import FOLDER, files
 
 PAGE = Path(__file__).parents[1] / "docs" / "risk-tutorial.md"
+FOLDER = PAGE.parent / "tutorial" / "risk"
 HOMES = {"north": "ledgerfed-node", "south": "south/node", "east": "east/node", "west": "west/node"}
 PREDICT, SIMULATE = "ledgerfed predict", "for name in"
 UNTIL_CONVERGED = (
@@ -49,11 +49,6 @@ def new_patients(clinics: Path, clinic: str) -> pd.DataFrame:
 
 def auroc_of(risks: pd.DataFrame) -> float:
     return auroc(risks["y"].to_numpy(float), risks["risk"].to_numpy())
-
-
-def test_the_files_of_the_page_are_those_that_the_shipped_data_give() -> None:
-    found = {path.relative_to(FOLDER).as_posix(): path.read_text("utf-8") for path in FOLDER.glob("*/*.csv")}
-    assert found == files()
 
 
 @pytest.mark.integration

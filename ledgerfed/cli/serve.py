@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 PORT = 8080
 LAST_PORT: Final = "page.port"
-"""The file in a node's directory with the port of its page, if the usual one was taken."""
+"""The file in a node's directory with the port of its page."""
 ASK_SECONDS = 3.0
 """A page waits so long for the chain to say who owns or has paid what."""
 KEPT_TRANSACTIONS = 4096
@@ -91,7 +91,7 @@ def serve(
 def _listen_again(kept: Path) -> socket.socket:
     """Return a socket for a node's page: on the port in `kept`, else the usual one, else any free one.
 
-    `kept` is written where the usual one is taken, so that the page has the same address next time.
+    The port is written to `kept`, so that programs find the page, and it has the same address next time.
     """
     from ledgerfed.network.web_server import listen
 
@@ -100,8 +100,10 @@ def _listen_again(kept: Path) -> socket.socket:
         ports.insert(0, int(kept.read_text("ascii")) or PORT)
     for port in ports:
         with suppress(ConfigurationError):
-            return listen("127.0.0.1", port, "")
-    listener = listen("127.0.0.1", 0, "")
+            listener = listen("127.0.0.1", port, "")
+            break
+    else:
+        listener = listen("127.0.0.1", 0, "")
     write_whole(kept, str(listener.getsockname()[1]).encode())
     return listener
 

@@ -68,6 +68,8 @@ def usage(table: SeriesTable, basis: Basis, encodings: Sequence[Encoding]) -> It
     observed = observed_in(basis)
     if observed:
         yield f"observed: {', '.join(map(str, observed))}"
+    if columns := [covariate.column for covariate in observed if covariate.modality == PAST]:
+        yield f"if {', '.join(columns)} is known ahead, add the rows to come, with an empty {basis.target!r}"
     had = {panel.name: varying(panel) for panel in table.panels} if observed else {}
     for covariate in observed:
         if lacking := [

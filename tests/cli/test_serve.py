@@ -134,6 +134,17 @@ def test_a_nodes_page_opens_beside_it_and_ends_with_it(
         httpx.get(opened[0])
 
 
+def test_a_nodes_page_writes_its_port_though_it_is_the_usual_one(
+    demonstration: Demonstration, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    kept = demonstration[0] / serve.LAST_PORT
+    kept.unlink(missing_ok=True)
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        monkeypatch.setattr(serve, "PORT", free.getsockname()[1])
+    with serve.page_of_node(demonstration[0], None, Teller(as_json=True), browser=False):
+        assert kept.read_text() == str(serve.PORT)
+
+
 @pytest.mark.parametrize("kept", ["", "0"])
 def test_a_nodes_page_keeps_its_address_where_another_program_has_the_usual_port(
     demonstration: Demonstration,

@@ -119,5 +119,6 @@ def test_claimed_cases_count_up_to_twice_the_median(tasks):
 
 
 def test_a_round_with_too_few_updates_aborts(tasks):
-    silent = [RiskTask(None, tasks[0].basis)] * 3
-    assert isinstance(run_of([*tasks[:4], *silent]).play(), RoundAbortedError)
+    silent = [RiskTask(None, tasks[0].basis)] * 5
+    assert run_of([*tasks[:3], *silent[:4]]).play().model.contributors == 3
+    assert isinstance(run_of([*tasks[:2], *silent]).play(), RoundAbortedError)

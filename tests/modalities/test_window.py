@@ -135,7 +135,7 @@ def test_with_dates_windows_are_durations_and_slopes_and_ages_count_days():
 
 def test_cases_without_times_see_the_window_before_their_newest_row():
     rows = pd.DataFrame({"unique_id": "a", "ds": range(9), "x": range(9)})
-    values, found = features(rows, pd.DataFrame({"unique_id": ["a", "b"]}), window=3)
+    values, found = features(rows, pd.DataFrame({"unique_id": ["a", "b"]}), window=3, statistics=["min"])
     assert (values["x.min"][0], found.present.tolist()) == (6, [True, False])
     assert "all its rows are used" in found.notes[0]
 

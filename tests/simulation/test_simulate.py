@@ -124,7 +124,7 @@ def test_a_column_that_is_known_ahead_moves_the_forecast():
     known, unknown = lf.simulate(df, h=3, X_df=ahead), lf.simulate(df, h=3)
     change = (known.forecast()["ledgerfed"] - unknown.forecast()["ledgerfed"]).to_numpy().reshape(-1, 3)
     assert (change[:, 1] < -40).all()
-    assert any(note.startswith("not used: closed") for note in unknown.notes)
+    assert "if closed is known ahead, add the rows to come, with an empty 'y'" in unknown.notes
 
     later = df[["unique_id"]].drop_duplicates().merge(_days_after(df, [0.0] * 3 + [1.0]), how="cross")
     with pytest.warns(UserWarning, match="'closed' is not known for 1 of 5 rows ahead, the first is"):

@@ -6,6 +6,7 @@ import pytest
 
 from ledgerfed.errors import InvalidValueError
 from studies.sources.liver import LAB_COLUMNS, LIVER, SIGN_COLUMNS, derive, read_source
+from studies.sources.liver_tutorial import FOLDER, files
 from studies.sources.shipped import digest, read_arrays
 
 
@@ -44,3 +45,8 @@ def test_the_shipped_arrays_are_those_that_the_script_derived() -> None:
     arrays = read_arrays(LIVER)
     assert digest(arrays) == LIVER.sha256
     assert np.bincount(arrays["status"]).tolist() == [143, 29, 140]
+
+
+def test_the_files_of_the_tutorial_are_those_that_the_shipped_data_give() -> None:
+    found = {path.relative_to(FOLDER).as_posix(): path.read_text("utf-8") for path in FOLDER.glob("*/*.csv")}
+    assert found == files()
