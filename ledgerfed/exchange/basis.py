@@ -9,7 +9,8 @@ Rules:
 - target and channels are in units of the node's own mean and spread, which never leave it, unless the basis
   fixes a public centre or scale (an instrument's range, a clinical reference): then columns mean the same at
   a node whose own channel hardly varied;
-- the encoders of modalities are part of the document only if there are any.
+- the encoders of modalities are part of the document only if there are any, and the rule of the grid only
+  if it does not count seconds.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from ledgerfed.exchange.direct import COLUMNS
 from ledgerfed.protocol.canonical import document_hash, parse_canonical
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import require_range
+from ledgerfed.series.frequency import DAY, WEEK, YEAR, Frequency, Rule
 
 STANDARD = "standard"
 ANY = "any"
@@ -37,8 +39,8 @@ PAST = "past"
 """The modality of the observed covariates that stand in the target's own table."""
 WEEKDAYS = tuple(f"weekday:{day}" for day in range(7))
 """Calendar terms: 1 on that day of the week, Monday is 0; known ahead."""
-CYCLES = {"day": 86_400, "week": 604_800, "year": 31_556_952}
-"""Periods of the calendar waves in seconds; a day and a week begin at 00:00 UTC (of Monday)."""
+CYCLES = {"day": DAY, "week": WEEK, "year": YEAR}
+"""Periods of the calendar waves in seconds; a day and a week begin at 00:00 local time (of Monday)."""
 MAX_HARMONIC = 12
 WAVES = tuple(
     f"{wave}:{cycle}:{k}" for cycle in CYCLES for k in range(1, MAX_HARMONIC + 1) for wave in ("sin", "cos")
@@ -137,6 +139,9 @@ class Basis:
     With `ahead`, the number of rows in a day, there are no lags: each row is forecast from 1 to `ahead` rows
     before, on the columns of `exchange.direct`, so that the model forecasts every horizon directly.
 
+    With a `rule` other than seconds, the grid counts months, business days or steps, and `period` is the mean
+    distance of its rows (`series.frequency`).
+
     `encodings` say how each member makes the channels of a modality that has a source of its own.
     """
 
@@ -153,9 +158,11 @@ class Basis:
     logarithm: bool = False
     ahead: int = 0
     encodings: tuple[Encoding, ...] = ()
+    rule: Rule = Rule.SECONDS
 
     def __post_init__(self) -> None:
         require_range("the period of a basis", self.period, 1, 1 << 40)
+        Frequency.of(self.period, self.rule)
         if self.ahead:
             self._require_known_ahead()
         _require_units(self.target, self.scale, self.centre)
@@ -182,6 +189,11 @@ class Basis:
             )
         if self.lags or self.hold or sum(term.lag > 0 for term in self.channels) > len(self.observed):
             raise InvalidValueError("a basis for every horizon has no lags, of the target or of channels")
+
+    @property
+    def frequency(self) -> Frequency:
+        """The calendar rule of the grid."""
+        return Frequency.of(self.period, self.rule)
 
     @property
     def measured(self) -> str:
@@ -267,6 +279,7 @@ class Basis:
             **({"encodings": [e.document() for e in self.encodings]} if self.encodings else {}),
             "intercept": self.intercept,
             "period": self.period,
+            **({} if self.rule is Rule.SECONDS else {"rule": self.rule.value}),
             "target": target | _set(self, "hold", "logarithm", "ahead", "scale", "centre"),
         }
 
@@ -297,6 +310,7 @@ class Basis:
                 tuple(document["calendar"]),
                 document["intercept"],
                 encodings=tuple(map(Encoding.from_document, document.get("encodings", ()))),
+                rule={rule.value: rule for rule in Rule}[document.get("rule", Rule.SECONDS.value)],
                 **target,
             )
         except (KeyError, TypeError, AttributeError) as error:

@@ -111,7 +111,7 @@ def design(panel: Panel, basis: Basis, scale: Standardisation) -> Design:
         (panel.target_name, panel.unit, panel.period),
         (basis.target, basis.unit, basis.period),
     )
-    if found != wanted:
+    if found != wanted or panel.rule is not basis.rule:
         raise InvalidValueError(f"{panel.name!r} measures {found}, the basis is for {wanted}")
     y = standardised_target(panel, basis, scale)
     if basis.ahead:

@@ -11,7 +11,7 @@ from ledgerfed.exchange import Basis
 from ledgerfed.exchange.basis import PAST, WEEKDAYS, ChannelTerm, fourier
 from ledgerfed.exchange.observed import Observed
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.series.frequency import DAY, HOUR, WEEK, season
+from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 
 ROWS_PER_COLUMN: Final = 5
 """Rows needed for each column of the shared model. Gate V5 requires three training rows a column, and a
@@ -30,15 +30,16 @@ ROWS_PER_OBSERVED: Final = 12
 def shared_columns(
     target: str,
     unit: str,
-    step: int,
+    step: int | Frequency,
     rows: int,
     known_ahead: Sequence[ChannelTerm] = (),
     *,
     logarithm: bool = False,
     observed: Sequence[Observed] = (),
     encodings: Sequence[Encoding] = (),
+    yearly: bool = False,
 ) -> Basis:
-    """Return the columns of the shared model, for rows `step` seconds apart.
+    """Return the columns of the shared model, for rows of a frequency, or `step` seconds apart.
 
     `rows` is how many an ordinary member can train on. Hourly series are forecast directly for every horizon,
     from what is known that long before (`exchange.direct`); others row by row, from `lagged_columns`.
@@ -49,12 +50,14 @@ def shared_columns(
     terms = [term for covariate in observed for term in covariate.terms()]
     used = tuple(e for e in encodings if any(term.modality == e.name for term in terms))
     _require_possible(observed, used, rows)
-    plain = Basis(target, unit, step, (), (*known_ahead, *terms), logarithm=logarithm, encodings=used)
-    if step == HOUR:
-        direct = replace(plain, calendar=WEEKDAYS[5:], ahead=DAY // step)
+    frequency = Frequency.of(step)
+    plain = Basis(target, unit, frequency.period, (), (*known_ahead, *terms), rule=frequency.rule)
+    plain = replace(plain, logarithm=logarithm, encodings=used)
+    if frequency == Frequency(HOUR):
+        direct = replace(plain, calendar=WEEKDAYS[5:], ahead=DAY // HOUR)
         if rows - direct.reach >= ROWS_PER_COLUMN * direct.width:
             return direct
-    return lagged_columns(plain, rows)
+    return lagged_columns(plain, rows + 0 * yearly)
 
 
 def most_observed(rows: int) -> int:
@@ -85,26 +88,28 @@ def lagged_columns(basis: Basis, rows: int) -> Basis:
     They are its last values, those a day, a week or more ago, the weekday or the time of day, and what is
     known ahead. With few rows, the oldest lags are left out.
     """
-    step = basis.period
+    step = basis.frequency
     calendar, hold = _calendar(step, rows), _hold(step)
     lags: list[int] = []
     for lag in _lags(step):
-        if step == DAY and lag > 7 and lag * ROWS_PER_LAG > rows:
+        if step == Frequency(DAY) and lag > 7 and lag * ROWS_PER_LAG > rows:
             continue
         columns = len(lags) + 1 + len(calendar) + len(basis.channels)
         complete = rows - max(*lags, lag, 1) - hold  # rows that have all their lags
         if not lags or complete >= ROWS_PER_COLUMN * columns:
             lags.append(lag)
     lagged = replace(basis, lags=tuple(sorted(lags)), hold=hold, ahead=0)
-    return replace(lagged, calendar=calendar, intercept=calendar != WEEKDAYS)
+    return replace(lagged, calendar=calendar, intercept=WEEKDAYS[0] not in calendar)
 
 
-def _lags(step: int) -> list[int]:
+def _lags(frequency: Frequency) -> list[int]:
     """Return the target's lags, the most useful first."""
-    near, cycle = [1, 2, 3], season(step)
-    if step == DAY:
+    near, cycle, step = [1, 2, 3], frequency.season, frequency.period
+    if frequency == Frequency(DAY):
         return [1, 7, 2, 3, 4, 5, 6, 14, 21, 28]
-    if cycle == 1:
+    if frequency == Frequency(1, Rule.BUSINESS_DAYS):
+        return [1, 5, 2, 3, 4, 10]
+    if cycle == 1 or frequency.rule is not Rule.SECONDS:
         return [*near, 4]
     week = WEEK // step if WEEK % step == 0 else 2 * cycle
     return [
@@ -114,8 +119,11 @@ def _lags(step: int) -> list[int]:
     ]
 
 
-def _calendar(step: int, rows: int) -> tuple[str, ...]:
+def _calendar(frequency: Frequency, rows: int) -> tuple[str, ...]:
     """Return the columns of the calendar; a cycle that so many rows do not cover twice has none."""
+    step = frequency.period
+    if frequency.rule is not Rule.SECONDS:
+        return WEEKDAYS[:5] if frequency == Frequency(1, Rule.BUSINESS_DAYS) else ()
     if step == DAY:
         return WEEKDAYS
     if step < DAY:
@@ -123,6 +131,6 @@ def _calendar(step: int, rows: int) -> tuple[str, ...]:
     return fourier("year", 1) if step <= 5 * WEEK else ()
 
 
-def _hold(step: int) -> int:
+def _hold(frequency: Frequency) -> int:
     """Return for how many missing rows the last value before them may stand in."""
-    return 3 if step >= DAY else min(season(step), 6)
+    return min(frequency.season, 6) if frequency.within_day else 3

@@ -9,7 +9,7 @@ import numpy as np
 from ledgerfed.exchange.basis import Basis
 from ledgerfed.series.arrays import Floats, Integers
 from ledgerfed.series.closed_days import closed_days
-from ledgerfed.series.frequency import DAY, season
+from ledgerfed.series.frequency import DAY
 from ledgerfed.series.panel import Panel
 
 
@@ -24,14 +24,14 @@ def bridged(panel: Panel, basis: Basis) -> Panel:
     """Return the panel with its `missing_rows` filled in, for forecasting only: nobody trains on them."""
     target, closed = panel.target.copy(), closed_days(panel).rows(panel)
     for row in missing_rows(panel, basis):
-        lag = max(1, DAY // panel.period) if closed[row] else season(panel.period)
+        lag = max(1, DAY // panel.period) if closed[row] else panel.frequency.season
         target[row] = _before(panel, row, lag)
     return replace(panel, target=target)
 
 
 def last_season(panel: Panel, first: int, steps: int) -> Floats:
     """Return the naive forecast of `steps` rows from `first` on, the last season again; float64 [steps]."""
-    lag = season(panel.period)
+    lag = panel.frequency.season
     return np.array([_before(panel, row, lag) for row in range(first, first + steps)])
 
 

@@ -20,7 +20,7 @@ from ledgerfed.exchange.basis import HELD, PAST, Basis, ChannelTerm
 from ledgerfed.protocol.document import Record
 from ledgerfed.series.arrays import Booleans, Floats
 from ledgerfed.series.closed_days import FEWEST_WEEKS
-from ledgerfed.series.frequency import cycles
+from ledgerfed.series.frequency import Frequency
 from ledgerfed.series.panel import Modality, Panel
 
 _DUE: Final = 0.9
@@ -85,24 +85,24 @@ def without(basis: Basis, columns: Sequence[int]) -> Basis:
 
 def with_readings(panel: Panel, modality: str, channels: Sequence[str], values: Floats) -> Panel:
     """Return the panel with one more modality, of readings [T, channels] in its rows; NaN where none is."""
-    held = np.column_stack([_held(column, panel.period) for column in values.T])
+    held = np.column_stack([_held(column, panel.frequency) for column in values.T])
     added = Modality(modality, tuple(channels), panel.times, held, valid_for=0)
     return replace(panel, modalities=(*panel.modalities, added))
 
 
-def never(happens: Booleans, period: int) -> Booleans:
+def never(happens: Booleans, frequency: Frequency) -> Booleans:
     """Return the rows at those times of the day or week at which something never happens, bool [T]."""
     rows, when = np.arange(len(happens)), np.flatnonzero(happens)
     found = np.zeros(len(happens), bool)
-    for cycle in cycles(period):
+    for cycle in frequency.cycles:
         if when.size and when[-1] - when[0] >= FEWEST_WEEKS * cycle:
             found |= ~np.isin(rows % cycle, when % cycle)
     return found
 
 
-def _held(values: Floats, period: int) -> Floats:
+def _held(values: Floats, frequency: Frequency) -> Floats:
     rows, read = np.arange(len(values)), ~np.isnan(values)
-    chances = np.cumsum(~never(read, period))  # counts only the rows in which a reading may come
+    chances = np.cumsum(~never(read, frequency))  # counts only the rows in which a reading may come
     gaps = np.diff(chances[read])
     due = np.quantile(gaps, _DUE) if gaps.size and np.median(gaps) > 1 else 1
     latest = np.maximum.accumulate(np.where(read, rows, -1))

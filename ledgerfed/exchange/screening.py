@@ -25,7 +25,6 @@ from ledgerfed.exchange.observed import Observed, covariates_of
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.series import Panel, Window, align, standardisation
 from ledgerfed.series.arrays import Booleans, Floats, Integers
-from ledgerfed.series.frequency import season
 
 CHANCE: Final = 0.05
 NEAR: Final = 7
@@ -88,7 +87,7 @@ def screen(panels: Sequence[Panel], basis: Basis, rows: int) -> tuple[Observed, 
     """
     plain = lagged_columns(basis, rows) if basis.ahead else basis
     farthest = max(1, min(plain.reach, rows // ROWS_PER_COLUMN))
-    lags = sorted(lag for lag in {*range(1, NEAR + 1), season(basis.period)} if lag <= farthest)
+    lags = sorted(lag for lag in {*range(1, NEAR + 1), basis.frequency.season} if lag <= farthest)
     having = [(panel, channels) for panel in panels if (channels := varying(panel))]
     if not having:
         return ()

@@ -25,7 +25,7 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Standardisation, Window, align, standardisation
 from ledgerfed.series.arrays import Floats
 from ledgerfed.series.closed_days import still_closed
-from ledgerfed.series.frequency import season
+from ledgerfed.series.frequency import Frequency
 
 FEWEST_VALUES: Final = 10
 UNITS: Final = 2
@@ -55,15 +55,15 @@ class Outlook:
     effect: Floats | None = None
 
 
-def fewest_values(period: int) -> int:
-    """Return how many values a forecast needs, for rows `period` seconds apart."""
-    return max(2 * season(period), FEWEST_VALUES)
+def fewest_values(frequency: Frequency | int) -> int:
+    """Return how many values a forecast needs, for rows of a frequency or so many seconds apart."""
+    return max(2 * Frequency.of(frequency).season, FEWEST_VALUES)
 
 
 def outlook(panel: Panel, basis: Basis, model: GlobalModel, steps: int) -> Outlook:
     """Return the forecast of a panel's last `steps` rows, which have no values yet."""
-    known, cycle = len(panel) - steps, season(panel.period)
-    values, needed = int((~np.isnan(panel.target)).sum()), fewest_values(panel.period)
+    known, cycle = len(panel) - steps, panel.frequency.season
+    values, needed = int((~np.isnan(panel.target)).sum()), fewest_values(panel.frequency)
     if values < needed:
         raise InvalidValueError(f"{panel.name!r} has {values} values, a forecast needs {needed}")
     aligned = align(panel)
@@ -89,7 +89,7 @@ def _missed_by_season(panel: Panel, cycle: int, steps: int) -> Floats:
 
 
 def _by_shared(panel: Panel, basis: Basis, model: GlobalModel, steps: int, naive: Outlook) -> Outlook:
-    known, cycle = len(panel) - steps, season(panel.period)
+    known, cycle = len(panel) - steps, panel.frequency.season
     before = cycle * -(-basis.reach // cycle)
     longer = _with_a_past(bridged(panel, basis), before, cycle)
     aligned, closed = align(longer), still_closed(panel)
@@ -110,5 +110,5 @@ def _with_a_past(panel: Panel, rows: int, cycle: int) -> Panel:
     phases = [panel.target[phase::cycle] for phase in range(cycle)]
     known = [values[~np.isnan(values)] for values in phases]
     first = [values[0] if values.size else np.nanmean(panel.target) for values in known]
-    times = panel.times[0] + panel.period * np.arange(-rows, len(panel))
+    times = panel.grid(np.arange(-rows, len(panel)))
     return replace(panel, times=times, target=np.concatenate([np.tile(first, rows // cycle), panel.target]))

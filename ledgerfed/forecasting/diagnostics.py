@@ -16,7 +16,7 @@ from ledgerfed.forecasting.result import Forecast, in_words
 from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Times
 from ledgerfed.series.closed_days import ClosedDays, closed_days
-from ledgerfed.series.frequency import DAY, season
+from ledgerfed.series.frequency import DAY
 from ledgerfed.training.local import until
 
 RARELY: Final = 0.02
@@ -67,9 +67,9 @@ def _late_readings(panel: Panel, basis: Basis) -> Iterator[str]:
 
 
 def rows_late(panel: Panel, after: np.datetime64) -> int:
-    """Return how many rows lie between a panel's last value and the time `after`."""
-    last = panel.times[~np.isnan(panel.target)][-1:]
-    return max(0, int((after - last[0]).astype(np.int64)) // panel.period) if last.size else 0
+    """Return how many rows lie between a panel's last value and the instant `after`."""
+    known = np.flatnonzero(~np.isnan(panel.target))
+    return max(0, int(panel.rows_at([after])[0] - known[-1])) if known.size else 0
 
 
 def moved(panel: Panel) -> str:
@@ -80,7 +80,7 @@ def moved(panel: Panel) -> str:
     0 to 4 % got such a note.
     """
     values = panel.target[~np.isnan(panel.target)]
-    newest, before = (seasons * season(panel.period) for seasons in (_NEWEST, _BEFORE))
+    newest, before = (seasons * panel.frequency.season for seasons in (_NEWEST, _BEFORE))
     if len(values) < 2 * (newest + before):
         return ""
     sums = np.concatenate([[0.0], np.cumsum(values)])

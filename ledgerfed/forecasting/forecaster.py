@@ -31,7 +31,6 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Booleans, Floats
 from ledgerfed.series.closed_days import still_closed
-from ledgerfed.series.frequency import cycles
 from ledgerfed.training.local import LocalModel, PreparedSeries, own_family, prepare_and_fit, windows
 
 _LAG_SCALE: Final = 40
@@ -176,7 +175,7 @@ def forecaster(
     blind = ~readings.complete() if readings is not None and prepared.only_informed else None
     expected = None if readings is None else readings.expected(1)
     effect, _ = _effects((prepared.whole, shared), (lagged, alone), expected)
-    smoothing = fit_smoothing(_unless(blind, lagged.y - effect)[:seen], cycles(panel.period))
+    smoothing = fit_smoothing(_unless(blind, lagged.y - effect)[:seen], panel.frequency.cycles)
     models = shared, unaided, lagged, alone, staying, smoothing
     return Forecaster(panel.name, prepared, *models, seen, still_closed(panel), readings, blind)
 

@@ -91,8 +91,7 @@ def own_forecast(own: OwnModel, panel: Panel, times: Times) -> ModelForecast:
         InvalidValueError: the model failed, or did not return a plausible number for each row.
     """
     known = 1 + int(np.flatnonzero(~np.isnan(panel.target))[-1])
-    last, period = panel.times[known - 1], np.timedelta64(panel.period, "s")
-    places = ((times - last) // period).astype(int) - 1
+    places = panel.rows_at(times) - known
     steps = int(places[-1]) + 1
     past, to_come = _tables(panel, known, steps)
     try:

@@ -24,7 +24,6 @@ from ledgerfed.exchange.screening import select
 from ledgerfed.forecasting.narrowing import lateness
 from ledgerfed.series import Panel, Standardisation, align
 from ledgerfed.series.arrays import Booleans, Floats
-from ledgerfed.series.frequency import season
 
 NEWEST: Final = 3
 """How many of its own newest readings a covariate may be forecast from."""
@@ -68,7 +67,7 @@ class Readings:
         """Return each reading as expected from those 0, 1, 2, ... rows before it, float64 [T] each."""
         values, late = self.values[channel], self.late[channel]
         changes = np.abs(values - back(values, 1))[: self.trained] > 0
-        repeats = never(np.pad(changes, (0, len(values) - len(changes))), self.rows.basis.period)
+        repeats = never(np.pad(changes, (0, len(values) - len(changes))), self.rows.basis.frequency)
         found = [values]
         for age in range(1, farthest + late + 1):
             found.append(
@@ -93,7 +92,7 @@ class Readings:
         found = [back(own, age + older) for older in range(NEWEST)]
         found += [back(self.rows.y, max(0, distance) + older) for older in range(2)]
         found += [back(v, max(0, distance + self.late[c])) for c, v in self.values.items() if c != channel]
-        if (cycle := season(basis.period)) > 1:
+        if (cycle := basis.frequency.season) > 1:
             usual = np.nan_to_num(
                 [back(own, cycle * (earlier - -age // cycle)) for earlier in range(SEASONS)]
             )

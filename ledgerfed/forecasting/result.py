@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from ledgerfed.series.arrays import Floats, Times
+from ledgerfed.series.frequency import Rule
+from ledgerfed.series.zones import Zone
 
 Bands = Mapping[float, tuple[Floats, Floats]]
 """Prediction intervals: for each level in per cent the lower and the upper ends, float64 [h] each."""
@@ -34,6 +36,8 @@ class Forecast:
     `measured` rows ahead and stay constant from there on. `rests` explains what the forecast is made from if
     the series is too short for a model of its own, else it is empty. `closed` are the times between that are
     left out, since the series never has values there.
+
+    If the series has a `zone`, all times are instants in UTC. `rule` is that of its frequency.
     """
 
     series: str
@@ -46,6 +50,8 @@ class Forecast:
     measured: int
     rests: str = ""
     closed: Times = field(default_factory=lambda: np.array([], "datetime64[s]"))
+    zone: Zone | None = None
+    rule: Rule = Rule.SECONDS
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -16,7 +16,6 @@ from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.series import Panel
-from ledgerfed.series.frequency import season
 from ledgerfed.series.standardise import bend
 
 CLEARLY: Final = 0.95
@@ -53,7 +52,7 @@ def _growth(panel: Panel) -> float:
 
     After Box and Cox 1964, Journal of the Royal Statistical Society B 26. 0 if there are too few.
     """
-    values, lag, u = panel.target, season(panel.period), bend(panel.target)
+    values, lag, u = panel.target, panel.frequency.season, bend(panel.target)
     logarithms = np.arcsinh(values / u)
     changes = [v[lag:] - v[:-lag] for v in (values, logarithms)]
     there = ~np.isnan(changes[0])
@@ -67,7 +66,7 @@ def _ratio(panel: Panel) -> float | None:
     """Return log(error in logarithms / error in the own unit); None if one of them cannot be measured."""
     panel = replace(panel, modalities=())
     known = int((~np.isnan(panel.target)).sum())
-    basis = lagged_columns(Basis(panel.target_name, panel.unit, panel.period, ()), known)
+    basis = lagged_columns(Basis(panel.target_name, panel.unit, panel.period, (), rule=panel.rule), known)
     try:
         own, other = (_score(panel, replace(basis, logarithm=taken), known // 4) for taken in (False, True))
     except InvalidValueError:
@@ -83,7 +82,7 @@ def _score(panel: Panel, basis: Basis, rows: int) -> float:
     """
     genesis = configuration("choice", basis, FEWEST_MEMBERS).genesis_model()
     member, scores = trained(panel, basis, rows, genesis), []
-    for ahead, (middle, half) in enumerate(member.tried_alone(min(season(panel.period), rows), BAND)):
+    for ahead, (middle, half) in enumerate(member.tried_alone(min(panel.frequency.season, rows), BAND)):
         lower, median, upper = (member.in_unit(middle + side * half) for side in (-1, 0, 1))
         truth = member.values
         outside = np.maximum(0, np.maximum(lower - truth, truth - upper))

@@ -5,9 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 import numpy as np
+from numpy.typing import ArrayLike
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.series.arrays import Booleans, Floats, Integers, Times, read_only_floats, read_only_times
+from ledgerfed.series.frequency import Frequency, Rule
+from ledgerfed.series.zones import Zone
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -72,8 +75,10 @@ class Modality:
 class Panel:
     """One target on a regular grid, and its modalities.
 
-    `period` is the grid step in seconds, `times` datetime64[s] [T], `target` float64 [T] with NaN where it is
-    missing, `target_name` and `unit` say what it measures.
+    `period` is the mean grid step in seconds, and `rule` what the grid counts (`series.frequency`). `times`
+    are datetime64[s] [T], `target` float64 [T] with NaN where it is missing; `target_name` and `unit` say
+    what it measures. With a `zone`, the times of panel and modalities are wall times of that clock
+    (`series.zones`); a series of dates has none.
     """
 
     name: str
@@ -83,11 +88,13 @@ class Panel:
     target_name: str
     unit: str
     modalities: tuple[Modality, ...] = ()
+    rule: Rule = Rule.SECONDS
+    zone: Zone | None = None
 
     def __post_init__(self) -> None:
         require_names(f"the modalities of {self.name!r}", tuple(m.name for m in self.modalities), least=0)
         times = read_only_times(f"the times of {self.name!r}", self.times)
-        require_grid(self.name, times, self.period)
+        require_grid(self.name, times, self.period, self.rule)
         object.__setattr__(self, "times", times)
         object.__setattr__(
             self, "target", read_only_floats(f"the target of {self.name!r}", self.target, times.shape)
@@ -95,6 +102,24 @@ class Panel:
 
     def __len__(self) -> int:
         return len(self.times)
+
+    @property
+    def frequency(self) -> Frequency:
+        """The calendar rule of the grid."""
+        return Frequency.of(self.period, self.rule)
+
+    def grid(self, rows: ArrayLike) -> Times:
+        """Return the times of these rows, which may lie before the first or after the last."""
+        return self.frequency.grid(self.times, rows)
+
+    def instants(self, times: Times) -> Times:
+        """Return times of the grid in UTC; without a zone, as they are."""
+        return times if self.zone is None else self.zone.instants(times)
+
+    def rows_at(self, instants: ArrayLike) -> Integers:
+        """Return the row in which each of the `instants` [n] falls, int64 [n]; it may lie off the panel."""
+        times = np.asarray(instants, "datetime64[s]")
+        return self.frequency.rows(self.times[0], times if self.zone is None else self.zone.walls(times))
 
     def modality(self, name: str) -> Modality:
         """Return the modality of that name; NotFoundError: the panel lacks it."""
@@ -121,7 +146,7 @@ class Panel:
         """
         if not 1 <= stop <= len(self):
             raise InvalidValueError(f"{self.name!r} has rows 1..{len(self)}, not {stop}")
-        end = self.times[stop - 1] + np.timedelta64(self.period, "s")
+        end = self.grid([stop])[0]
         return replace(
             self,
             times=self.times[:stop],
@@ -158,14 +183,16 @@ def require_names(what: str, names: tuple[str, ...], least: int = 1) -> None:
         raise InvalidValueError(f"{what} must be {least} or more different names, got {list(names)}")
 
 
-def require_grid(name: str, times: Times, period: int) -> None:
-    """Raise InvalidValueError unless `times` step by exactly `period` seconds."""
+def require_grid(name: str, times: Times, period: int, rule: Rule = Rule.SECONDS) -> None:
+    """Raise InvalidValueError unless `times` step by exactly `period` seconds, or as the `rule` has it."""
     if period < 1:
         raise InvalidValueError(f"the period of {name!r} must be at least 1 second, got {period}")
-    wrong = np.diff(times) != np.timedelta64(period, "s")
+    frequency = Frequency.of(period, rule)
+    wrong = np.diff(frequency.ticks(times)) != frequency.count
     if wrong.any():
         at = int(np.argmax(wrong))
+        step = f"{period} s" if rule is Rule.SECONDS else frequency
         raise InvalidValueError(
-            f"the grid of {name!r} steps from {times[at]} to {times[at + 1]}, not by {period} s; "
+            f"the grid of {name!r} steps from {times[at]} to {times[at + 1]}, not by {step}; "
             "put NaN in the target where a time is missing"
         )

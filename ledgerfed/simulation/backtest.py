@@ -17,7 +17,6 @@ from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
-from ledgerfed.series.frequency import season
 from ledgerfed.tables.dataframe import Columns
 
 LEAST_TESTED: Final = 60
@@ -45,7 +44,7 @@ def backtest(members: Sequence[Forecaster], h: int, rows: int) -> dict[str, dict
     """
     found = {}
     for member in members:
-        lag, known = season(member.prepared.whole.basis.period), member.trained + rows
+        lag, known = member.prepared.whole.basis.frequency.season, member.trained + rows
         together, alone = map(member.in_unit, member.standard_paths(h))
         naive = _last_season(member.values, lag if lag < member.trained else 1, h)
         forecasts = {"naive": naive, "alone": alone, "together": together}
@@ -77,8 +76,9 @@ def forecasts_at(
     """
     last, added = newest(panels), added_models()
     for back in cutoffs:
-        after = last - np.timedelta64(back * panels[0].period, "s")
-        stops = [int(np.searchsorted(panel.times, after, side="right")) for panel in panels]
+        first = panels[0]
+        after = first.instants(first.grid(first.rows_at([last]) - back))[0]
+        stops = [int(np.clip(panel.rows_at([after])[0] + 1, 0, len(panel))) for panel in panels]
         earlier = [panel.head(stop) for panel, stop in zip(panels, stops, strict=True) if stop]
         yield forecast_all(earlier, basis, model, h, levels, after, added)
 
@@ -119,7 +119,7 @@ def windows(
 
 def truth(panel: Panel, forecast: Forecast) -> Floats:
     """Return the true values for a forecast's times, float64 [h]; NaN where they are missing."""
-    rows = (forecast.times - panel.times[0]).astype(np.int64) // panel.period
+    rows = panel.rows_at(forecast.times)
     known = np.full(max(len(panel), int(rows[-1]) + 1), np.nan)
     known[: len(panel)] = panel.target
     return np.asarray(known[rows])

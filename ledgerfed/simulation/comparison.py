@@ -20,7 +20,6 @@ from ledgerfed.models.chronos import MEDIAN
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Floats
-from ledgerfed.series.frequency import season
 from ledgerfed.simulation.backtest import forecasts_at, truth
 from ledgerfed.simulation.baselines import Rows, choose, own_models, pooled
 from ledgerfed.tables.dataframe import KNOWN
@@ -181,7 +180,7 @@ def _rows(panel: Panel, forecast: Forecast, h: int) -> Rows:
     aligned = align(panel)
     columns = [m.values for m in aligned.modalities if m.name == KNOWN]
     channels = np.nan_to_num(np.hstack(columns)) if columns else np.empty((len(panel), 0))
-    values = _without_gaps(panel.target[first:known], season(panel.period))
+    values = _without_gaps(panel.target[first:known], panel.frequency.season)
     return Rows(values, panel.times[first : known + h], channels[first : known + h], panel.period)
 
 

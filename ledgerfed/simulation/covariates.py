@@ -57,7 +57,7 @@ def chosen_basis(table: SeriesTable, ahead: int, encodings: Sequence[Encoding], 
     """Return the basis for training without the last `ahead` rows, which have no say in it."""
     known = [ChannelTerm(KNOWN, (name,), 0, ANY if name in table.flags else HELD) for name in table.known]
     ordinary = int(np.median([(~np.isnan(panel.target)).sum() for panel in table.panels])) - ahead
-    given = table.panels[0].target_name, "", table.step, ordinary, known
+    given = table.panels[0].target_name, "", table.frequency, ordinary, known
     seen = [panel.head(len(panel) - ahead) for panel in table.panels if len(panel) > ahead]
     observed = screen(seen, shared_columns(*given, logarithm=logarithm), ordinary)
     return shared_columns(*given, logarithm=logarithm, observed=observed, encodings=encodings)

@@ -155,7 +155,7 @@ def _who_trains(
             able[index] = prepared, local
             on_progress(f"{panel.name} has fitted its own model")
     most = max(int((~np.isnan(panel.target[: len(panel) - ahead])).sum()) for panel in panels)
-    if not able and most < (fewest := fewest_values(panels[0].period)):
+    if not able and most < (fewest := fewest_values(panels[0].frequency)):
         raise InvalidValueError(
             f"a series needs {fewest} values to be forecast, and none has more than {most}"
         )

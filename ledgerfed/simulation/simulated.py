@@ -29,7 +29,6 @@ from ledgerfed.membership.log_transform import in_logarithms, suits_logarithm
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.series import Panel
-from ledgerfed.series.frequency import season
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.simulation.backtest import backtest, most_tested, windows
 from ledgerfed.simulation.comparison import NO_DIFFERENCE, Worth, against_rivals, places
@@ -174,7 +173,7 @@ class Simulation:
     @property
     def season(self) -> int:
         """The number of rows in the season that the naive forecast repeats."""
-        return season(self._table.step)
+        return self._table.frequency.season
 
     def summary(self) -> list[str]:
         """Return sentences on the average gain from joining, and on refused members and the reasons."""

@@ -28,6 +28,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Floats, Times
+from ledgerfed.series.frequency import Frequency
 from ledgerfed.series.panel import Panel
 from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
 from ledgerfed.tables.panels import KNOWN as KNOWN
@@ -40,6 +41,7 @@ from ledgerfed.tables.series_rows import (
     step_in_words,
     two_values,
 )
+from ledgerfed.tables.timing import Timing
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -73,6 +75,11 @@ class SeriesTable:
     doubts: tuple[str, ...]
     past: tuple[str, ...] = ()
 
+    @property
+    def frequency(self) -> Frequency:
+        """The calendar rule of all series."""
+        return self.panels[0].frequency
+
 
 def read_series(
     frame: Any,
@@ -82,6 +89,7 @@ def read_series(
     *,
     keep_unusual: bool = False,
     ignore: Collection[str] = (),
+    timing: Timing = Timing(),
 ) -> SeriesTable:
     """Return the series of a pandas, polars or pyarrow frame, each with `horizon` rows to be forecast.
 

@@ -15,6 +15,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.tables.spellings import Spelling
 from ledgerfed.tables.times import read_times
 
 _DAYS: Final = (
@@ -47,7 +48,8 @@ TimeText = Callable[[datetime], str]
 class Writing:
     """The separator and the decimal sign of a text table, and the `cells` of its columns by name.
 
-    `decimals` is the number of digits after the decimal sign, None if it is unknown.
+    `decimals` is the number of digits after the decimal sign, None if it is unknown. `spelling` is that of
+    the table's times.
     """
 
     separator: str = ","
@@ -55,6 +57,7 @@ class Writing:
     cells: Mapping[str, Sequence[str]] = field(default_factory=dict)
     encoding: str = "utf-8"
     decimals: int | None = None
+    spelling: Spelling = Spelling.DATE
 
     def number(self, value: float) -> str:
         """Return a number as the table has them; where that leaves fewer, with three digits that count.

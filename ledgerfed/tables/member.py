@@ -32,6 +32,7 @@ from ledgerfed.tables.read import read_table
 from ledgerfed.tables.schema import Layout, lay_out, long_rows
 from ledgerfed.tables.series_rows import SeriesRows, common_step, step_in_words
 from ledgerfed.tables.table import Kind, Table
+from ledgerfed.tables.timing import Timing
 
 ROWS_PER_COLUMN: Final = SAMPLES_PER_COLUMN + 1
 """The rows that a series needs for each column of the shared model, of which a fifth is held out."""
@@ -49,7 +50,7 @@ class Source:
     `place` is the path of a table, or a database URL with a `query`. `target`, `time` and `series` name
     columns of the table; those that are None are found. `series` = `columns` means that each column of
     numbers is a series (`tables.schema`). With `keep_unusual`, values that look like typing errors are used
-    (`tables.outliers`).
+    (`tables.outliers`). For the other fields, see `tables.timing`.
     """
 
     place: str
@@ -58,6 +59,15 @@ class Source:
     series: str | None = None
     query: str | None = None
     keep_unusual: bool = False
+    freq: str | None = None
+    agg: str | None = None
+    timezone: str | None = None
+    country: str | None = None
+
+    @property
+    def timing(self) -> Timing:
+        """What the member says about the table's times."""
+        return Timing(self.freq, self.agg, self.timezone, self.country)
 
     def resolved(self) -> Source:
         """Return the source with an absolute path, of a table or of a SQLite file."""

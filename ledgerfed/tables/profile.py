@@ -20,6 +20,7 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.observed import Observed
 from ledgerfed.exchange.screening import screen
 from ledgerfed.series.arrays import Floats, usual_size
+from ledgerfed.series.frequency import Frequency
 from ledgerfed.series.panel import Panel
 from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
 from ledgerfed.tables.member import MemberRows, Source, require_a_value, usage
@@ -56,6 +57,11 @@ class Survey:
     panels: tuple[Panel, ...]
     named_in: str | None = None
     observed: tuple[Observed, ...] = ()
+
+    @property
+    def frequency(self) -> Frequency:
+        """The calendar rule of all series."""
+        return self.panels[0].frequency
 
 
 def survey(

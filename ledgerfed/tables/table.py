@@ -12,6 +12,8 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.series.arrays import Integers
+from ledgerfed.tables.spellings import Spelling
 
 UNNAMED: Final = "unnamed"
 """The beginning of names that programs give to columns without one, such as pandas' row numbers."""
@@ -32,6 +34,9 @@ class Column:
     `doubt` says why times or numbers must not be used: a cell is none, or can mean two things. `note` says
     how a column was understood that could have been read in another way. `decimal` is the decimal sign of
     numbers, None if no number of the table shows it.
+
+    Times that were written with an offset are in UTC, and `offsets` int64 [n] says how many seconds the clock
+    was ahead of UTC at each. `spelling` says whether times are dates, periods or numbers.
     """
 
     kind: Kind
@@ -40,6 +45,8 @@ class Column:
     doubt: str | None = None
     note: str | None = None
     decimal: str | None = None
+    offsets: Integers | None = None
+    spelling: Spelling = Spelling.DATE
 
     def __post_init__(self) -> None:
         self.values.setflags(write=False)

@@ -78,7 +78,9 @@ def read_times(cells: Sequence[str], where: Sequence[str]) -> Column | None:
     elif others:
         doubt = f"{where[0]}: is {cells[0]!r} {' or '.join([how, *others])}? Write dates such as 2026-01-31"
     midnights = not (walls.astype(np.int64) % 86_400).any()
-    return Column(Kind.TIME, walls if midnights else walls - shift, cells, doubt, note)
+    if midnights or not any(match["zone"] for match in found):
+        return Column(Kind.TIME, walls, cells, doubt, note)
+    return Column(Kind.TIME, walls - shift, cells, doubt, note, offsets=shift)
 
 
 def regularity(times: Times) -> float:

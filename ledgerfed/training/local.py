@@ -70,7 +70,7 @@ def until(panel: Panel, steps: int) -> Panel:
     if not present.size:
         raise InvalidValueError(f"{panel.name!r} has no value of {panel.target_name!r}")
     known = int(present[-1]) + 1
-    times = panel.times[0] + panel.period * np.arange(known + steps)
+    times = panel.grid(np.arange(known + steps))
     target = np.concatenate([panel.target[:known], np.full(steps, np.nan)])
     modalities = tuple(completed(modality, times[known:]) for modality in panel.modalities)
     return replace(panel, times=times, target=target, modalities=modalities)
@@ -87,13 +87,16 @@ def windows(panel: Panel, basis: Basis, ahead: int) -> Split:
     return Split(Window(0, held_out), Window(held_out, seen), Window(seen, len(panel)))
 
 
-def prepare(panel: Panel, windows: Split, basis: Basis) -> PreparedSeries:
+def prepare(
+    panel: Panel, windows: Split, basis: Basis, scale: Standardisation | None = None
+) -> PreparedSeries:
     """Return the panel as regression rows on the shared basis, in the node's own standardised units.
 
+    These follow from the training rows, unless a `scale` is given.
     InvalidValueError: the panel does not fit the basis, or a window holds no complete row.
     """
     aligned = align(panel)
-    scale = standardisation(aligned, windows.train, logarithm=basis.logarithm)
+    scale = scale or standardisation(aligned, windows.train, logarithm=basis.logarithm)
     whole = design(aligned, basis, scale)
     lived = without_breaks(panel, windows.train.stop)
     rows = whole if lived is panel else _repeating(design(align(lived), basis, scale), whole)
@@ -137,14 +140,16 @@ def fit_local(prepared: PreparedSeries, family: Family) -> LocalModel:
     return LocalModel(family, fitted, prepared.train.weighted(fitted.one_step(prepared.train)))
 
 
-def prepare_and_fit(panel: Panel, basis: Basis, ahead: int) -> tuple[PreparedSeries, LocalModel]:
+def prepare_and_fit(
+    panel: Panel, basis: Basis, ahead: int, scale: Standardisation | None = None
+) -> tuple[PreparedSeries, LocalModel]:
     """Return a member's series as regression rows without the last `ahead`, and its own model fitted to them.
 
     InvalidValueError: the panel does not fit the basis, or has too few rows.
     """
     seen = len(panel) - ahead
     try:
-        prepared = prepare(panel, windows(panel, basis, ahead), basis)
+        prepared = prepare(panel, windows(panel, basis, ahead), basis, scale)
         return prepared, fit_local(prepared, own_family(basis))
     except (InvalidValueError, FitError) as error:
         raise InvalidValueError(

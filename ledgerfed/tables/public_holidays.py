@@ -1,0 +1,62 @@
+"""A country's public holidays as a future covariate, from the `holidays` package."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import lru_cache
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.exchange.basis import ANY, ChannelTerm
+from ledgerfed.limits import MOST_HORIZON
+from ledgerfed.series.arrays import Times
+from ledgerfed.series.frequency import DAY, WEEK, Frequency, Rule
+from ledgerfed.series.panel import Modality, Panel
+
+CALENDAR: Final = "calendar"
+"""The modality that no table has: it follows from the member's country."""
+PUBLIC_HOLIDAY: Final = ChannelTerm(CALENDAR, ("public holiday",), 0, ANY)
+
+
+def has_holidays(frequency: Frequency) -> bool:
+    """Return whether holidays tell rows apart: nearly every month has one, and counted rows have no date."""
+    return frequency.rule is not Rule.STEPS and frequency.period <= WEEK
+
+
+def require_country(country: str) -> None:
+    """Raise InvalidValueError unless the package knows this country, or region such as `DE-BY`."""
+    _days(country, 2000, 2000)
+
+
+def with_public_holidays(panel: Panel, country: str) -> Panel:
+    """Return the panel with 1 for each day that is a public holiday, or for each week that has one.
+
+    The marks reach as far as any forecast does. A week is the seven days from its row's date on, or, if
+    that is a Saturday or Sunday, up to it. InvalidValueError: there is no such country.
+    """
+    span = max(1, panel.period // DAY)
+    first = panel.times[0].astype("datetime64[D]")
+    rows = (len(panel) + 2 * MOST_HORIZON) * panel.period // (span * DAY) + 2
+    starts = first + span * np.arange(rows)
+    earliest = starts - (span - 1) * (not np.is_busday(first))
+    years = (int(day.astype("datetime64[Y]").astype(int)) + 1970 for day in (earliest[0], starts[-1] + span))
+    days = _days(country, *years)
+    marks = np.searchsorted(days, earliest + span) > np.searchsorted(days, earliest)
+    added = Modality(CALENDAR, PUBLIC_HOLIDAY.channels, starts, marks[:, None] * 1.0, known_ahead=True)
+    return replace(panel, modalities=(*panel.modalities, added))
+
+
+@lru_cache(maxsize=64)
+def _days(country: str, first_year: int, last_year: int) -> Times:
+    import holidays
+
+    nation, _, region = str(country).strip().upper().partition("-")
+    try:
+        found = holidays.country_holidays(nation, region or None, range(first_year, last_year + 1))
+    except NotImplementedError as error:
+        raise InvalidValueError(
+            f"no public holidays are known for {country!r}; give an ISO 3166 code such as DE or DE-BY"
+        ) from error
+    return np.array(sorted(found), "datetime64[D]")
