@@ -36,7 +36,7 @@ _BLOCK: Final = 4096
 """Programs that buffer their output write it in multiples of this, regardless of line ends."""
 
 
-def read_table(place: str, query: str | None = None) -> Table:
+def read_table(place: str, query: str | None = None, *, sheet: str | None = None) -> Table:
     """Return the table at a path, or a database's answer to a query.
 
     Raises:
@@ -55,7 +55,7 @@ def read_table(place: str, query: str | None = None) -> Table:
     if path.suffix.lower() in PARQUET:
         return _typed(place, path.stem, _parquet(path))
     if path.suffix.lower() in EXCEL:
-        rows, notes = _first_sheet(path)
+        rows, notes = _first_sheet(path, sheet)
         found = read_rows(place, rows)
         return Table(place, path.stem, _read(found), (*notes, *found.notes))
     return _from_text(place, path.stem, _whole(path))
@@ -70,7 +70,7 @@ def files_of(place: str) -> list[Path]:
     return sqlite_files(place)
 
 
-def written_like(place: str, target: str | None = None) -> Writing:
+def written_like(place: str, target: str | None = None, *, sheet: str | None = None) -> Writing:
     """Return the format of a text table, and of the numbers in its column `target`.
 
     Its decimal sign is the one that `read_table` found. Where no number shows one, it is that of the
@@ -81,7 +81,7 @@ def written_like(place: str, target: str | None = None) -> Writing:
     if "://" in place or not path.is_file():
         return PLAIN
     if path.suffix.lower() in (*PARQUET, *EXCEL):
-        return replace(PLAIN, decimals=_decimals(read_table(place), target))
+        return replace(PLAIN, decimals=_decimals(read_table(place, sheet=sheet), target))
     try:
         table = read_text(place, path.read_bytes())
     except (OSError, InvalidValueError):
@@ -145,13 +145,13 @@ def _whole(path: Path) -> bytes:
         time.sleep(_SETTLED / 5)
 
 
-def _first_sheet(path: Path) -> tuple[list[Row], list[str]]:
+def _first_sheet(path: Path, name: str | None) -> tuple[list[Row], list[str]]:
     """Return the rows of an Excel file's first sheet, and a note if others hold something, too."""
     from openpyxl import load_workbook
 
     try:
         book = load_workbook(path, read_only=True, data_only=True)
-        first, *others = book.worksheets
+        first, *others = book.worksheets if name is None else [book[name]]
         rows = [[_cell(value) for value in row] for row in first.iter_rows(values_only=True)]
         unread = [sheet.title for sheet in others if any(map(any, sheet.iter_rows(values_only=True)))]
     except Exception as error:

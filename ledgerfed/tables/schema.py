@@ -71,11 +71,13 @@ def lay_out(
     series: str | None = None,
     expected: str | None = None,
     taken: Collection[str] = (),
+    *,
+    summed: bool = False,
 ) -> Layout:
     """Return the roles of the columns.
 
     `expected` is the target's name in the federation, which may differ here; `taken` are columns with another
-    role, which are neither target nor series.
+    role, which are neither target nor series. If rows are `summed`, a time may have several.
     Raises:
         NotFoundError: there is no column of a given name.
         InvalidValueError: a role is neither given nor clear.
@@ -93,7 +95,8 @@ def lay_out(
         target = table.require(target)
     elif expected is not None:
         target = table.find(expected)
-    series = table.require(series) if series else _series(table, time, [n for n in free if n != target])
+    if series or not summed:
+        series = table.require(series) if series else _series(table, time, [n for n in free if n != target])
     target = target or _target(table, [name for name in free if name != series], expected)
     return Layout(time, target, (target,), series)
 

@@ -20,6 +20,7 @@ from ledgerfed.tables.holidays import is_flag
 from ledgerfed.tables.read import read_table
 from ledgerfed.tables.schema import EACH_COLUMN, Layout, holds_several, lay_out, time_column
 from ledgerfed.tables.table import Kind, Table
+from ledgerfed.tables.timing import Timing
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -35,7 +36,14 @@ class Found:
 
 
 def read_files(
-    paths: Sequence[Path], target: str | None = None, time: str | None = None, series: str | None = None
+    paths: Sequence[Path],
+    target: str | None = None,
+    time: str | None = None,
+    series: str | None = None,
+    *,
+    sheet: str | None = None,
+    timing: Timing = Timing(),
+    member: str | None = None,
 ) -> Found:
     """Return the rows of the files; the columns' roles are found unless they are given.
 
@@ -43,9 +51,9 @@ def read_files(
         NotFoundError: there is no such file or column.
         InvalidValueError: a file is no table, or the role of a column is ambiguous.
     """
-    tables = [read_table(str(path)) for path in paths]
+    tables = [read_table(str(path), sheet=sheet) for path in paths]
     if len(tables) == 1:
-        return _from_one(tables[0], target, time, series)
+        return _from_one(tables[0], target, time, series, timing, member)
     named = zip(tables, _names(paths), strict=True)
     return _from_each([replace(table, name=name) for table, name in named], target, time)
 
@@ -62,7 +70,10 @@ def _names(paths: Sequence[Path]) -> list[str]:
     raise InvalidValueError(f"{twice} is there twice, or another file is called the same; rename one of them")
 
 
-def _from_one(table: Table, target: str | None, time: str | None, series: str | None) -> Found:
+def _from_one(
+    table: Table, target: str | None, time: str | None, series: str | None, timing: Timing, member: str | None
+) -> Found:
+    taken = [] if member is None else [table.require(member)]
     time = time_column(table, time)
     if series is None and target is None and "y" not in table.columns and not table.of(Kind.TEXT):
         numbers = [n for n in table.of(Kind.NUMBER) if n != time and not is_flag(table.columns[n].values)]
@@ -70,7 +81,7 @@ def _from_one(table: Table, target: str | None, time: str | None, series: str | 
             target = numbers[0]
         elif not holds_several(table, time):
             series = EACH_COLUMN
-    layout = lay_out(table, target, time, series)
+    layout = lay_out(table, target, time, series, taken=taken, summed=timing.agg is not None)
     if layout.each_column:
         others = [name for name in table.columns if name not in layout.columns]
         frame = _frame(table, layout).melt([time, *others], list(layout.targets), "series", "value")
