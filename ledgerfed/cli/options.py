@@ -15,8 +15,16 @@ TargetColumn = Annotated[
 ]
 TimeColumn = Annotated[str | None, typer.Option(help="The column of timestamps; default: detected.")]
 SeriesColumn = Annotated[
-    str | None, typer.Option(help="The column that names the series; `columns`: each column is one.")
+    str | None,
+    typer.Option(help="The column that names the series, or several: shop,item. `columns`: each is one."),
 ]
+Sheet = Annotated[str | None, typer.Option(help="The sheet of an Excel workbook; default: detected.")]
+Freq = Annotated[
+    str | None, typer.Option(help="The frequency, such as D, B, MS or '15 minutes'; default: detected.")
+]
+Agg = Annotated[str | None, typer.Option(help="How several rows of one period become one: sum, mean, ...")]
+Timezone = Annotated[str | None, typer.Option(help="The local time zone, such as Europe/Berlin.")]
+Country = Annotated[str | None, typer.Option(help="Use this country's public holidays, such as DE or DE-BY.")]
 Query = Annotated[str | None, typer.Option(help="The SQL query for a database URL: SELECT …")]
 KeepUnusual = Annotated[
     bool, typer.Option("--keep-unusual", help="Keep outliers: values many times as large as usual.")

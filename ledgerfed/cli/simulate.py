@@ -58,6 +58,10 @@ def simulate(
         Path | None, typer.Option(help="Risk: a table of ids and times for which risks are wanted.")
     ] = None,
     ignore: _Ignored = None,
+    freq: options.Freq = None,
+    agg: options.Agg = None,
+    timezone: options.Timezone = None,
+    country: options.Country = None,
 ) -> None:
     """Simulate federated learning on your own tables.
 
@@ -73,12 +77,14 @@ def simulate(
     from ledgerfed.membership.risk_settings import RISK, require_task
 
     places = named_places(modality)
+    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": country}
     if require_task(task) == RISK:
         from ledgerfed.cli.simulate_risk import Asked, simulate_risk
 
         _require_absent(
             "forecast", hostile=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual, ignore=ignore
         )
+        _require_absent("forecast", **timing)
         asked = Asked(files or (), places, member_col, target, time, series, horizon, cases, level or ())
         simulate_risk(asked, output, as_json=as_json)
         return
@@ -89,6 +95,7 @@ def simulate(
         "keep_unusual": keep_unusual,
         "modalities": places,
         "ignore": ignore or (),
+        **timing,
     }
     _forecast(
         files, (target, time, series), _steps(horizon), level, output, picture, settings, as_json=as_json
@@ -163,6 +170,10 @@ def compare(
     as_json: options.AsJson = False,
     modality: options.Modalities = None,
     ignore: _Ignored = None,
+    freq: options.Freq = None,
+    agg: options.Agg = None,
+    timezone: options.Timezone = None,
+    country: options.Country = None,
 ) -> None:
     """Compare federated forecasts with baselines.
 
@@ -183,7 +194,8 @@ def compare(
     _require_spared(files, None, picture, places)
     own_models()  # before minutes of work, say what is not installed
     settings = {"keep_unusual": keep_unusual, "modalities": places, "ignore": ignore or ()}
-    read, own, federation = _trained(files, (target, time, series), horizon, **settings)
+    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": country}
+    read, own, federation = _trained(files, (target, time, series), horizon, **settings, **timing)
     found = federation.worth()
     rows = federation.worth_rows(found)
     together = federation.trained_together

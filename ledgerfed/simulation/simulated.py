@@ -37,6 +37,7 @@ from ledgerfed.simulation.frames import Frames
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.rounds import Played, play
 from ledgerfed.tables.dataframe import Columns, SeriesTable, joined, opened, read_series
+from ledgerfed.tables.timing import Timing
 from ledgerfed.training.modalities import read_tables, settle_all, static_notes
 from ledgerfed.training.update import UpdateMaker
 
@@ -67,6 +68,10 @@ def simulate(
     id_col: str = "unique_id",
     time_col: str = "ds",
     target_col: str = "y",
+    freq: str | None = None,
+    agg: str | None = None,
+    timezone: str | None = None,
+    country: str | None = None,
 ) -> Simulation:
     """Return a federation whose members are the series of `df`, after it has trained together.
 
@@ -88,6 +93,10 @@ def simulate(
             audit export`.
         directory: the workspace, a new directory; by default `ledgerfed-simulation`.
         keep_unusual: use values many times as large as usual; by default they are left out and reported.
+        freq: the frequency, as a pandas alias such as "MS" or "B"; by default the table's own.
+        agg: how several rows of one period become one, such as "sum".
+        timezone: the local clock, such as "Europe/Berlin"; by default that of the times.
+        country: whose public holidays are used, such as "DE" or "DE-BY".
     Raises:
         InvalidValueError: the frame cannot be used, a series is too short, or there are too few of them for
             an attack or a ledger.
@@ -101,7 +110,8 @@ def simulate(
     names = Columns(str(id_col), str(time_col), str(target_col))
     rows = df if X_df is None else joined(names, df, X_df)
     ignored = _ignored(ignore, names, df, X_df)
-    table = read_series(rows, h, names, keep_unusual=keep_unusual, ignore=ignored)
+    timing = Timing(freq, agg, timezone, country)
+    table = read_series(rows, h, names, keep_unusual=keep_unusual, ignore=ignored, timing=timing)
     if len(table.panels) < FEWEST_MEMBERS:
         few = (
             f"a federation needs {FEWEST_MEMBERS} members, the table has {len(table.panels)} "
@@ -119,7 +129,16 @@ def simulate(
     table, said = others.added_to(table)
     table = replace(table, notes=(*table.notes, *static_notes(tables, names.time), *said))
     return Simulation(
-        rows, frames, table, h, attacks, rounds, workspace, keep_unusual=keep_unusual, modalities=others
+        rows,
+        frames,
+        table,
+        h,
+        attacks,
+        rounds,
+        workspace,
+        keep_unusual=keep_unusual,
+        modalities=others,
+        timing=timing,
     )
 
 
@@ -141,7 +160,9 @@ class Simulation:
         *,
         keep_unusual: bool,
         modalities: Modalities | None = None,
+        timing: Timing = Timing(),
     ) -> None:
+        self._timing = timing
         self._modalities = modalities or Modalities()
         self._logarithm = suits_logarithm(table.panels)
         self.h = h
@@ -398,7 +419,15 @@ class Simulation:
             return self._table
         rows, known = joined(self._names, self._rows, df, X_df), self._table.known
         ignored = self._frames.others(rows) - {*known, *self._table.past}
-        table = read_series(rows, steps, self._names, known, keep_unusual=self._keep_unusual, ignore=ignored)
+        table = read_series(
+            rows,
+            steps,
+            self._names,
+            known,
+            keep_unusual=self._keep_unusual,
+            ignore=ignored,
+            timing=self._timing,
+        )
         used = replace(self._modalities, encodings=self._played.basis.encodings)
         table, _ = used.followed_by(newer).added_to(table)
         if df is None:
