@@ -5,7 +5,10 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, Final
+
+MOST_ROWS: Final = 200
+"""The rows of a table that are printed, if they are not asked for one by one."""
 
 
 def emit(document: Mapping[str, Any], *, as_json: bool, lines: Iterable[str]) -> None:
@@ -25,6 +28,23 @@ def aligned(columns: Mapping[str, Sequence[Any]], decimal: str = ".") -> list[st
         "  ".join([row[0].ljust(widths[0]), *map(str.rjust, row[1:], widths[1:])])
         for row in zip(*shown, strict=True)
     ]
+
+
+def shortened(
+    columns: Mapping[str, Sequence[Any]], decimal: str = ".", remedy: str = "-o FILE writes all"
+) -> list[str]:
+    """Return `aligned` lines of at most `MOST_ROWS` rows; a last line says how many there are, and `remedy`.
+
+    Rows with the same first cell, such as those of one series, are shown together or not at all. The first
+    series is always whole.
+    """
+    first = next(iter(columns.values()))
+    starts = [row for row in range(1, len(first)) if first[row] != first[row - 1]]
+    if len(first) <= MOST_ROWS or not starts:
+        return aligned(columns, decimal)
+    stop = max((row for row in starts if row <= MOST_ROWS), default=starts[0])
+    lines = aligned({name: values[:stop] for name, values in columns.items()}, decimal)
+    return [*lines, f"the first {stop:,} of {len(first):,} rows; {remedy}"]
 
 
 def _shown(values: Sequence[Any], decimal: str) -> list[str]:

@@ -24,7 +24,7 @@ def band(level: float) -> tuple[str, str]:
 def forecast_columns(
     found: Sequence[Forecast], series: str | None = SERIES, time: str = TIME, *, closed: bool = False
 ) -> dict[str, list[Any]]:
-    """Return table columns with one row per series and time; times are `datetime`s.
+    """Return table columns with one row per series and time; times are as `Forecast.dated` gives them.
 
     `series` and `time` are the names of those two columns; None leaves the column of series names out. With
     `closed` there are rows for days on which a series is closed, too, which say so instead of a number.
@@ -43,7 +43,7 @@ def forecast_columns(
         for name, values, instead in ((MODEL, forecast.mean, CLOSED), *((n, e, "") for n, e in ends.items())):
             cells = [*values.tolist(), *[instead] * len(shut)]
             columns.setdefault(name, []).extend(cells[row] for row in order)
-        columns[time] += np.sort(times).astype("datetime64[us]").tolist()
+        columns[time] += forecast.dated(np.sort(times))
         if series is not None:
             columns[series] += [forecast.series] * len(times)
     return columns

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
 
 import numpy as np
 
 from ledgerfed.series.arrays import Floats, Times
-from ledgerfed.series.frequency import Rule
+from ledgerfed.series.frequency import Frequency, Rule
 from ledgerfed.series.zones import Zone
 
 Bands = Mapping[float, tuple[Floats, Floats]]
@@ -53,6 +54,26 @@ class Forecast:
     zone: Zone | None = None
     rule: Rule = Rule.SECONDS
 
+    def dated(self, times: Times) -> list[datetime] | list[int]:
+        """Return times of this forecast as a table holds them.
+
+        They are `datetime`s, on the local clock and with its offset if there is a `zone`; counted rows are
+        their numbers.
+        """
+        seconds = times.astype("datetime64[s]")
+        if self.zone is not None:
+            return self.zone.datetimes(seconds)
+        dated: list[datetime] | list[int] = (
+            seconds.astype(np.int64) if self.rule is Rule.STEPS else seconds
+        ).tolist()
+        return dated
+
+    def label(self, time: np.datetime64) -> str:
+        """Return a time of this forecast for messages: on the local clock, or the number of its row."""
+        if self.zone is not None:
+            return self.zone.datetimes(np.array([time], "datetime64[s]"))[0].isoformat()
+        return Frequency(1, self.rule).label(time)
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Forecasts:
@@ -65,7 +86,7 @@ class Forecasts:
         """Return the first forecast as text, or the number of series if there are several."""
         first = self.found[0]
         if len(self.found) == 1:
-            return f"{first.mean[0]:.4g} for {in_words(first.times[0])}"
+            return f"{first.mean[0]:.4g} for {first.label(first.times[0])}"
         return f"{len(self.found)} series, {max(len(f.times) for f in self.found)} rows ahead each"
 
 

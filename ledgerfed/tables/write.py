@@ -6,7 +6,7 @@ import csv
 import io
 import json
 from collections.abc import Callable, Mapping, Sequence
-from datetime import datetime, time
+from datetime import UTC, datetime
 from functools import partial
 from importlib import import_module
 from importlib.util import find_spec
@@ -15,6 +15,8 @@ from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.tables.dialect import PLAIN, Writing
+from ledgerfed.tables.spellings import Spelling
+from ledgerfed.tables.time_formats import is_day
 
 Columns = Mapping[str, Sequence[Any]]
 FOR_PEOPLE: Final = (".csv", ".xlsx")
@@ -24,19 +26,16 @@ ENDINGS: Final = (*FOR_PEOPLE, ".json", ".parquet")
 def plain(columns: Columns, like: Writing = PLAIN) -> dict[str, list[Any]]:
     """Return the columns with times as text, in the format of the column of the same name in `like`.
 
-    Otherwise they are in ISO 8601, without the time of day if all are at midnight.
+    Otherwise they are in ISO 8601 (`Writing.times`). For programs, pass `like.iso`.
     """
-    return {name: _plain(name, values, like) for name, values in columns.items()}
+    return {
+        name: [*like.times(name, values)] if _are_times(values) else list(values)
+        for name, values in columns.items()
+    }
 
 
-def _plain(name: str, values: Sequence[Any], like: Writing) -> list[Any]:
-    if not all(isinstance(value, datetime) for value in values):
-        return list(values)
-    if (written := like.times(name, values)) is not None:
-        return [*written]
-    texts = [value.isoformat() for value in values]
-    daily = all(text.endswith("T00:00:00") for text in texts)
-    return [text.removesuffix("T00:00:00") for text in texts] if daily else texts
+def _are_times(values: Sequence[Any]) -> bool:
+    return all(isinstance(value, datetime) for value in values)
 
 
 def checked_ending(path: Path) -> Path:
@@ -70,7 +69,7 @@ def encode_table(ending: str, columns: Columns, like: Writing = PLAIN) -> bytes:
     encode: dict[str, Callable[[Columns], bytes]] = {
         ".csv": partial(_csv, like),
         ".xlsx": partial(_excel, like),
-        ".json": _json,
+        ".json": partial(_json, like.iso),
         ".parquet": _parquet,
     }
     return encode[ending](columns)
@@ -102,21 +101,28 @@ def _excel(like: Writing, columns: Columns) -> bytes:
         text.data_type = "s"  # else a name such as =1+1 becomes a formula
         return text
 
-    for row in (columns, *zip(*(_cells(values, like) for values in columns.values()), strict=True)):
+    for row in (columns, *zip(*(_cells(*column, like) for column in columns.items()), strict=True)):
         sheet.append([cell(value) for value in row])
     book.save(file)
     return file.getvalue()
 
 
-def _cells(values: Sequence[Any], like: Writing) -> list[Any]:
-    """Return a column as Excel shows it best: days without a time of day, numbers without needless digits."""
-    if all(isinstance(value, datetime) and value.time() == time() for value in values):
+def _cells(name: str, values: Sequence[Any], like: Writing) -> list[Any]:
+    """Return a column as Excel shows it best: days without a time of day, numbers without needless digits.
+
+    Excel knows no offsets, so times are those of the local clock.
+    """
+    if not _are_times(values):
+        return [like.rounded(value) if isinstance(value, float) else value for value in values]
+    if like.spelling is not Spelling.DATE:
+        return [int(text) if text.isdigit() else text for text in like.times(name, values)]
+    if all(map(is_day, values)):
         return [value.date() for value in values]
-    return [like.rounded(value) if isinstance(value, float) else value for value in values]
+    return [value.replace(tzinfo=None) for value in values]
 
 
-def _json(columns: Columns) -> bytes:
-    rows = zip(*plain(columns).values(), strict=True)
+def _json(like: Writing, columns: Columns) -> bytes:
+    rows = zip(*plain(columns, like).values(), strict=True)
     return json.dumps([dict(zip(columns, row, strict=True)) for row in rows], indent=1).encode()
 
 
@@ -127,5 +133,10 @@ def _parquet(columns: Columns) -> bytes:
     if installed is None:
         raise ConfigurationError("to write Parquet: pip install pyarrow")
     file = io.BytesIO()
-    nw.from_dict(columns, backend=import_module(installed)).write_parquet(file)
+    instants = {
+        name: [time.astimezone(UTC) if time.tzinfo else time for time in values]
+        for name, values in columns.items()
+        if _are_times(values)
+    }
+    nw.from_dict({**columns, **instants}, backend=import_module(installed)).write_parquet(file)
     return file.getvalue()

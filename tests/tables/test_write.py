@@ -156,9 +156,7 @@ def test_times_with_a_zone_are_written_by_the_same_clock_again(tmp_path):
     own = tmp_path / "own.csv"
     hours = "".join(f"2026-12-23T{hour:02}:00:00+01:00,{hour}\n" for hour in range(20))
     own.write_text("time,kwh\n" + hours, "utf-8")
-    (last,) = read_table(str(own)).columns["time"].values[-1:].astype("datetime64[us]").tolist()
-    assert last == datetime(2026, 12, 23, 18)
-    to_come = [last + timedelta(hours=1), last + timedelta(hours=2)]
+    to_come = [datetime.fromisoformat(f"2026-12-23T{hour}:00:00+01:00") for hour in (20, 21)]
     like = written_like(str(own), "kwh")
     assert like.times("time", to_come) == ["2026-12-23T20:00:00+01:00", "2026-12-23T21:00:00+01:00"]
 
