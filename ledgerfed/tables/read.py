@@ -61,6 +61,18 @@ def read_table(place: str, query: str | None = None, *, sheet: str | None = None
     return _from_text(place, path.stem, _whole(path))
 
 
+def read_dated(
+    place: str,
+    query: str | None = None,
+    *,
+    sheet: str | None = None,
+    time: str | None = None,
+    named: Sequence[str | None] = (),
+) -> Table:
+    """Return a table of series; `time` and `named` are what the user said of times, target and series."""
+    return read_table(place, query, sheet=sheet)
+
+
 def files_of(place: str) -> list[Path]:
     """Return the files that `read_table` reads for a place; none for a database on a server."""
     if "://" not in place:
@@ -70,7 +82,9 @@ def files_of(place: str) -> list[Path]:
     return sqlite_files(place)
 
 
-def written_like(place: str, target: str | None = None, *, sheet: str | None = None) -> Writing:
+def written_like(
+    place: str, target: str | None = None, *, sheet: str | None = None, time: str | None = None
+) -> Writing:
     """Return the format of a text table, and of the numbers in its column `target`.
 
     Its decimal sign is the one that `read_table` found. Where no number shows one, it is that of the
