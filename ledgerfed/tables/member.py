@@ -50,7 +50,7 @@ class Source:
     `place` is the path of a table, or a database URL with a `query`. `target`, `time` and `series` name
     columns of the table; those that are None are found. `series` = `columns` means that each column of
     numbers is a series (`tables.schema`). With `keep_unusual`, values that look like typing errors are used
-    (`tables.outliers`). For the other fields, see `tables.timing`.
+    (`tables.outliers`). `sheet` names the sheet of a workbook. For the other fields, see `tables.timing`.
     """
 
     place: str
@@ -63,6 +63,7 @@ class Source:
     agg: str | None = None
     timezone: str | None = None
     country: str | None = None
+    sheet: str | None = None
 
     @property
     def timing(self) -> Timing:

@@ -93,7 +93,7 @@ def to_panels(
     Raises:
         InvalidValueError: a series has two values for one time, or spans too many steps.
     """
-    as_read = by_series(*rows)  # 1
+    as_read = by_series(*rows[:4])  # 1
     grid = grid_of(as_read)  # 2
     series = tuple(one for one in as_read if one.values)
     newest = newest_time(series)

@@ -17,7 +17,7 @@ from typing import Final, NamedTuple
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.series.arrays import Booleans, Floats, Times
+from ledgerfed.series.arrays import Booleans, Floats, Integers, Times
 from ledgerfed.series.closed_days import closing_zeros, weekdays
 from ledgerfed.series.panel import Modality, Panel
 
@@ -28,12 +28,19 @@ _UNITS: Final = ((604_800, "week"), (86_400, "day"), (3_600, "hour"), (60, "minu
 
 
 class LongRows(NamedTuple):
-    """A table in long format: for each row the series' name, the time, the target, other columns."""
+    """A table in long format: for each row the series' name, the time, the target, other columns.
+
+    With `offsets`, int64 [n] seconds ahead of UTC, the `times` are in UTC; `zone` is the IANA name of their
+    clock, if that is known. With `counted` they are numbers, held as so many seconds after 1970.
+    """
 
     names: Sequence[str]
     times: Times
     target: Floats
     columns: Mapping[str, Floats]
+    offsets: Integers | None = None
+    counted: bool = False
+    zone: str | None = None
 
 
 @dataclass(frozen=True, slots=True, eq=False)
