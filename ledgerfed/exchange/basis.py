@@ -46,6 +46,9 @@ WAVES = tuple(
     f"{wave}:{cycle}:{k}" for cycle in CYCLES for k in range(1, MAX_HARMONIC + 1) for wave in ("sin", "cos")
 )
 """Calendar terms: sine and cosine with k periods in a cycle; known ahead."""
+VARIATION = "variation"
+"""A constant beside the waves of the year: the series' spread relative to its level (`exchange.design`). The
+global model's precision then holds the members' mean of it, and so tells how large the waves are."""
 MICRO = 1_000_000
 """A fixed centre or scale is given in millionths of the channel's unit."""
 MAX_LAG = 1 << 16
@@ -171,7 +174,7 @@ class Basis:
         for lag in self.lags:
             require_range("a lag of the target", lag, 1, MAX_LAG)
         for term in self.calendar:
-            if term not in WEEKDAYS and term not in WAVES:
+            if term not in (*WEEKDAYS, *WAVES, VARIATION):
                 raise InvalidValueError(
                     f"no calendar term {term!r}; one of {list(WEEKDAYS)} or such as {WAVES[0]!r}"
                 )
@@ -211,6 +214,12 @@ class Basis:
         sources = {PAST, *(encoding.name for encoding in self.encodings)}
         terms = enumerate(self.channels, self.past)
         return {column: term for column, term in terms if term.modality in sources and term.lag}
+
+    @property
+    def yearly(self) -> dict[int, str]:
+        """The waves of the year, by their position among all columns."""
+        terms = enumerate(self.calendar, self.past + len(self.channels))
+        return {column: term for column, term in terms if ":year:" in term}
 
     @property
     def names(self) -> tuple[str, ...]:

@@ -16,9 +16,21 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange.basis import AGE, ANY, CYCLES, MEAN, MICRO, OBSERVED, STANDARD, Basis, ChannelTerm
+from ledgerfed.exchange.basis import (
+    AGE,
+    ANY,
+    CYCLES,
+    MEAN,
+    MICRO,
+    OBSERVED,
+    STANDARD,
+    VARIATION,
+    Basis,
+    ChannelTerm,
+)
 from ledgerfed.exchange.direct import columns_ahead, leads, weights
 from ledgerfed.series.arrays import Booleans, Floats, Times
+from ledgerfed.series.frequency import Frequency, Rule
 from ledgerfed.series.panel import Panel
 from ledgerfed.series.split import Window
 from ledgerfed.series.standardise import TARGET, Standardisation, channel_column
@@ -26,6 +38,8 @@ from ledgerfed.series.standardise import TARGET, Standardisation, channel_column
 _MONDAY = np.datetime64("1970-01-05", "s")
 HELD_BOUND = 4.0
 """The limit of `held`, in standard deviations: from few readings the spread is estimated badly."""
+LEAST_VARIATION = 0.005
+"""A smaller column would vanish beside the others when an update is rounded."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -121,7 +135,12 @@ def design(panel: Panel, basis: Basis, scale: Standardisation) -> Design:
         held = _hold(y, basis.hold)
         counts, columns = None, [back(held, lag) for lag in basis.lags]
     columns += [back(channel_readings(panel, term, scale), term.lag) for term in basis.channels]
-    columns += [calendar_column(panel.times, term) for term in basis.calendar]
+    columns += [
+        np.full(len(y), variation(scale))
+        if term == VARIATION
+        else calendar_column(panel.times, term, basis.frequency)
+        for term in basis.calendar
+    ]
     columns += [np.ones_like(y)] * basis.intercept
     X = np.column_stack(columns)
     standing = ~np.isnan(X)
@@ -174,13 +193,28 @@ def _rolling(values: Floats, term: ChannelTerm) -> Floats:
     return np.where(count > 0, found, np.nan)
 
 
-def calendar_column(times: Times, term: str) -> Floats:
-    """Return a calendar term at `times` [T], float64 [T]: 1 on a weekday and else 0, or a wave."""
+def variation(scale: Standardisation) -> float:
+    """Return the target's standard deviation over its root mean square, from LEAST_VARIATION to 1.
+
+    A deviation of logarithms is a relative one already, so their mean counts as 1.
+    """
+    mean, spread = scale.moments[TARGET]
+    size = float(np.hypot(spread, mean if scale.bend is None else 1.0))
+    return max(LEAST_VARIATION, spread / (size or 1.0))
+
+
+def calendar_column(times: Times, term: str, frequency: Frequency | None = None) -> Floats:
+    """Return a calendar term at `times` [T], float64 [T]: 1 on a weekday and else 0, or a wave.
+
+    With a `frequency` of months, a wave is the same whichever day dates a row.
+    """
     kind, *rest = term.split(":")
     since = (times - _MONDAY).astype(np.int64)
     if kind == "weekday":
         return np.asarray(since // CYCLES["day"] % 7 == int(rest[0]), dtype=np.float64)
     cycle = CYCLES[rest[0]]
+    if frequency is not None and frequency.rule is Rule.MONTHS:
+        since = frequency.ticks(times) // frequency.count * frequency.period
     # in integers first: the angle of a wave must not lose digits as the years go by
     angle = 2 * np.pi * ((int(rest[1]) * since) % cycle) / cycle
     return np.asarray(np.sin(angle) if kind == "sin" else np.cos(angle), dtype=np.float64)

@@ -8,7 +8,7 @@ from typing import Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
-from ledgerfed.exchange.basis import PAST, WEEKDAYS, ChannelTerm, fourier
+from ledgerfed.exchange.basis import MAX_HARMONIC, PAST, VARIATION, WEEKDAYS, ChannelTerm, fourier
 from ledgerfed.exchange.observed import Observed
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
@@ -25,6 +25,8 @@ FARTHEST: Final = 1_441
 time that grows with the square of the longest lag: half a second here, 25 for a week of minutes."""
 ROWS_PER_OBSERVED: Final = 12
 """Rows needed for each term of an observed covariate, so that most columns are left to the target's past."""
+FEWEST_YEARS: Final = 1.5
+"""With fewer years of rows, waves of the year could not be told from a trend."""
 
 
 def shared_columns(
@@ -43,7 +45,8 @@ def shared_columns(
 
     `rows` is how many an ordinary member can train on. Hourly series are forecast directly for every horizon,
     from what is known that long before (`exchange.direct`); others row by row, from `lagged_columns`.
-    Of the `encodings`, those are kept whose modality has a feature in `observed`.
+    Of the `encodings`, those are kept whose modality has a feature in `observed`. With `yearly`, the waves
+    of the year are columns too, as far as the rows allow.
     Raises:
         InvalidValueError: the rows are too few for `observed`, or a modality in it has no encoding.
     """
@@ -57,7 +60,28 @@ def shared_columns(
         direct = replace(plain, calendar=WEEKDAYS[5:], ahead=DAY // HOUR)
         if rows - direct.reach >= ROWS_PER_COLUMN * direct.width:
             return direct
-    return lagged_columns(plain, rows + 0 * yearly)
+    lagged = lagged_columns(plain, rows)
+    return _with_year(lagged, rows) if yearly else lagged
+
+
+def _with_year(basis: Basis, rows: int) -> Basis:
+    """Return the basis with as many harmonics of the year as the rows allow, or unchanged if that is none.
+
+    Where a year has few rows, the harmonics come before all lags but the first.
+    """
+    year = basis.frequency.year
+    if not year or rows < FEWEST_YEARS * year:
+        return basis
+    weekdays = tuple(term for term in basis.calendar if term in WEEKDAYS)
+    plain = replace(basis, calendar=(*weekdays, VARIATION), lags=basis.lags if weekdays else basis.lags[:1])
+    room = (rows - basis.reach) // ROWS_PER_COLUMN - plain.width
+    waves = fourier("year", max(0, min(MAX_HARMONIC, int(year) // 2, (room + 1) // 2)))
+    waves = tuple(wave for wave in waves if wave != f"sin:year:{year / 2:g}")  # it is 0 in every row
+    waves = waves if len(waves) <= room else waves[:-2]
+    if len(waves) < 2:
+        return basis
+    lags = basis.lags[: len(plain.lags) + room - len(waves)]
+    return replace(plain, calendar=(*weekdays, *waves, VARIATION), lags=lags)
 
 
 def most_observed(rows: int) -> int:

@@ -1,7 +1,8 @@
 """Forecasts a series that is still too short for a model of its own.
 
 Rules:
-- it needs two seasons, and ten values: with fewer, the forecast's error cannot be estimated;
+- it needs two seasons, and ten values: with fewer, the forecast's error cannot be estimated. Of months,
+  quarters and years it needs six values, and their season is left to `forecasting.yearly`;
 - the shared model forecasts alone. Where it needs values before the first one, the first season is repeated;
 - before there is a shared model, or where its past errors are unknown, or clearly larger than those of
   repeating the last season, the forecast repeats the last season.
@@ -21,13 +22,15 @@ from ledgerfed.exchange.imputation import bridged, last_season
 from ledgerfed.forecasting.intervals import as_if_unseen
 from ledgerfed.forecasting.multistep import paths
 from ledgerfed.forecasting.readings import readings_of
+from ledgerfed.forecasting.yearly import Adjusted, adjusted
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Standardisation, Window, align, standardisation
 from ledgerfed.series.arrays import Floats
 from ledgerfed.series.closed_days import still_closed
-from ledgerfed.series.frequency import Frequency
+from ledgerfed.series.frequency import Frequency, Rule
 
 FEWEST_VALUES: Final = 10
+FEWEST_MONTHS: Final = 6
 UNITS: Final = 2
 """Parameters that a short series itself adds to the shared model: its mean and its spread."""
 CLEARLY: Final = 1.5
@@ -35,6 +38,7 @@ CLEARLY: Final = 1.5
 On few rows it often looks worse by chance."""
 BY_SHARED: Final = "its own rows give no model yet; the forecast rests on the shared model"
 BY_SEASON: Final = "its own rows give no model yet; the forecast is the last season again"
+BY_VALUE: Final = "its own rows give no model yet; the forecast is the last value again"
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -57,20 +61,39 @@ class Outlook:
 
 def fewest_values(frequency: Frequency | int) -> int:
     """Return how many values a forecast needs, for rows of a frequency or so many seconds apart."""
-    return max(2 * Frequency.of(frequency).season, FEWEST_VALUES)
+    frequency = Frequency.of(frequency)
+    return FEWEST_MONTHS if frequency.rule is Rule.MONTHS else max(2 * frequency.season, FEWEST_VALUES)
+
+
+def _cycle(panel: Panel) -> int:
+    return 1 if panel.rule is Rule.MONTHS else panel.frequency.season
 
 
 def outlook(panel: Panel, basis: Basis, model: GlobalModel, steps: int) -> Outlook:
     """Return the forecast of a panel's last `steps` rows, which have no values yet."""
-    known, cycle = len(panel) - steps, panel.frequency.season
     values, needed = int((~np.isnan(panel.target)).sum()), fewest_values(panel.frequency)
     if values < needed:
         raise InvalidValueError(f"{panel.name!r} has {values} values, a forecast needs {needed}")
-    aligned = align(panel)
-    scale = standardisation(aligned, Window(0, known), logarithm=basis.logarithm)
+    together, alone = adjusted(panel, basis, model, steps)
+    found = _of_adjusted(together, steps)
+    own = found if alone is together else _of_adjusted(alone, steps)
+    mean, rests = found.mean + together.profile[-steps:], found.rests if alone is together else BY_SHARED
+    return replace(found, mean=mean, alone=own.alone + alone.profile[-steps:], rests=rests)
+
+
+def _of_adjusted(series: Adjusted, steps: int) -> Outlook:
+    panel, basis, model = series.panel, series.basis, series.model
+    aligned, known, cycle = align(panel), len(panel) - steps, _cycle(panel)
+    scale = series.scale or standardisation(aligned, Window(0, known), logarithm=basis.logarithm)
     standard = replace(panel, target=standardised_target(aligned, basis, scale))
-    again = last_season(standard, known, steps)
-    naive = Outlook(again, again, _missed_by_season(standard, cycle, steps), scale, BY_SEASON)
+    again = last_season(standard, known, steps) if cycle > 1 else np.full(steps, standard.target[known - 1])
+    naive = Outlook(
+        again,
+        again,
+        _missed_by_season(standard, cycle, steps),
+        scale,
+        BY_SEASON if cycle == panel.frequency.season else BY_VALUE,
+    )
     if not model.contributors:
         return naive
     shared = _by_shared(panel, basis, model, steps, naive)
@@ -89,7 +112,7 @@ def _missed_by_season(panel: Panel, cycle: int, steps: int) -> Floats:
 
 
 def _by_shared(panel: Panel, basis: Basis, model: GlobalModel, steps: int, naive: Outlook) -> Outlook:
-    known, cycle = len(panel) - steps, panel.frequency.season
+    known, cycle = len(panel) - steps, _cycle(panel)
     before = cycle * -(-basis.reach // cycle)
     longer = _with_a_past(bridged(panel, basis), before, cycle)
     aligned, closed = align(longer), still_closed(panel)

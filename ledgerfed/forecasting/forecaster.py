@@ -1,7 +1,8 @@
 """Fits the three built-in models to one series of a member, and forecasts with each.
 
 They are the global model adapted to the member's rows, the member's own autoregression, and exponential
-smoothing. `forecasting.ensemble` weighs them. Nothing here leaves the member's machine.
+smoothing. `forecasting.ensemble` weighs them. They are fitted to the series without its yearly season
+(`forecasting.yearly`). Nothing here leaves the member's machine.
 """
 
 from __future__ import annotations
@@ -13,16 +14,18 @@ from typing import Final, cast
 import numpy as np
 
 from ledgerfed.consensus.stability import stabilise
-from ledgerfed.errors import FitError
+from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.exchange import Basis, design, information
 from ledgerfed.exchange.design import Design, back, forecast_in_unit, target_in_unit
 from ledgerfed.exchange.features import lagged_columns
+from ledgerfed.forecasting.damping import ERROR_FADES, damped, faded
 from ledgerfed.forecasting.ensemble import Model, average_built_in
 from ledgerfed.forecasting.multistep import observed_effect, paths, response
 from ledgerfed.forecasting.narrowing import narrowed
 from ledgerfed.forecasting.personalisation import personalise
 from ledgerfed.forecasting.readings import Readings, readings_of
 from ledgerfed.forecasting.residuals import corrected
+from ledgerfed.forecasting.yearly import Adjusted, adjusted
 from ledgerfed.models import Fitted
 from ledgerfed.models.least_squares import Linear, Staying, stay
 from ledgerfed.models.smoothing import Smoothing, fit_smoothing
@@ -36,6 +39,7 @@ from ledgerfed.training.local import LocalModel, PreparedSeries, own_family, pre
 _LAG_SCALE: Final = 40
 _LARGEST_ROOT: Final = 1 << 16
 """As large as a root can be without growth, in units of 2^-16."""
+_TRACE: Final = 1e-6
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -48,6 +52,9 @@ class Forecaster:
     smoothing. `trained` counts the grid rows trained on, from the first. `closed` marks the rows that never
     get a value, bool [T]; None if there are none (`still_closed`). `readings` are the observed covariates,
     if the series uses any, and `blind` marks the rows whose errors say nothing, since they lacked one.
+
+    The rows are those of the series less its yearly `profile`, float64 [T]. Where the federation had a part
+    in the profile, `by_itself` are the models of the series as its own years adjust it.
     """
 
     name: str
@@ -62,17 +69,29 @@ class Forecaster:
     closed: Booleans | None = None
     readings: Readings | None = None
     blind: Booleans | None = None
+    profile: Floats | float = 0.0
+    by_itself: Forecaster | None = None
+
+    @property
+    def _target(self) -> Floats:
+        return self.prepared.whole.y + self.profile
 
     @property
     def values(self) -> Floats:
         """The target in its own unit, float64 [T]; NaN where it is missing or still to come."""
-        return target_in_unit(self.prepared.whole.y, self.prepared.whole.basis, self.prepared.scale)
+        return target_in_unit(self._target, self.prepared.whole.basis, self.prepared.scale)
 
     def standard_paths(self, steps: int) -> tuple[Floats, Floats]:
         """Return forecasts made 1 to `steps` rows before each row: with the shared model, and without it.
 
         Both are float64 [steps, T], in the design's standardised units (`in_unit`).
         """
+        together, alone = self._adjusted_paths(steps)
+        if self.by_itself is not None:
+            return together + self.profile, self.by_itself.standard_paths(steps)[1]
+        return together + self.profile, alone + self.profile
+
+    def _adjusted_paths(self, steps: int) -> tuple[Floats, Floats]:
         whole = self.prepared.whole
         expected = None if self.readings is None else self.readings.expected(steps)
         own = {
@@ -88,9 +107,11 @@ class Forecaster:
 
     def _iterated(self, rows: Design, theta: Floats, steps: int, expected: Floats | None) -> Floats:
         """Return an autoregression's forecasts, with its newest errors corrected."""
-        found = paths(rows, theta, steps, self.closed, expected)
-        values = _unless(self.blind, rows.y)
-        return corrected(found, values, response(rows.basis, theta, steps), self.trained)
+        found, lasting = self._damped(rows, theta, steps, expected), response(rows.basis, theta, steps)
+        return corrected(found, _unless(self.blind, rows.y), faded(lasting, ERROR_FADES), self.trained)
+
+    def _damped(self, rows: Design, theta: Floats, steps: int, expected: Floats | None) -> Floats:
+        return damped(paths(rows, theta, steps, self.closed, expected), rows, theta, self.trained)
 
     def observed_effect(self, steps: int) -> Floats | None:
         """Return what observed covariates add to each row, float64 [T], forecast for the last `steps`."""
@@ -101,7 +122,7 @@ class Forecaster:
 
     def errors(self, paths: Floats) -> Floats:
         """Return the errors of `standard_paths`; NaN where a forecast lacked readings that the next has."""
-        missed = self.prepared.whole.y - paths
+        missed = self._target - paths
         if self.blind is not None:
             for before, errors in enumerate(missed):
                 errors[back(self.blind.astype(np.float64), before) > 0] = np.nan
@@ -123,10 +144,7 @@ class Forecaster:
         return self.smoothing.paths(_unless(self.blind, self.prepared.whole.y - effect), steps) + to_come
 
     def _by_lags(self, steps: int, expected: Floats | None) -> Floats:
-        share, staying = (
-            self.staying.share,
-            paths(self.lagged, self.staying.theta, steps, self.closed, expected),
-        )
+        share, staying = self.staying.share, self._damped(self.lagged, self.staying.theta, steps, expected)
         return (1 - share) * self._iterated(self.lagged, self.alone, steps, expected) + share * staying
 
     def tried_alone(self, steps: int, level: float) -> Iterator[tuple[Floats, float]]:
@@ -137,7 +155,7 @@ class Forecaster:
         """
         for found in paths(self.lagged, self.alone, steps, self.closed):
             missed = np.abs(self.prepared.whole.y - found)[: self.trained]
-            yield found, float(np.nanquantile(missed, level))
+            yield found + self.profile, float(np.nanquantile(missed, level))
 
     def in_unit(self, values: Floats) -> Floats:
         """Convert forecasts from standardised units to the target's unit."""
@@ -149,8 +167,26 @@ def trained(panel: Panel, basis: Basis, ahead: int, model: GlobalModel) -> Forec
 
     InvalidValueError: the panel does not fit the basis, or has too few rows.
     """
-    basis, model = narrowed(panel, basis, model, ahead)
-    return forecaster(panel, *prepare_and_fit(panel, basis, ahead), ahead, model)
+    together, alone = adjusted(panel, *narrowed(panel, basis, model, ahead), ahead)
+    found = _fitted(together, ahead)
+    return found if alone is together else replace(found, by_itself=_fitted(alone, ahead))
+
+
+def _fitted(series: Adjusted, ahead: int) -> Forecaster:
+    """Return the models of an adjusted series.
+
+    Fits weigh rows by their noise, so a series without any, such as a straight line, is given a trace of it.
+    """
+    panel = series.panel
+    try:
+        fits = prepare_and_fit(panel, series.basis, ahead, series.scale)
+    except InvalidValueError as error:
+        if not isinstance(error.__cause__, FitError):
+            raise
+        noise = _TRACE * np.nanstd(panel.target) * np.random.default_rng(0).standard_normal(len(panel))
+        panel = replace(panel, target=panel.target + noise)
+        fits = prepare_and_fit(panel, series.basis, ahead, series.scale)
+    return replace(forecaster(panel, *fits, ahead, series.model), profile=series.profile)
 
 
 def forecaster(

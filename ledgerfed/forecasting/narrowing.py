@@ -1,15 +1,17 @@
-"""Narrows the basis and the global model to the observed covariates that serve one series.
+"""Narrows the basis and the global model to the columns that serve one series.
 
 Rules:
 - a series uses a covariate only if it has readings that vary, the newest at most `MOST_LATE` rows old;
 - it uses a term that the global model is sure of, or that its own rows support (`exchange.screening`);
 - the global model is conditioned on the other terms having no effect. That gives the pooled fit without these
-  columns, in which the target's past takes over what it can of their part.
+  columns, in which the target's past takes over what it can of their part;
+- for a seasonally adjusted series, the waves of the year are left out, and the other coefficients stay.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from math import log
 from typing import Final
 
@@ -17,6 +19,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis, model_to_precision, model_to_theta
+from ledgerfed.exchange.basis import VARIATION
 from ledgerfed.exchange.observed import without
 from ledgerfed.exchange.screening import select
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
@@ -46,6 +49,22 @@ def narrowed(panel: Panel, basis: Basis, model: GlobalModel, ahead: int) -> tupl
         return basis, model
     narrow = without(basis, dropped)
     return narrow, _conditioned(model, dropped, narrow)
+
+
+def without_year(basis: Basis, model: GlobalModel) -> tuple[Basis, GlobalModel]:
+    """Return the basis and the marginal distribution of the global model without the waves of the year."""
+    calendar = tuple(term for term in basis.calendar if term not in (*basis.yearly.values(), VARIATION))
+    narrow = replace(basis, calendar=calendar)
+    if narrow == basis:
+        return basis, model
+    names = basis.names
+    columns = [column for column, name in enumerate(names) if column in basis.yearly or name in narrow.names]
+    theta, precision = _restricted(model, columns)
+    waves = np.isin(columns, list(basis.yearly))
+    between = precision[np.ix_(waves, ~waves)]
+    explained = between.T @ np.linalg.lstsq(precision[np.ix_(waves, waves)], between, rcond=None)[0]
+    marginal = precision[np.ix_(~waves, ~waves)] - explained
+    return narrow, _model(narrow, model.contributors, theta[~waves], marginal)
 
 
 def lateness(aligned: Panel, modality: str, channel: str) -> int | None:
@@ -105,8 +124,12 @@ def _conditioned(model: GlobalModel, dropped: Sequence[int], narrow: Basis) -> G
     moved[columns] -= theta
     rows = SAMPLES_PER_COLUMN * model.width * max(1, model.contributors)
     precision = precision / (1 + max(0.0, float(moved @ model_to_precision(model) @ moved)) / rows)
-    upper = precision[np.triu_indices(len(columns))]
-    return GlobalModel(narrow.basis_id, model.contributors, _fixed(theta), _fixed(upper))
+    return _model(narrow, model.contributors, theta, precision)
+
+
+def _model(basis: Basis, contributors: int, theta: Floats, precision: Floats) -> GlobalModel:
+    upper = precision[np.triu_indices(len(theta))]
+    return GlobalModel(basis.basis_id, contributors, _fixed(theta), _fixed(upper))
 
 
 def _fixed(values: Floats) -> FixedVector:

@@ -17,21 +17,22 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis, design
-from ledgerfed.exchange.design import forecast_in_unit
+from ledgerfed.exchange.design import forecast_in_unit, target_in_unit
 from ledgerfed.exchange.imputation import bridged, last_season, missing_rows
-from ledgerfed.forecasting.cold_start import FEWEST_VALUES, Outlook, outlook
+from ledgerfed.forecasting.cold_start import FEWEST_VALUES, Outlook, fewest_values, outlook
 from ledgerfed.forecasting.diagnostics import rows_late
 from ledgerfed.forecasting.ensemble import Ensemble, Model, add
 from ledgerfed.forecasting.forecaster import Forecaster, trained
 from ledgerfed.forecasting.intervals import as_if_unseen, half_widths
 from ledgerfed.forecasting.narrowing import narrowed
-from ledgerfed.forecasting.result import Forecast, in_words
+from ledgerfed.forecasting.result import Forecast
 from ledgerfed.forecasting.zero_shot import pretrained_forecast
 from ledgerfed.models.chronos import Chronos
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Floats, Times
 from ledgerfed.series.closed_days import closed_days
+from ledgerfed.series.frequency import HOUR
 from ledgerfed.training.local import until
 
 ALWAYS_THE_SAME: Final = "it has always had the same value, so that is its forecast"
@@ -50,26 +51,33 @@ def forecast(
 ) -> Forecast:
     """Forecast the `steps` rows after a time, with a band for each level in per cent.
 
-    The time is by default that of the panel's last value. Where columns that are known ahead lack a value,
-    their median stands in.
+    The time is an instant, by default that of the panel's last value. Where columns that are known ahead lack
+    a value, their median stands in.
     Raises:
         InvalidValueError: the panel does not fit the basis, is too short, has ended, or never has values on
             the requested days.
     """
     late = 0 if after is None else rows_late(panel, after)
+    known = len(until(panel, 0))
     if late > max(basis.reach, 1):
-        last = in_words(panel.times[~np.isnan(panel.target)][-1])
+        last = panel.frequency.label(panel.times[known - 1])
         raise InvalidValueError(f"{panel.name!r} has no value since {last}, and others have; has it ended?")
-    steps += late
-    asked = until(panel, steps)
-    known = len(asked) - steps
-    closed = closed_days(panel)
-    shut = closed.rows(asked)[known + late :]
-    rows = late + np.flatnonzero(~shut)
+    start, times = _next_times(panel, known + late - 1, steps, after)
+    every = panel.rows_at(times) - known
+    steps = int(max(every.max(), 0)) + 1
+    asked, closed = until(panel, steps), closed_days(panel)
+    shut = closed.rows(asked)[known + every]
+    rows = np.maximum(every[~shut], 0)  # the next hour stands in for one that the clock repeats
     if not rows.size:
         raise InvalidValueError(f"{panel.name!r} never has values on {closed}; ask for more rows")
-    if not np.nanstd(panel.target) and (~np.isnan(panel.target)).sum() >= FEWEST_VALUES:
-        return _the_same(panel, asked.times[known + late - 1], asked.times[known + rows], levels)
+    made = partial(
+        Forecast, panel.name, start, times[~shut], closed=times[shut], zone=panel.zone, rule=panel.rule
+    )
+    if not np.nanstd(panel.target) and (~np.isnan(panel.target)).sum() >= min(
+        FEWEST_VALUES, fewest_values(panel.frequency)
+    ):
+        value = np.full(len(rows), float(np.nanmax(panel.target)))  # no model can be fitted to it
+        return made(value, value, value, dict.fromkeys(levels, (value, value)), len(rows), ALWAYS_THE_SAME)
     try:
         found = _by_own_model(trained(asked, basis, steps, model), asked, steps)
     except InvalidValueError:
@@ -92,25 +100,35 @@ def forecast(
         )
         combined = add(combined, Model.PRETRAINED, zero_shot)
         rests += "; half of it is the pretrained model's" * bool(rests)
-    return Forecast(
-        panel.name,
-        asked.times[known + late - 1],
-        asked.times[known + rows],
+    return made(
         in_unit(combined.mean[rows]),
         in_unit(combined.alone[rows]),
         last_season(asked, known, steps)[rows],
         {level: (in_unit(low[rows]), in_unit(high[rows])) for level, (low, high) in combined.bands.items()},
         max(1, len(missed) - late),
         rests,
-        asked.times[known + late :][shut],
     )
 
 
-def _the_same(panel: Panel, after: np.datetime64, times: Times, levels: Iterable[float]) -> Forecast:
-    """Return the forecast of a series that has always had one value: no model can be fitted to it."""
-    value = np.full(len(times), float(np.nanmax(panel.target)))
-    bands = dict.fromkeys(levels, (value, value))
-    return Forecast(panel.name, after, times, value, value, value, bands, len(times), ALWAYS_THE_SAME)
+def _next_times(
+    panel: Panel, row: int, steps: int, after: np.datetime64 | None
+) -> tuple[np.datetime64, Times]:
+    """Return the instant of a row, and the `steps` instants of the grid that follow it.
+
+    A time that the clock skips is none of them. An hour that it repeats comes twice, if rows are no longer;
+    `after` says in which of the two the row lies.
+    """
+    zone = panel.zone
+    if zone is None:
+        return panel.grid([row])[0], panel.grid(row + np.arange(1, steps + 1))
+    walls = panel.grid(row + np.arange(steps + 2 + 2 * HOUR // panel.period))
+    if panel.period > HOUR:
+        instants = zone.instants(walls)
+        return instants[0], instants[1 : steps + 1]
+    shown = zone.occurrences(walls)
+    start = zone.instants(walls[:1])[0]
+    start = after if after is not None and after in shown and after < start else start
+    return start, shown[shown > start][:steps]
 
 
 def _by_own_model(fitted: Forecaster, panel: Panel, steps: int) -> Outlook:
@@ -141,6 +159,10 @@ def _without_gaps(member: Forecaster, panel: Panel) -> Forecaster:
     basis, prepared, lags = member.prepared.whole.basis, member.prepared, member.lagged.basis
     if not missing_rows(panel, lags).size:
         return member
+    if member.by_itself is not None:
+        member = replace(member, by_itself=_without_gaps(member.by_itself, panel))
+    if np.any(member.profile):
+        panel = replace(panel, target=target_in_unit(prepared.whole.y, basis, prepared.scale))
     aligned = align(bridged(panel, lags))
     whole, lagged = (design(aligned, columns, prepared.scale) for columns in (basis, lags))
     return replace(member, prepared=replace(prepared, whole=whole), lagged=lagged)

@@ -66,6 +66,11 @@ class Zone:
         before = walls - self.ahead(walls - DAY)
         return np.where((self.walls(after) != walls) & (self.walls(before) == walls), before, after)
 
+    def occurrences(self, walls: Times) -> Times:
+        """Return all instants at which the clock shows one of these times, in order."""
+        found = np.union1d(*(walls - self.ahead(walls + side * DAY) for side in (1, -1)))
+        return np.asarray(found[np.isin(self.walls(found), walls)])
+
     def skips(self, walls: Times) -> Booleans:
         """Return which wall times the clock never shows, bool [n]."""
         return np.asarray(self.walls(self.instants(walls)) != walls)

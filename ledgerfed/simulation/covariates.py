@@ -19,6 +19,7 @@ from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.tables.dataframe import SeriesTable
 from ledgerfed.tables.panels import KNOWN
+from ledgerfed.tables.public_holidays import CALENDAR, PUBLIC_HOLIDAY
 from ledgerfed.training.modalities import continued, unhelpful, with_modalities
 
 _SHOWN: Final = 8
@@ -56,11 +57,12 @@ class Modalities:
 def chosen_basis(table: SeriesTable, ahead: int, encodings: Sequence[Encoding], *, logarithm: bool) -> Basis:
     """Return the basis for training without the last `ahead` rows, which have no say in it."""
     known = [ChannelTerm(KNOWN, (name,), 0, ANY if name in table.flags else HELD) for name in table.known]
+    known += [PUBLIC_HOLIDAY] * table.panels[0].has(CALENDAR, *PUBLIC_HOLIDAY.channels)
     ordinary = int(np.median([(~np.isnan(panel.target)).sum() for panel in table.panels])) - ahead
     given = table.panels[0].target_name, "", table.frequency, ordinary, known
     seen = [panel.head(len(panel) - ahead) for panel in table.panels if len(panel) > ahead]
     observed = screen(seen, shared_columns(*given, logarithm=logarithm), ordinary)
-    return shared_columns(*given, logarithm=logarithm, observed=observed, encodings=encodings)
+    return shared_columns(*given, logarithm=logarithm, observed=observed, encodings=encodings, yearly=True)
 
 
 def usage(table: SeriesTable, basis: Basis, encodings: Sequence[Encoding]) -> Iterator[str]:
