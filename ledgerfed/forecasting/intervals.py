@@ -24,6 +24,8 @@ MEMORY: Final = 0.7
 """The share of an excess in error size that remains one row later."""
 LARGEST: Final = 4.0
 """The limit of a single error, in usual errors, when the next one's size is estimated."""
+_FEW_LAGS: Final = 200
+"""With more lags, a Fourier transform finds their products sooner."""
 
 
 def as_if_unseen(errors: Floats, fitted: float) -> Floats:
@@ -93,5 +95,10 @@ def _overlap(errors: Floats, ahead: int) -> float:
     (Bartlett 1946, Journal of the Royal Statistical Society 8).
     """
     known = np.nan_to_num(errors)
-    products = np.array([known[lag:] @ known[: len(known) - lag] for lag in range(min(ahead, len(known)))])
+    lags = min(ahead, len(known))
+    if lags <= _FEW_LAGS:
+        products = np.array([known[lag:] @ known[: len(known) - lag] for lag in range(lags)])
+    else:
+        size = 1 << (len(known) + lags).bit_length()
+        products = np.fft.irfft(np.abs(np.fft.rfft(known, size)) ** 2, size)[:lags]
     return float(2 * np.sum((products / products[0]) ** 2) - 1) if products[0] else 1.0

@@ -17,7 +17,7 @@ from __future__ import annotations
 import importlib.util
 import os
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -26,8 +26,8 @@ import numpy as np
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.forecasting.result import ModelForecast
-from ledgerfed.forecasting.zero_shot import installed
 from ledgerfed.forecasting.zero_shot import place as pretrained_place
+from ledgerfed.forecasting.zero_shot import read_if_there
 from ledgerfed.models.chronos import Chronos
 from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Times
@@ -45,10 +45,17 @@ OwnModel = Callable[["pd.DataFrame", int, "pd.DataFrame"], Sequence[float]]
 
 @dataclass(frozen=True, slots=True)
 class AddedModels:
-    """The models that take part in a member's forecasts beside ledgerfed's; None where there is none."""
+    """The models that take part in a member's forecasts beside ledgerfed's; None where there is none.
+
+    If they were read from `files`, another process reads these again instead of getting copies.
+    """
 
     pretrained: Chronos | None = None
     own: OwnModel | None = None
+    files: tuple[Path | None, str | None] | None = field(default=None, compare=False)
+
+    def __reduce__(self) -> tuple[Callable[..., AddedModels], tuple[object, ...]]:
+        return (AddedModels, (self.pretrained, self.own)) if self.files is None else (_from_files, self.files)
 
 
 NONE: Final = AddedModels()
@@ -59,8 +66,11 @@ def added_models() -> AddedModels:
 
     ConfigurationError: the file of the member's own model cannot be used.
     """
-    place = os.environ.get(VARIABLE)
-    return AddedModels(installed(), _read(place) if place else None)
+    return _from_files(pretrained_place(), os.environ.get(VARIABLE))
+
+
+def _from_files(weights: Path | None, own: str | None) -> AddedModels:
+    return AddedModels(read_if_there(weights), _read(own) if own else None, (weights, own))
 
 
 def model_files() -> list[Path]:

@@ -3,27 +3,39 @@
 Rules:
 - the forecasts of one table are for the same rows: they begin after its newest value, whichever series has
   it. A series that reports late is forecast from its older values;
-- a series that cannot be forecast (`forecasting.one_series`) gets a note;
+- a series that cannot be forecast (`forecasting.one_series`) gets a note, whatever it fails of;
+- a long series is forecast far ahead from its newest rows only, so that memory stays bounded;
 - Chronos-2 and a model of the member's own take part if there are any (`forecasting.ensemble`);
 - where the member's own model fails, the forecast is made without it, and a note says why.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from concurrent.futures import Executor
+from functools import partial
+from typing import Final
 
 import numpy as np
 
-from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.diagnostics import reservations
 from ledgerfed.forecasting.ensemble import with_own_model
+from ledgerfed.forecasting.notes import about_series
 from ledgerfed.forecasting.one_series import ALWAYS_THE_SAME as ALWAYS_THE_SAME
 from ledgerfed.forecasting.one_series import forecast as forecast
+from ledgerfed.forecasting.parallel import each, require_executor
 from ledgerfed.forecasting.plugins import NONE, AddedModels
 from ledgerfed.forecasting.result import Forecast, Forecasts
+from ledgerfed.limits import checked_horizon
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
+
+MOST_PATHS: Final = 4_000_000
+"""The most rows of a series times its horizon. Each row is forecast from every horizon, to measure errors,
+and some twenty such arrays exist at once."""
+_REACHES: Final = 3
 
 
 def forecast_all(
@@ -34,37 +46,83 @@ def forecast_all(
     levels: Iterable[float] = (),
     after: np.datetime64 | None = None,
     added: AddedModels = NONE,
+    *,
+    executor: Executor | None = None,
+    on_progress: Callable[[str], None] = lambda _: None,
 ) -> Forecasts:
     """Forecast the next rows of each panel; if one cannot be forecast, the others still are.
 
     The rows begin after the time `after`, by default the newest value of all panels. The `added` models take
-    part in each forecast.
-    InvalidValueError: a level is not between 1 and 100, `steps` is below 1, or no panel can be forecast.
+    part in each forecast. The panels are spread over the `executor`, and `on_progress` is called for each.
+    InvalidValueError: a level is not between 1 and 100, `steps` is beyond the limits, or no panel can be
+    forecast.
     """
-    if steps < 1:
-        raise InvalidValueError(f"the number of rows to forecast is 1 or more, got {steps}")
-    levels = checked_levels(levels)
+    steps, levels = checked_horizon(steps, len(panels)), checked_levels(levels)
+    require_executor(executor)
     found: list[Forecast] = []
     notes: dict[str, list[str]] = {}
-    failed: list[str] = []
+    failed: dict[str, list[str]] = {}
     after = newest(panels) if after is None else after
-    for panel in panels:
-        try:
-            found.append(forecast(panel, basis, model, steps, levels, after, added.pretrained))
-        except (InvalidValueError, NotFoundError) as error:
-            failed.append(f"no forecast: {error}")
-            continue
-        for note in reservations(panel, basis, found[-1], steps):
-            notes.setdefault(note, []).append(panel.name)
-        try:
-            found[-1] = with_own_model(found[-1], panel, added)
-        except InvalidValueError as error:
-            notes.setdefault(f"forecast without your own model, which failed: {error}", []).append(panel.name)
+    work = partial(
+        _with_notes, basis=basis, model=model, steps=steps, levels=levels, after=after, added=added
+    )
+    results = each(work, panels, executor, large=added != NONE)
+    for panel, (made, said) in zip(panels, results, strict=True):
+        if made is not None:
+            found.append(made)
+        for note in said:
+            (failed if made is None else notes).setdefault(note, []).append(panel.name)
+        on_progress(f"forecasting {panel.name}")
     if not found:
-        raise InvalidValueError(failed[0])
-    every = len(found)
-    said = [n if len(who) == every else f"{', '.join(who)}: {n}" for n, who in notes.items()]
-    return Forecasts(tuple(found), (*failed, *said))
+        raise InvalidValueError(next(iter(failed), "there is no value to forecast from"))
+    return Forecasts(tuple(found), (*about_series(failed, None), *about_series(notes, len(found))))
+
+
+def _with_notes(
+    panel: Panel,
+    basis: Basis,
+    model: GlobalModel,
+    steps: int,
+    levels: Sequence[float],
+    after: np.datetime64,
+    added: AddedModels,
+) -> tuple[Forecast | None, list[str]]:
+    """Return a panel's forecast with the notes on it, or None with the reason."""
+    try:
+        recent = affordable(panel, basis, steps, len(panel) - _known(panel))
+        found = forecast(recent, basis, model, steps, levels, after, added.pretrained)
+        notes = [*reservations(panel, basis, found, steps)]
+    except LedgerFedError as error:
+        return None, [f"no forecast: {error}"]
+    except Exception as error:  # noqa: BLE001  the other series must still be forecast
+        return None, [f"no forecast: {failure(panel, error)}"]
+    if recent is not panel:
+        notes.append(
+            f"so far ahead, only the newest {_known(recent):,} rows are used; a shorter horizon uses more"
+        )
+    try:
+        return with_own_model(found, panel, added), notes
+    except InvalidValueError as error:
+        return found, [*notes, f"forecast without your own model, which failed: {error}"]
+
+
+def failure(panel: Panel, error: Exception) -> str:
+    """Return words for an unforeseen error in the work on one series."""
+    return f"{panel.name!r} failed with {type(error).__name__}: {error}; check its values and times"
+
+
+def affordable(panel: Panel, basis: Basis, steps: int, ahead: int) -> Panel:
+    """Return the panel, or as many of its newest rows as can be forecast `steps` rows ahead in MOST_PATHS.
+
+    The last `ahead` rows, which are not trained on, do not count.
+    """
+    rows = ahead + max(MOST_PATHS // steps, _REACHES * basis.reach)
+    return panel if len(panel) <= rows else panel.newest(rows)
+
+
+def _known(panel: Panel) -> int:
+    """Return the number of rows up to the newest value."""
+    return 1 + int(np.flatnonzero(~np.isnan(panel.target)).max(initial=-1))
 
 
 def newest(panels: Iterable[Panel]) -> np.datetime64:
@@ -77,8 +135,13 @@ def newest(panels: Iterable[Panel]) -> np.datetime64:
 
 def checked_levels(levels: Iterable[float]) -> tuple[float, ...]:
     """Return the levels ascending, without repeats; InvalidValueError: one is not between 1 and 100."""
-    found = tuple(sorted(set(levels)))
-    for level in found:
-        if not 1 <= level < 100:  # 0.8 is meant to be 80 %
-            raise InvalidValueError(f"a level is a percentage between 1 and 100, such as 80, got {level:g}")
+    try:
+        found = tuple(sorted(set(levels)))
+        wrong = [level for level in found if not 1 <= level < 100]  # 0.8 is meant to be 80 %
+    except TypeError as error:
+        raise InvalidValueError(
+            f"level is a list of percentages, such as [80, 95], got {levels!r}"
+        ) from error
+    if wrong:
+        raise InvalidValueError(f"a level is a percentage between 1 and 100, such as 80, got {wrong[0]:g}")
     return found

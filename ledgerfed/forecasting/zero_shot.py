@@ -45,7 +45,11 @@ def place() -> Path | None:
 
 def installed() -> Chronos | None:
     """Return the pretrained model if its weights are on this machine."""
-    file = place()
+    return read_if_there(place())
+
+
+def read_if_there(file: Path | None) -> Chronos | None:
+    """Return the pretrained model in a file; None if there is no such file."""
     return None if file is None or not file.is_file() else _read(file)
 
 

@@ -9,10 +9,12 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import LedgerFedError
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.features import lagged_columns
 from ledgerfed.forecasting.forecaster import trained
+from ledgerfed.forecasting.predict import MOST_PATHS
+from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.series import Panel
@@ -64,14 +66,18 @@ def _growth(panel: Panel) -> float:
 
 def _ratio(panel: Panel) -> float | None:
     """Return log(error in logarithms / error in the own unit); None if one of them cannot be measured."""
-    panel = replace(panel, modalities=())
+    panel = replace(panel, modalities=()).newest(MOST_PATHS // _farthest(panel))
     known = int((~np.isnan(panel.target)).sum())
     basis = lagged_columns(Basis(panel.target_name, panel.unit, panel.period, (), rule=panel.rule), known)
     try:
         own, other = (_score(panel, replace(basis, logarithm=taken), known // 4) for taken in (False, True))
-    except InvalidValueError:
+    except (LedgerFedError, ArithmeticError, ValueError):  # the other series decide
         return None
     return log(other / own) if own > 0 and other > 0 else None
+
+
+def _farthest(panel: Panel) -> int:
+    return min(panel.frequency.season, MOST_HORIZON)
 
 
 def _score(panel: Panel, basis: Basis, rows: int) -> float:
@@ -82,7 +88,7 @@ def _score(panel: Panel, basis: Basis, rows: int) -> float:
     """
     genesis = configuration("choice", basis, FEWEST_MEMBERS).genesis_model()
     member, scores = trained(panel, basis, rows, genesis), []
-    for ahead, (middle, half) in enumerate(member.tried_alone(min(panel.frequency.season, rows), BAND)):
+    for ahead, (middle, half) in enumerate(member.tried_alone(min(_farthest(panel), rows), BAND)):
         lower, median, upper = (member.in_unit(middle + side * half) for side in (-1, 0, 1))
         truth = member.values
         outside = np.maximum(0, np.maximum(lower - truth, truth - upper))

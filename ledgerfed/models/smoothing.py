@@ -103,27 +103,27 @@ class Smoothing:
         pattern_shares = self.shares[3:]
         passing = 1 - level_share - pattern_shares.sum(axis=0)
         rows, k = len(values) - self.first, len(stays)
-        level, trend, error = np.full(k, self.level), np.zeros(k), np.zeros(k)
-        levels, trends, errors = (np.empty((rows, k)) for _ in range(3))
+        fading = np.array([np.ones(k), np.full(k, _TREND_STAYS), stays])
+        gains = np.array([level_share, trend_share * level_share, passing])
+        before, states = np.array([np.full(k, self.level), np.zeros(k), np.zeros(k)]), np.empty((rows, 3, k))
+        levels, trends, errors = states.swapaxes(0, 1)
         patterns = [np.empty((len(pattern) + rows, k)) for pattern in self.patterns]
         for known, pattern in zip(patterns, self.patterns, strict=True):
             known[: len(pattern)] = pattern[:, None]
-        moving = [*zip(patterns, [len(p) for p in self.patterns], pattern_shares, strict=True)]
-        for row, value in enumerate(values[self.first :].tolist()):
-            trend = _TREND_STAYS * trend
-            level = level + trend
-            error = stays * error
-            news = value - level - error
-            for known, _, _ in moving:
-                news -= known[row]
-            if value != value:  # missing
-                news = np.zeros(k)
-            trend += trend_share * level_share * news
-            level += level_share * news
-            error += passing * news
-            for known, cycle, share in moving:
-                known[cycle + row] = known[row] + share * news
-            levels[row], trends[row], errors[row] = level, trend, error
+        moving = [*zip(map(list, patterns), map(len, self.patterns), pattern_shares, strict=True)]
+        nothing = np.zeros(k)
+        each_row = zip(values[self.first :].tolist(), states, levels, trends, errors, strict=True)
+        for row, (value, state, level, trend, error) in enumerate(each_row):  # in place: calls take the time
+            before = np.multiply(fading, before, state)
+            np.add(level, trend, level)
+            news = nothing
+            if value == value:  # not missing
+                news = value - level - error
+                for lines, _, _ in moving:
+                    news -= lines[row]
+                np.add(state, gains * news, state)
+            for lines, cycle, share in moving:
+                np.add(lines[row], share * news, lines[cycle + row])
         return _Course(levels, trends, errors, tuple(patterns))
 
 

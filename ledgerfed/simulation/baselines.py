@@ -20,7 +20,7 @@ import numpy as np
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.series.arrays import Floats, Times
 from ledgerfed.series.closed_days import weekdays
-from ledgerfed.series.frequency import DAY, cycles, season
+from ledgerfed.series.frequency import DAY, Frequency, Rule
 
 LIGHTGBM: Final = "LightGBM"
 AGAIN: Final = "the last season again"
@@ -31,6 +31,8 @@ MOST_ROWS: Final = 2_000
 _LONGEST_SEASON: Final = 24
 """AutoETS knows no longer season, and AutoARIMA takes hours with one."""
 _TREES: Final = 200
+_FEWEST_ROWS: Final = 3
+"""With fewer before a trial, no model can be fitted for it."""
 
 Model = Callable[["Rows", int], Floats]
 
@@ -39,13 +41,20 @@ Model = Callable[["Rows", int], Floats]
 class Rows:
     """The known part of a series: `values` float64 [n] without gaps, and `times` [n + ahead].
 
-    `known` float64 [n + ahead, columns] are the columns that are known ahead; `step` is in seconds.
+    `known` float64 [n + ahead, columns] are the columns that are known ahead; `step` and `rule` are a
+    panel's `period` and `rule`.
     """
 
     values: Floats
     times: Times
     known: Floats
     step: int
+    rule: Rule = Rule.SECONDS
+
+    @property
+    def frequency(self) -> Frequency:
+        """The calendar rule of the rows."""
+        return Frequency.of(self.step, self.rule)
 
     def until(self, row: int) -> Rows:
         """Return the rows as known before `row`; columns that are known ahead stay."""
@@ -67,21 +76,21 @@ def own_models() -> Mapping[str, Model]:
         ) from error
 
     def arima(rows: Rows) -> Any:
-        longest = max((c for c in cycles(rows.step) if c <= _LONGEST_SEASON), default=1)
+        longest = max((c for c in rows.frequency.cycles if c <= _LONGEST_SEASON), default=1)
         return AutoARIMA(
             season_length=longest, max_p=3, max_q=3, max_P=1, max_Q=1, nmodels=15, approximation=True
         )
 
     def mstl(rows: Rows) -> Any:
-        repeated = [cycle for cycle in cycles(rows.step) if 2 * cycle < len(rows.values)]
+        repeated = [cycle for cycle in rows.frequency.cycles if 2 * cycle < len(rows.values)]
         if not repeated:
             raise InvalidValueError("no season has come twice")
         return MSTL(repeated)
 
     return {
-        "AutoETS": _of_statsforecast(lambda rows: AutoETS(season(rows.step))),
+        "AutoETS": _of_statsforecast(lambda rows: AutoETS(rows.frequency.season)),
         "AutoARIMA": _of_statsforecast(arima),
-        "AutoTheta": _of_statsforecast(lambda rows: AutoTheta(season(rows.step))),
+        "AutoTheta": _of_statsforecast(lambda rows: AutoTheta(rows.frequency.season)),
         "MSTL": _of_statsforecast(mstl),
         LIGHTGBM: lambda rows, steps: pooled([rows], steps)[0],
         AGAIN: _last_season,
@@ -92,6 +101,8 @@ def choose(models: Mapping[str, Model], rows: Rows, steps: int) -> str:
     """Return the name of the model with the smallest error on the newest TRIALS windows of `steps` rows."""
     cuts = [len(rows.values) - steps * trial for trial in range(TRIALS, 0, -1)]
     cuts = [cut for cut in cuts if cut >= len(rows.values) // 2] or cuts[-1:]
+    if cuts[0] < _FEWEST_ROWS:
+        return AGAIN
 
     def missed(model: Model) -> float:
         errors = [model(rows.until(cut), steps) - rows.values[cut : cut + steps] for cut in cuts]
@@ -111,7 +122,7 @@ def pooled(series: Sequence[Rows], steps: int) -> list[Floats]:
 
     scales = [(float(rows.values.mean()), float(rows.values.std()) or 1.0) for rows in series]
     standard = [(rows.values - mean) / sd for rows, (mean, sd) in zip(series, scales, strict=True)]
-    first = [min(max(_lags(rows.step)), len(rows.values) // 3) for rows in series]
+    first = [min(max(_lags(rows.frequency)), len(rows.values) // 3) for rows in series]
     X = np.concatenate(
         [
             _features(values, rows, np.arange(start, len(values)))
@@ -167,22 +178,24 @@ def _columns(rows: Rows, steps: int) -> dict[str, Floats]:
 
 
 def _last_season(rows: Rows, steps: int) -> Floats:
-    return np.resize(rows.values[-season(rows.step) :], steps)
+    return np.resize(rows.values[-rows.frequency.season :], steps)
 
 
-def _lags(step: int) -> list[int]:
+def _lags(frequency: Frequency) -> list[int]:
     """Return the lags that LightGBM uses."""
-    near = list(range(1, 8)) if step >= DAY else [1, 2, 3]
-    far = [cycle + by for cycle in cycles(step) for by in (-1, 0, 1)]
-    more = [2 * cycle for cycle in cycles(step)] + ([21, 28] if step == DAY else [])
+    near = [1, 2, 3] if frequency.within_day else list(range(1, 8))
+    far = [cycle + by for cycle in frequency.cycles for by in (-1, 0, 1)]
+    more = [2 * cycle for cycle in frequency.cycles] + ([21, 28] if frequency == Frequency(DAY) else [])
     return sorted({*near, *far, *more})
 
 
 def _features(values: Floats, rows: Rows, places: np.ndarray[Any, np.dtype[np.int64]]) -> Floats:
     """Return LightGBM's columns for the rows at `places`, float64 [places, columns]."""
     lagged = [
-        np.where(places >= lag, values[np.maximum(places - lag, 0)], np.nan) for lag in _lags(rows.step)
+        np.where(places >= lag, values[np.maximum(places - lag, 0)], np.nan) for lag in _lags(rows.frequency)
     ]
+    if rows.rule is Rule.STEPS:  # they have no calendar
+        return np.column_stack([*lagged, rows.known[places]])
     times = rows.times[places]
     since_midnight = (times - times.astype("datetime64[D]")).astype("timedelta64[s]").astype(np.int64)
     month = times.astype("datetime64[M]").astype(np.int64) % 12

@@ -8,21 +8,26 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import Executor
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 import numpy as np
 
 from ledgerfed.exchange import Basis
+from ledgerfed.forecasting.parallel import each
 from ledgerfed.forecasting.plugins import added_models
 from ledgerfed.forecasting.result import Forecast
+from ledgerfed.limits import some_of
 from ledgerfed.models.chronos import MEDIAN
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.backtest import forecasts_at, truth
-from ledgerfed.simulation.baselines import Rows, choose, own_models, pooled
+from ledgerfed.simulation.baselines import AGAIN, Rows, choose, own_models, pooled
 from ledgerfed.tables.dataframe import KNOWN
+from ledgerfed.tables.public_holidays import CALENDAR
 
 NO_DIFFERENCE: Final = 2.0
 """Differences below this, in per cent of the error, count as chance."""
@@ -70,33 +75,36 @@ def against_rivals(
     on_progress: Callable[[str], None],
     *,
     baselines: bool = True,
+    executor: Executor | None = None,
 ) -> tuple[Worth, ...]:
     """Return for each series the errors of all methods on `h` rows from each cutoff (`forecasts_at`).
 
     The shared `model` must be trained on no row after the first cutoff. `on_progress` is called for each
-    series whose best own model was chosen, and after each cutoff. Without `baselines`, the two methods that
-    need the extra `compare` are left out, `best own` and `pooled`, and `own` is empty.
+    series at each cutoff. Without `baselines`, the two methods that need the extra `compare` are left out,
+    `best own` and `pooled`, and `own` is empty. A series without a value in the tested rows is left out.
     Raises:
         ConfigurationError: the extra `compare` is not installed.
         InvalidValueError: no series can be forecast.
     """
-    models, pretrained = own_models() if baselines else {}, added_models().pretrained
+    if baselines:
+        own_models()  # before any work, say what is not installed
+    pretrained = added_models().pretrained
     by_name = {panel.name: panel for panel in panels}
     best: dict[str, str] = {}
     missed: dict[str, dict[str, list[Floats]]] = {}
-    for forecasts in forecasts_at(panels, basis, model, cutoffs, h):
+    for forecasts in forecasts_at(panels, basis, model, cutoffs, h, executor=executor):
         known = {f.series: _rows(by_name[f.series], f, h) for f in forecasts.found}
         everybody = dict(zip(known, pooled([*known.values()], h), strict=True)) if baselines else {}
-        for forecast in forecasts.found:
+        asked = [(rows, best.get(name)) for name, rows in known.items() if baselines]
+        own = each(partial(_by_best_own, h=h), asked, executor)
+        for forecast, chosen in zip(forecasts.found, own if baselines else [None] * len(known), strict=True):
             name, rows = forecast.series, known[forecast.series]
-            if baselines and name not in best:
-                best[name] = choose(models, rows, h)
-                on_progress(f"{name}: its best own model is {best[name]}")
+            best[name] = chosen[0] if chosen else ""
             # closed days are forecast by nobody
-            ahead = np.searchsorted(rows.times[len(rows.values) :], forecast.times)
+            ahead = np.diff(by_name[name].rows_at([forecast.after, *forecast.times])).cumsum() - 1
             ways = {
                 NAIVE: forecast.naive,
-                **({OWN: models[best[name]](rows, h)[ahead]} if baselines else {}),
+                **({OWN: chosen[1][ahead]} if chosen else {}),
                 ALONE: forecast.alone,
                 TOGETHER: forecast.mean,
                 **({POOLED: everybody[name][ahead]} if baselines else {}),
@@ -106,11 +114,23 @@ def against_rivals(
             came = truth(by_name[name], forecast)
             for way, found in ways.items():
                 missed.setdefault(name, {}).setdefault(way, []).append(came - found)
-        on_progress(f"forecasts from {forecasts.found[0].after} are made")
+            on_progress(f"comparing forecasts of {name} from {forecast.label(forecast.after)}")
     return tuple(
-        Worth(name, best.get(name, ""), {way: _size(errors) for way, errors in ways.items()})
+        Worth(name, best[name], {way: _size(errors) for way, errors in ways.items()})
         for name, ways in missed.items()
+        if not np.isnan(np.concatenate(ways[TOGETHER])).all()
     )
+
+
+def _by_best_own(asked: tuple[Rows, str | None], h: int) -> tuple[str, Floats]:
+    """Return the name of a series' best own model, which is chosen now unless it is given, and its forecast.
+
+    Where the model cannot be fitted, the last season stands in.
+    """
+    (rows, name), models = asked, own_models()
+    name = name or choose(models, rows, h)
+    found = models[name](rows, h)
+    return name, found if np.isfinite(found).all() else models[AGAIN](rows, h)
 
 
 def average(found: Sequence[Worth], way: str = TOGETHER, to: str = OWN) -> float:
@@ -164,7 +184,7 @@ def details(found: Sequence[Worth]) -> Iterator[str]:
     )
     helped = [w for w in found if w.ratio() <= 1 and 100 * (1 - w.ratio(to=ALONE)) >= CLEAR]
     if helped:
-        gains = ", ".join(f"{w.series} ({100 * (1 - w.ratio(to=ALONE)):.0f} %)" for w in helped)
+        gains = some_of([f"{w.series} ({100 * (1 - w.ratio(to=ALONE)):.0f} %)" for w in helped])
         yield f"the others help {gains}: so much smaller are errors than by ledgerfed alone"
     pool = 100 * (average(found, POOLED, TOGETHER) - 1)
     yield (
@@ -175,13 +195,17 @@ def details(found: Sequence[Worth]) -> Iterator[str]:
 
 def _rows(panel: Panel, forecast: Forecast, h: int) -> Rows:
     """Return the part of a series that was known when it was forecast."""
-    known = int(np.searchsorted(panel.times, forecast.after, side="right"))
+    known = int(panel.rows_at([forecast.after])[0]) + 1
     first = int(np.flatnonzero(~np.isnan(panel.target))[0])
-    aligned = align(panel)
-    columns = [m.values for m in aligned.modalities if m.name == KNOWN]
-    channels = np.nan_to_num(np.hstack(columns)) if columns else np.empty((len(panel), 0))
-    values = _without_gaps(panel.target[first:known], panel.frequency.season)
-    return Rows(values, panel.times[first : known + h], channels[first : known + h], panel.period)
+    beyond = (0, max(0, known + h - len(panel)))  # a series that reports late ends sooner
+    columns = [m.values for m in align(panel).modalities if m.name in (KNOWN, CALENDAR)]
+    channels = np.pad(np.nan_to_num(np.hstack([np.empty((len(panel), 0)), *columns])), (beyond, (0, 0)))
+    target = np.pad(panel.target, beyond, constant_values=np.nan)
+    values, times = (
+        _without_gaps(target[first:known], panel.frequency.season),
+        panel.grid(range(first, known + h)),
+    )
+    return Rows(values, times, channels[first : known + h], panel.period, panel.rule)
 
 
 def _without_gaps(values: Floats, cycle: int) -> Floats:

@@ -40,13 +40,18 @@ from ledgerfed.training.update import UpdateMaker, honest_update
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Member:
-    """A node to simulate: its panel, model family and key, and how it makes updates if it is hostile."""
+    """A node to simulate: its panel, model family and key, and how it makes updates if it is hostile.
+
+    A node with several series has the others in `more`, and a `name` of its own.
+    """
 
     panel: Panel
     family: str
     signer: Signer
     make_update: UpdateMaker = honest_update
     attack: str | None = None
+    more: tuple[Panel, ...] = ()
+    name: str = ""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -109,11 +114,11 @@ def simulated_nodes(
 
     def agent(index: int, ports: Ports, deployed_in: int) -> NodeAgent:
         member = members[index]
-        rows = Reading((prepare(member.panel, windows(member.panel), basis),))
+        rows = Reading(tuple(prepare(panel, windows(panel), basis) for panel in (member.panel, *member.more)))
         own = load_family(member.family), deployed_in, member.make_update, on_progress
         return NodeAgent(config, index, ports, lambda: rows, *own, news_rows=0)
 
-    named = [(member.panel.name, member.signer) for member in members]
+    named = [(member.name or member.panel.name, member.signer) for member in members]
     with _workspace(directory, url, config, named, agent, transport) as federation:
         yield federation
 

@@ -1,24 +1,46 @@
-"""Shows a progress bar on a terminal or in a notebook."""
+"""Shows a progress bar on a terminal or in a notebook, and elsewhere a line now and then."""
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from itertools import count
+from time import monotonic
+from typing import Final
+
+MANY_STEPS: Final = 500
+SECONDS_BETWEEN_LINES: Final = 10.0
 
 
 @contextmanager
 def progress_bar(total: int | None) -> Iterator[Callable[[str], None]]:
     """Yield a function that advances the bar by one of `total` steps and shows a text.
 
-    With None, their number is unknown. Without a terminal or notebook nothing is shown.
+    With None, their number is unknown. Without a terminal or notebook, only work of MANY_STEPS is reported.
     """
     from rich.console import Console
     from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn
 
     console = Console(file=sys.stderr)
     seen = console.is_terminal or console.is_jupyter
+    if not seen and (total or 0) >= MANY_STEPS:
+        yield _lines(total or 0)
+        return
     columns = (BarColumn(), TimeElapsedColumn(), TextColumn("{task.description}", markup=False))
     with Progress(*columns, console=console, transient=True, disable=not seen) as bar:
         task = bar.add_task("", total=total)
         yield lambda what: bar.update(task, advance=1, description=what)
+
+
+def _lines(total: int) -> Callable[[str], None]:
+    steps, last = count(1), monotonic()
+
+    def tell(what: str) -> None:
+        nonlocal last
+        done = next(steps)
+        if monotonic() - last >= SECONDS_BETWEEN_LINES:
+            last = monotonic()
+            sys.stderr.write(f"{100 * done // total} %: {what}\n")
+
+    return tell

@@ -173,7 +173,7 @@ class Simulation:
         self._earlier: dict[int, Played] = {}
         self._played = self._play(h, workspace)
         self.notes += tuple(usage(table, self._played.basis, self._modalities.encodings))
-        if (able := len(self._played.members)) < FEWEST_MEMBERS and self._rounds:
+        if (able := len(self._played.names)) < FEWEST_MEMBERS and self._rounds:
             self._rounds = 0
             few = f"a federation needs {FEWEST_MEMBERS} members that can train, and {able} have enough rows"
             self.notes += (f"{few}: each series was forecast alone",)
@@ -445,9 +445,9 @@ class Simulation:
 
     def _refusals(self) -> list[tuple[str, int, str]]:
         """Return the member, the round and the reason in words of each refused update."""
-        members = self._played.members
+        members = self._played.names
         return [
-            (members[verdict.index].name, manifest.round, verdict.reason.words)
+            (members[verdict.index], manifest.round, verdict.reason.words)
             for manifest in self._played.decided
             for verdict in manifest.verdicts
             if verdict.index < len(members) and not verdict.admitted
