@@ -7,11 +7,13 @@ numbers (`Exact`).
 
 from __future__ import annotations
 
+import datetime
 import re
 import unicodedata
 from collections.abc import Mapping, Sequence
+from decimal import Decimal
 from math import isclose
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 
@@ -40,6 +42,25 @@ def _pattern(decimal: str, thousands: str) -> re.Pattern[str]:
 
 _PATTERNS: Final = {".": _pattern(".", ","), ",": _pattern(",", ".")}
 _WHOLE: Final = re.compile(r"[1-9]\d{1,2}")
+
+
+def cell_of(value: object) -> str:
+    """Return a value of a spreadsheet, a database or a data frame as the text of a cell."""
+    if isinstance(value, float | Decimal):
+        return Exact(value) if value == value else ""  # NaN is not itself
+    text = value.isoformat() if isinstance(value, datetime.date) else str(value).strip()
+    return "" if value is None or text in ("NaT", "<NA>") else text
+
+
+def cells_of(values: np.ndarray[Any, Any] | Sequence[object]) -> list[str]:
+    """Return a column of values as cells; one that comes again is converted once."""
+    if isinstance(values, np.ndarray) and values.dtype.kind in "iuf":
+        different, codes = np.unique(values, return_inverse=True)
+        return list(np.array([cell_of(value) for value in different.tolist()], dtype=object)[codes])
+    objects = list(values)
+    keys = [value if type(value) in (str, int, datetime.date) else (id(value),) for value in objects]
+    cells = {key: cell_of(value) for key, value in dict(zip(keys, objects, strict=True)).items()}
+    return list(map(cells.__getitem__, keys))
 
 
 def is_number(cell: str) -> bool:

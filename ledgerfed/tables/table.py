@@ -7,7 +7,7 @@ import unicodedata
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
-from typing import Any, Final
+from typing import Any, Final, overload
 
 import numpy as np
 
@@ -28,6 +28,28 @@ class Kind(Enum):
 
 
 @dataclass(frozen=True, slots=True, eq=False)
+class Places(Sequence[str]):
+    """The position of each row for messages, such as `line 4`: a word, and the rows' numbers."""
+
+    word: str
+    numbers: Integers
+
+    def __len__(self) -> int:
+        return len(self.numbers)
+
+    @overload
+    def __getitem__(self, at: int) -> str: ...
+    @overload
+    def __getitem__(self, at: slice) -> Places: ...
+    def __getitem__(self, at: int | slice) -> str | Places:
+        return (
+            Places(self.word, self.numbers[at])
+            if isinstance(at, slice)
+            else f"{self.word} {self.numbers[at]}"
+        )
+
+
+@dataclass(frozen=True, slots=True, eq=False)
 class Column:
     """A column of a table. `values` are datetime64[s] with NaT, float64 with NaN, or str, by `kind`.
 
@@ -36,7 +58,8 @@ class Column:
     numbers, None if no number of the table shows it.
 
     Times that were written with an offset are in UTC, and `offsets` int64 [n] says how many seconds the clock
-    was ahead of UTC at each. `spelling` says whether times are dates, periods or numbers.
+    was ahead of UTC at each. `spelling` says whether times are dates, periods or numbers. Unix times are
+    `utc` without offsets; `finer` times had fractions of a second.
     """
 
     kind: Kind
@@ -47,6 +70,8 @@ class Column:
     decimal: str | None = None
     offsets: Integers | None = None
     spelling: Spelling = Spelling.DATE
+    utc: bool = False
+    finer: bool = False
 
     def __post_init__(self) -> None:
         self.values.setflags(write=False)
@@ -116,6 +141,12 @@ class Table:
         """Return the notes on how these columns were read."""
         found = ((name, self.columns[name].note) for name in columns)
         return tuple(f"{self.place}, {name!r}: {note}" for name, note in found if note is not None)
+
+
+def coded(cells: Sequence[str]) -> tuple[list[str], Integers]:
+    """Return the different cells in the order in which they come, and each row's place among them."""
+    places = {cell: at for at, cell in enumerate(dict.fromkeys(cells))}
+    return list(places), np.fromiter(map(places.__getitem__, cells), np.int64, len(cells))
 
 
 def _plain(name: str) -> str:
