@@ -1,20 +1,20 @@
-"""Renders the report's page (`audit.page`) as a PDF; the same page gives the same bytes."""
+"""Renders the report's page (`audit.page`) as a PDF; the same page and fonts give the same bytes."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from io import BytesIO
+from itertools import accumulate
 from typing import Any, Final
 from xml.etree import ElementTree
 from xml.etree.ElementTree import Element
-from xml.sax.saxutils import escape
 
+from ledgerfed.audit.lettering import BOLD, FONT, MONO, Lettering, lettering_for
 from ledgerfed.audit.plot import GRID, INK
+from ledgerfed.display.text import WHITESPACE, escaped, visible
 
 _COLOURS: Final = {"good": "#1a7f37", "bad": "#cf222e", "": "#9a6700"}
-_CONTROL: Final = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]")
-"""Characters that XML does not know."""
+_CODE_POINTS: Final = "Letters for which no font was installed are written as their Unicode code points: {}."
 _WIDTH: Final = 480
 """Points between the margins of an A4 page."""
 _PADDING, _LETTER, _LONGEST_WORD = 12, 5.5, 12
@@ -23,16 +23,18 @@ _LOWER, _LABEL = 2 / 3, 20
 """How high a chart is beside that on a screen, and points from one of its labels to the next, at least."""
 _PLOTS: Final = 0.56
 """Points for a pixel of a plot (`audit.plot`): two narrow ones fit side by side."""
-_FONT, _BOLD, _MONO = "DejaVuSans", "DejaVuSans-Bold", "DejaVuSansMono"
+_TEXTS: Final = ("h1", "h2", "summary", "p", "li", "th", "td", "figcaption", "text")
 
 
 def pdf_of(page: str) -> bytes:
-    """Return the PDF of the report's page, with page numbers."""
+    """Return the PDF of the report's page, with page numbers; warns of letters that no font has."""
     from reportlab.lib.pagesizes import A4
     from reportlab.platypus import SimpleDocTemplate
 
-    _register_fonts()
-    head, body = ElementTree.fromstring(_CONTROL.sub("", page))
+    head, body = ElementTree.fromstring(visible(page, WHITESPACE))
+    letters = lettering_for(_text(element) for element in body.iter() if element.tag in _TEXTS)
+    if letters.fonts.missing:
+        ElementTree.SubElement(body, "p").text = _CODE_POINTS.format(escaped(letters.fonts.missing[0]))
     file = BytesIO()
     margin = (A4[0] - _WIDTH) / 2
     document = SimpleDocTemplate(
@@ -46,22 +48,11 @@ def pdf_of(page: str) -> bytes:
     )
 
     def number(canvas: Any, _document: Any) -> None:
-        canvas.setFont(_FONT, 8)
+        canvas.setFont(FONT, 8)
         canvas.drawRightString(A4[0] - margin, 36, f"page {canvas.getPageNumber()}")
 
-    document.build(list(_flowing(body)), onFirstPage=number, onLaterPages=number)
+    document.build(list(_flowing(body, letters)), onFirstPage=number, onLaterPages=number)
     return file.getvalue()
-
-
-def _register_fonts() -> None:
-    """Register fonts with most alphabets for members' names: PDF's own fonts have Latin letters only."""
-    from matplotlib import get_data_path
-    from reportlab.pdfbase.pdfmetrics import registerFont, registerFontFamily
-    from reportlab.pdfbase.ttfonts import TTFont
-
-    for name in (_FONT, _BOLD, _MONO):
-        registerFont(TTFont(name, f"{get_data_path()}/fonts/ttf/{name}.ttf"))
-    registerFontFamily(_FONT, normal=_FONT, bold=_BOLD, italic=_FONT, boldItalic=_BOLD)
 
 
 def _styles() -> Any:
@@ -69,23 +60,23 @@ def _styles() -> Any:
 
     styles = getSampleStyleSheet()
     for name in ("BodyText", "Bullet", "Italic"):
-        styles[name].fontName = styles[name].bulletFontName = _FONT
+        styles[name].fontName = styles[name].bulletFontName = FONT
         styles[name].fontSize, styles[name].leading = 9, 13
     styles["Bullet"].leftIndent, styles["Bullet"].bulletIndent = 12, 0
     styles["Italic"].spaceAfter = 8
     for name in ("Title", "Heading2", "Heading3"):
-        styles[name].fontName, styles[name].alignment, styles[name].keepWithNext = _BOLD, 0, 1
+        styles[name].fontName, styles[name].alignment, styles[name].keepWithNext = BOLD, 0, 1
     return styles
 
 
-def _flowing(body: Element) -> Iterator[Any]:
+def _flowing(body: Element, letters: Lettering) -> Iterator[Any]:
     """Yield the elements of the document, in order."""
     from reportlab.platypus import KeepTogether, Paragraph, Spacer, Table
 
     styles = _styles()
     side_by_side = {figure for row in body.iterfind(".//div[@class='plots']") for figure in row}
     for element in body.iter():
-        text = escape(_text(element))
+        text = letters.markup(_text(element)) if element.tag in _TEXTS else ""
         match element.tag:
             case "h1":
                 yield Paragraph(text, styles["Title"])
@@ -100,38 +91,42 @@ def _flowing(body: Element) -> Iterator[Any]:
             case "li":
                 yield Paragraph(text, styles["Bullet"], bulletText="•")
             case "table":
-                yield _table(element, styles)
+                yield _table(element, styles, letters)
             case "div" if element.get("class") == "plots":
                 look = [("VALIGN", (0, 0), (-1, -1), "TOP"), ("LEFTPADDING", (0, 0), (-1, -1), 0)]
                 yield Table(
-                    [[_figure(one, styles) for one in element]], _WIDTH / 2, style=look, hAlign="LEFT"
+                    [[_figure(one, styles, letters) for one in element]],
+                    _WIDTH / 2,
+                    style=look,
+                    hAlign="LEFT",
                 )
             case "figure" if element not in side_by_side:
-                yield KeepTogether(_figure(element, styles))
+                yield KeepTogether(_figure(element, styles, letters))
 
 
-def _figure(figure: Element, styles: Any) -> list[Any]:
+def _figure(figure: Element, styles: Any, letters: Lettering) -> list[Any]:
     from reportlab.platypus import Paragraph
 
     chart, legend = figure
-    drawing = _plot_of(chart) if chart.get("class") == "plot" else drawing_of(chart)
-    return [drawing, Paragraph(escape(_text(legend)), styles["Italic"])]
+    drawing = _plot_of(chart, letters) if chart.get("class") == "plot" else drawing_of(chart)
+    return [drawing, Paragraph(letters.markup(_text(legend)), styles["Italic"])]
 
 
 def _text(element: Element) -> str:
     return " ".join("".join(element.itertext()).split())
 
 
-def _table(table: Element, styles: Any) -> Any:
+def _table(table: Element, styles: Any, letters: Lettering) -> Any:
     from reportlab.lib import colors
     from reportlab.lib.styles import ParagraphStyle
     from reportlab.platypus import Paragraph, Table
 
     plain = ParagraphStyle("cell", styles["BodyText"], fontSize=7.5, leading=10, spaceBefore=0)
-    long = ParagraphStyle("hash", plain, fontName=_MONO, fontSize=6, leading=8, wordWrap="CJK")
-    head = [Paragraph(f"<b>{escape(_text(cell))}</b>", plain) for cell in table[0]]
+    long = ParagraphStyle("hash", plain, fontName=MONO, fontSize=6, leading=8, wordWrap="CJK")
+    head = [Paragraph(f"<b>{letters.markup(_text(cell))}</b>", plain) for cell in table[0]]
     rows = [
-        [Paragraph(escape(_text(cell)), long if cell.attrib else plain) for cell in row] for row in table[1:]
+        [Paragraph(letters.markup(_text(cell)), long if cell.attrib else plain) for cell in row]
+        for row in table[1:]
     ]
     grid = Table([head, *rows], colWidths=column_widths(table), repeatRows=1, hAlign="LEFT")
     grid.setStyle(
@@ -173,28 +168,28 @@ def drawing_of(chart: Element) -> Any:
     for label in chart.iter("text"):
         left, top = float(label.attrib["x"]) * across, float(label.attrib["y"])
         if left >= free:
-            drawing.add(String(left, (height - top) * up, label.text, fontName=_FONT, fontSize=7))
+            drawing.add(String(left, (height - top) * up, label.text, fontName=FONT, fontSize=7))
             free = left + _LABEL
     return drawing
 
 
-def _plot_of(plot: Element) -> Any:
+def _plot_of(plot: Element, letters: Lettering) -> Any:
     """Return the drawing of a plot of `audit.plot`."""
     from reportlab.graphics.shapes import Drawing
 
     width, height = (float(size) for size in plot.attrib["viewBox"].split()[2:])
-    drawing = Drawing(width * _PLOTS, height * _PLOTS, *(_shape(part, height) for part in plot[1:]))
+    drawing = Drawing(width * _PLOTS, height * _PLOTS, *(_shape(part, height, letters) for part in plot[1:]))
     drawing.scale(_PLOTS, _PLOTS)
     return drawing
 
 
-def _shape(part: Element, height: float) -> Any:
+def _shape(part: Element, height: float, letters: Lettering) -> Any:
     """Return a line, dot or text of a plot; in a PDF, heights count from below."""
-    from reportlab.graphics.shapes import Circle, Group, PolyLine, String
+    from reportlab.graphics.shapes import Circle, PolyLine
 
     given = part.attrib
     if part.tag == "text":
-        label = Group(String(0, 0, part.text, fontName=_FONT, fontSize=11, textAnchor=given["text-anchor"]))
+        label = _label(part, letters)
         label.translate(float(given["x"]), height - float(given["y"]))
         label.rotate(90 if "transform" in given else 0)
         return label
@@ -205,6 +200,21 @@ def _shape(part: Element, height: float) -> Any:
     points = [(float(x), height - float(y)) for x, y in (p.split(",") for p in given["points"].split())]
     dashes = [float(length) for length in given.get("stroke-dasharray", "").split()]
     return PolyLine(points, strokeDashArray=dashes or None, **stroke)
+
+
+def _label(text: Element, letters: Lettering) -> Any:
+    """Return a text of a plot, which may need several fonts, with its anchor at the origin."""
+    from reportlab.graphics.shapes import Group, String
+    from reportlab.pdfbase.pdfmetrics import stringWidth
+
+    runs = [(font or FONT, part) for font, part in letters.runs(_text(text)) if part]
+    starts = list(accumulate((stringWidth(part, font, 11) for font, part in runs), initial=0.0))
+    anchor = starts.pop() * {"start": 0, "middle": 0.5, "end": 1}[text.attrib["text-anchor"]]
+    placed = zip(starts, runs, strict=True)
+    label = Group(*(String(x - anchor, 0, part, fontName=font, fontSize=11) for x, (font, part) in placed))
+    if text.attrib["text-anchor"] == "end" and anchor > (room := float(text.attrib["x"])):
+        label.scale(room / anchor, 1)  # code points and wide letters take more room than was kept
+    return Group(label)
 
 
 def _colour(name: str) -> Any:

@@ -10,6 +10,7 @@ from markupsafe import Markup
 
 from ledgerfed.audit.plot import INK, OTHER, Axis, Plot, Point, linear_axis, log_axis, rows_axis
 from ledgerfed.consensus.risk import CONVERGED, CONVERGED_WITHOUT_RIDGE
+from ledgerfed.display.text import without_middle
 from ledgerfed.measures.figures import RiskRound
 from ledgerfed.measures.odds_ratios import OddsRatio
 from ledgerfed.measures.reported import MemberGain, PooledValidation
@@ -119,7 +120,6 @@ def _rounds_axis(rounds: Sequence[RiskRound]) -> Axis:
 
 def _with_rows(title: str, x: Axis, labels: Sequence[str]) -> Plot:
     """Return a plot with a row for each label; a long one loses its middle, and a table has it whole."""
-    half = _LONGEST // 2
-    short = [text if len(text) <= _LONGEST else f"{text[:half]}…{text[1 - half :]}" for text in labels]
+    short = [without_middle(text, _LONGEST) for text in labels]
     left = round(16 + _LETTER * max(map(len, short)))
     return Plot(title, x, rows_axis(short), _WIDE, 58 + _ROW * len(labels), left)

@@ -12,6 +12,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup
 
 from ledgerfed.audit import risk_plots
+from ledgerfed.display.text import on_page
 from ledgerfed.measures.figures import RiskFigures, modality_use
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
@@ -58,6 +59,7 @@ def templates() -> Environment:
     return Environment(
         loader=PackageLoader("ledgerfed.audit"),
         autoescape=True,
+        finalize=on_page,
         undefined=StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,

@@ -24,11 +24,12 @@ from ledgerfed.cli.init import init
 from ledgerfed.cli.join import join
 from ledgerfed.cli.key import key_app
 from ledgerfed.cli.members import approve, invite, remove
-from ledgerfed.cli.output import emit
+from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.peers import peers
 from ledgerfed.cli.predict import model, predict
 from ledgerfed.cli.pretrained import pretrained
 from ledgerfed.cli.process import INTERRUPTED
+from ledgerfed.cli.progress import plain_warnings
 from ledgerfed.cli.relay import relay
 from ledgerfed.cli.serve import serve
 from ledgerfed.cli.simulate import compare, simulate
@@ -120,7 +121,8 @@ def run(arguments: Sequence[str] | None = None) -> int:
     """Run the command line and return the exit code; an error is one line on stderr."""
     _write_anywhere()
     try:
-        code = get_command(app).main(args=arguments, prog_name="ledgerfed", standalone_mode=False)
+        with plain_warnings():
+            code = get_command(app).main(args=arguments, prog_name="ledgerfed", standalone_mode=False)
     except TyperException as error:
         what = error.format_message()
         if what.startswith("Usage:"):  # the whole help, since no command was named
@@ -150,5 +152,5 @@ def _write_anywhere() -> None:
 
 
 def _fail(message: str, code: int) -> int:
-    sys.stderr.write(f"ledgerfed: {' '.join(without_secrets(message).split())}\n")
+    say(f"ledgerfed: {' '.join(without_secrets(message).split())}")
     return code

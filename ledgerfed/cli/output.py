@@ -1,11 +1,21 @@
-"""What a command says: lines for people, or one JSON object, on stdout; everything else on stderr."""
+"""What a command says: lines for people, or one JSON object, on stdout; everything else on stderr.
+
+Lines for people go through `emit` or `say`, so that no name steers the terminal (`display.text`).
+"""
 
 from __future__ import annotations
 
 import json
 import sys
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import groupby
+from math import isfinite
 from typing import Any, Final
+
+import typer
+
+from ledgerfed.display.numbers import format_for
+from ledgerfed.display.text import visible
 
 MOST_ROWS: Final = 200
 """The rows of a table that are printed, if they are not asked for one by one."""
@@ -16,18 +26,29 @@ def emit(document: Mapping[str, Any], *, as_json: bool, lines: Iterable[str]) ->
     if as_json:
         sys.stdout.write(json.dumps(document, sort_keys=False) + "\n")
     else:
-        sys.stdout.writelines(f"{line}\n" for line in lines)
+        sys.stdout.writelines(f"{visible(line)}\n" for line in lines)
     sys.stdout.flush()
+
+
+def say(line: str, colour: str | None = None) -> None:
+    """Print a line for people on stderr; on a terminal, in that colour."""
+    typer.secho(visible(line), fg=colour, file=sys.stderr)
 
 
 def aligned(columns: Mapping[str, Sequence[Any]], decimal: str = ".") -> list[str]:
     """Return the columns as lines of text, the first to the left, the others to the right."""
-    shown = [[name, *_shown(values, decimal)] for name, values in columns.items()]
-    widths = [max(map(len, cells)) for cells in shown]
-    return [
-        "  ".join([row[0].ljust(widths[0]), *map(str.rjust, row[1:], widths[1:])])
-        for row in zip(*shown, strict=True)
-    ]
+    from rich.cells import cell_len
+
+    runs = [len(list(rows)) for _, rows in groupby(next(iter(columns.values()), ()))]
+    padded: list[list[str]] = []
+    for name, values in columns.items():
+        cells = [visible(cell) for cell in (name, *_shown(values, runs, decimal))]
+        widths = [cell_len(cell) for cell in cells]  # a letter of 東京 takes two places
+        widest, pad = max(widths), str.rjust if padded else str.ljust
+        padded.append(
+            [pad(cell, len(cell) + widest - width) for cell, width in zip(cells, widths, strict=True)]
+        )
+    return ["  ".join(row) for row in zip(*padded, strict=True)]
 
 
 def shortened(
@@ -47,12 +68,26 @@ def shortened(
     return [*lines, f"the first {stop:,} of {len(first):,} rows; {remedy}"]
 
 
-def _shown(values: Sequence[Any], decimal: str) -> list[str]:
-    largest = max((abs(value) for value in values if isinstance(value, float)), default=0.0)
-    decimals = next((d for d in range(6) if largest * 10**d >= 1000), 6)
-    return [
-        f"{value:.{decimals}f}".replace(".", decimal)
-        if isinstance(value, float)
-        else str(value).removesuffix(" 00:00:00")
-        for value in values
-    ]
+def _shown(values: Sequence[Any], runs: Sequence[int], decimal: str) -> list[str]:
+    """Return the cells of a column; `runs` are the numbers of rows of its series.
+
+    The largest number sets the digits. A series that they would leave with one digit, or a single row with
+    none, gets its own.
+    """
+    shared, shown = format_for(_largest(values)), list[str]()
+    for rows in runs:
+        run = values[len(shown) : len(shown) + rows]
+        largest = _largest(run)
+        digits = len(format(largest, shared).replace(".", "").lstrip("0"))
+        form = format_for(largest) if largest and digits < min(rows, 2) else shared
+        shown += [
+            format(value, f"z{form}").replace(".", decimal)
+            if isinstance(value, float)
+            else str(value).removesuffix(" 00:00:00")
+            for value in run
+        ]
+    return shown
+
+
+def _largest(values: Sequence[Any]) -> float:
+    return max((abs(value) for value in values if isinstance(value, float) and isfinite(value)), default=0.0)

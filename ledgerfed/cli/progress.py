@@ -5,13 +5,16 @@ from __future__ import annotations
 import json
 import logging
 import sys
-from collections.abc import Callable, Collection, Mapping
+import warnings
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
-import typer
-
+from ledgerfed.cli.output import say
+from ledgerfed.display.fonts import MissingFontWarning
+from ledgerfed.display.text import visible
 from ledgerfed.errors import without_secrets
 from ledgerfed.runtime.progress import tell_step
 
@@ -40,7 +43,7 @@ class Teller:
             sys.stdout.write(json.dumps({"event": event, "detail": text, **fields}) + "\n")
             sys.stdout.flush()
         else:
-            sys.stderr.write(f"{text}\n")
+            say(text)
 
     def once(self, event: str, text: str, **fields: object) -> None:
         """Say something, unless it was said before: for loops that wait."""
@@ -59,6 +62,29 @@ class _JsonLines(logging.Formatter):
     def format(self, record: logging.LogRecord) -> str:
         text = without_secrets(super().format(record))
         return json.dumps({"event": "log", "level": record.levelname, "from": record.name, "detail": text})
+
+
+class _PlainLines(logging.Formatter):
+    def format(self, record: logging.LogRecord) -> str:
+        return visible(super().format(record), keep="\n")
+
+
+@contextmanager
+def plain_warnings() -> Iterator[None]:
+    """Meanwhile show warnings that are meant for users as plain lines, and log no control codes."""
+    if logging.lastResort is not None:
+        logging.lastResort.setFormatter(_PlainLines())
+    usual = warnings.showwarning
+
+    def show(message: Warning | str, category: type[Warning], *where: Any, **more: Any) -> None:
+        if issubclass(category, UserWarning):
+            say(f"note: {message}")
+        else:
+            usual(message, category, *where, **more)
+
+    with warnings.catch_warnings(action="always", category=MissingFontWarning):
+        warnings.showwarning = show
+        yield
 
 
 def log_as_json() -> None:
@@ -87,7 +113,7 @@ def step_teller(
         step = "" if progress.step == "round" else f"{'again' if again else progress.step:<12} "
         line = f"round {progress.round:>4}  {step}{given_up(heard(), names()) if again else progress.detail}"
         gas = f"  {progress.gas:,} gas" if progress.gas and not again else ""
-        typer.secho(f"{line}{gas}", fg=colours.get(progress.step), err=True)
+        say(f"{line}{gas}", colours.get(progress.step))
 
     return show
 

@@ -12,8 +12,6 @@ from ledgerfed.replay.events import LedgerEvent, arguments_of
 
 Names = Callable[[int], str]
 """Returns a member's name by registry index."""
-_FORMULA = "=+-@\t\r"
-"""First characters with which a spreadsheet would take a text for a formula."""
 
 
 def namer(names: Sequence[str]) -> Names:
@@ -58,10 +56,6 @@ def event_columns(events: Iterable[LedgerEvent], names: Names) -> dict[str, list
 
     `kind` is the event's name in the contract, to filter by.
     """
-
-    def plain(member: int) -> str:
-        return names(member).lstrip(_FORMULA)
-
     columns: dict[str, list[Any]] = {
         name: [] for name in ("time_utc", "round", "event", "member", "kind", "block", "transaction")
     }
@@ -70,8 +64,8 @@ def event_columns(events: Iterable[LedgerEvent], names: Names) -> dict[str, list
         row = (
             datetime.fromtimestamp(at.timestamp, UTC).replace(tzinfo=None),  # Excel knows no time zones
             values.get("round"),
-            told(kind, values, plain),
-            plain(values["index"]) if "index" in values else None,
+            told(kind, values, names),
+            names(values["index"]) if "index" in values else None,
             kind,
             at.block_number,
             to_hex(at.tx_hash),

@@ -9,6 +9,7 @@ from datetime import datetime
 from math import floor, isfinite, log10
 from typing import Final
 
+from ledgerfed.display.numbers import needs_exponent
 from ledgerfed.tables.spellings import Spelling
 from ledgerfed.tables.time_formats import formatted, is_day
 
@@ -38,20 +39,24 @@ class Writing:
         """Return a number as the table has them; where that leaves fewer, with three digits that count.
 
         Three decimals become four where the number could be taken for thousands: 434.7700, not 434.770.
+        Tiny and huge numbers have an exponent: 1.04000e-09.
         """
         if not value or not isfinite(value):
             return f"{value:g}"
-        text = f"{value:.{self._behind(value)}f}"
+        text = format(value, self._format(value))
         text = f"{value:.4f}" if EITHER.fullmatch(text) else text
         return text.replace(".", self.decimal)
 
     def rounded(self, value: float) -> float:
         """Return a number with as many decimals as `number` writes."""
-        return round(value, self._behind(value)) if value and isfinite(value) else value
+        return float(format(value, self._format(value))) if value and isfinite(value) else value
 
-    def _behind(self, value: float) -> int:
+    def _format(self, value: float) -> str:
+        if needs_exponent(value):
+            return f".{DIGITS - 1}e"
         before = floor(log10(abs(value))) + 1
-        return max(0, DIGITS - before if self.decimals is None else max(self.decimals, 3 - before))
+        behind = DIGITS - before if self.decimals is None else max(self.decimals, 3 - before)
+        return f".{max(0, behind)}f"
 
     @property
     def iso(self) -> Writing:

@@ -1,4 +1,9 @@
-"""Writes tables to files: CSV, Excel, JSON or Parquet, by the file's ending."""
+"""Writes tables to files: CSV, Excel, JSON or Parquet, by the file's ending.
+
+CSV and Excel are for people: text stays text there (`display.text`), and numbers are rounded. JSON and
+Parquet hold names and numbers as they are. A time with an offset keeps it in CSV and JSON, is the time of its
+local clock in Excel, and an instant in UTC in Parquet.
+"""
 
 from __future__ import annotations
 
@@ -7,13 +12,15 @@ import io
 import json
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
-from functools import partial
+from functools import cache, partial
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Final
 
+from ledgerfed.display.text import is_formula, visible
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.limits import require_at_most
 from ledgerfed.tables.dialect import PLAIN, Writing
 from ledgerfed.tables.spellings import Spelling
 from ledgerfed.tables.time_formats import is_day
@@ -21,6 +28,8 @@ from ledgerfed.tables.time_formats import is_day
 Columns = Mapping[str, Sequence[Any]]
 FOR_PEOPLE: Final = (".csv", ".xlsx")
 ENDINGS: Final = (*FOR_PEOPLE, ".json", ".parquet")
+EXCEL_ROWS: Final = 1_048_575
+"""The rows of a sheet below its column names."""
 
 
 def plain(columns: Columns, like: Writing = PLAIN) -> dict[str, list[Any]]:
@@ -50,7 +59,7 @@ def write_table(path: Path, columns: Columns, like: Writing = PLAIN) -> None:
 
     Raises:
         ConfigurationError: the file cannot be written, or no library for Parquet is installed.
-        InvalidValueError: the ending is not known.
+        InvalidValueError: the ending is not known, or a sheet cannot hold the rows.
     """
     data = encode_table(checked_ending(path).suffix.lower(), columns, like)
     try:
@@ -65,6 +74,7 @@ def encode_table(ending: str, columns: Columns, like: Writing = PLAIN) -> bytes:
 
     Raises:
         ConfigurationError: no library for Parquet is installed.
+        InvalidValueError: a sheet cannot hold the rows.
     """
     encode: dict[str, Callable[[Columns], bytes]] = {
         ".csv": partial(_csv, like),
@@ -76,11 +86,24 @@ def encode_table(ending: str, columns: Columns, like: Writing = PLAIN) -> bytes:
 
 
 def _csv(like: Writing, columns: Columns) -> bytes:
+    @cache
+    def as_text(value: str) -> str:
+        shown = visible(value, keep="\n")
+        return f"'{shown}" if is_formula(shown) else shown
+
+    def cell(value: Any) -> Any:
+        return (
+            like.number(value)
+            if isinstance(value, float)
+            else as_text(value)
+            if isinstance(value, str)
+            else value
+        )
+
     text = io.StringIO(newline="")
     writer = csv.writer(text, delimiter=like.separator)
-    writer.writerow(columns)
-    for row in zip(*plain(columns, like).values(), strict=True):
-        writer.writerow([like.number(value) if isinstance(value, float) else value for value in row])
+    writer.writerow(map(cell, columns))
+    writer.writerows(zip(*(map(cell, values) for values in plain(columns, like).values()), strict=True))
     try:
         return text.getvalue().encode(like.encoding)
     except UnicodeEncodeError:  # a name from elsewhere has a letter that the table's encoding lacks
@@ -91,14 +114,18 @@ def _excel(like: Writing, columns: Columns) -> bytes:
     from openpyxl import Workbook
     from openpyxl.cell import WriteOnlyCell
 
+    rows = max(map(len, columns.values()), default=0)
+    require_at_most("the Excel sheet would have {} rows", rows, EXCEL_ROWS, "write .csv or .parquet")
     book, file = Workbook(write_only=True), io.BytesIO()
     sheet = book.create_sheet()
 
     def cell(value: Any) -> Any:
         if not isinstance(value, str):
             return value
-        text = WriteOnlyCell(sheet, value)
+        text = WriteOnlyCell(sheet, visible(value, keep="\n"))
         text.data_type = "s"  # else a name such as =1+1 becomes a formula
+        if is_formula(value):
+            text.quotePrefix = True  # and so it would after an edit
         return text
 
     for row in (columns, *zip(*(_cells(*column, like) for column in columns.items()), strict=True)):

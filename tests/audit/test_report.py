@@ -1,6 +1,7 @@
 """The report says what held, what did not and what nobody checked, the same in every form."""
 
 import base64
+import csv
 import hashlib
 import json
 from dataclasses import replace
@@ -26,6 +27,8 @@ from ledgerfed.errors import VerificationError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.hashing import keccak, to_hex
+from ledgerfed.replay.words import event_columns, namer
+from ledgerfed.tables.write import encode_table
 
 
 @pytest.fixture(scope="module")
@@ -317,3 +320,14 @@ def test_the_lineage_leads_from_each_model_to_the_one_before_and_to_the_members_
 def test_a_broken_archive_proves_no_models_provenance(rejected):
     with pytest.raises(VerificationError, match="REJECTED"):
         model_provenance(rejected, {})
+
+
+def test_each_member_has_its_own_name_in_the_table_of_events_and_on_the_page(report, walked):
+    names = ["=1+1", "1+1", "\x1b[31mred", "東京駅"]
+    events = event_columns(walked.history().events, namer(names))
+    assert [name for name in events["member"] if name][:4] == names
+    rows = csv.DictReader(encode_table(".csv", events).decode().splitlines())
+    assert [(row["member"], row["event"]) for row in rows if row["member"]][:3] == [
+        (name, f"{name} was let in.") for name in ("'=1+1", "1+1", r"\x1b[31mred")
+    ]
+    assert sections(report_page(report, names))["Members"][::4] == ["=1+1", "1+1", r"\x1b[31mred", "東京駅"]

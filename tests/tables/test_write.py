@@ -1,9 +1,12 @@
 """A table that a command writes holds the same in each kind of file."""
 
+import json
 from datetime import date, datetime, timedelta
+from io import BytesIO
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+import numpy as np
 import pandas as pd
 import polars as pl
 import pytest
@@ -13,9 +16,14 @@ from openpyxl import load_workbook
 from support.written_tables import written
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tables.dialect import Writing
+from ledgerfed.forecasting.frame import forecast_columns
+from ledgerfed.forecasting.result import Forecast, Forecasts
+from ledgerfed.series.frequency import Rule
+from ledgerfed.series.zones import Zone
+from ledgerfed.tables.dialect import PLAIN, Writing
 from ledgerfed.tables.read import read_table, written_like
-from ledgerfed.tables.write import plain, write_table
+from ledgerfed.tables.spellings import Spelling
+from ledgerfed.tables.write import encode_table, plain, write_table
 
 COLUMNS = {
     "unique_id": ["a", "b"],
@@ -162,10 +170,104 @@ def test_times_with_a_zone_are_written_by_the_same_clock_again(tmp_path):
 
 
 def test_a_name_that_looks_like_a_formula_stays_text_in_excel(tmp_path):
-    from openpyxl import load_workbook
-
-    from ledgerfed.tables.write import encode_table
-
     (tmp_path / "t.xlsx").write_bytes(encode_table(".xlsx", {"=A1": ["=1+1"]}))
     cells = [row[0] for row in load_workbook(tmp_path / "t.xlsx").active]
     assert [(cell.value, cell.data_type) for cell in cells] == [("=A1", "s"), ("=1+1", "s")]
+
+
+def test_no_name_is_a_formula_in_csv_and_negative_numbers_stay_numbers():
+    names = ["=1+1", "+A1", "-2+3", "@SUM(A1)", "\t=A1", "\r=A1", " =A1", "\x1b[31mred", "-5"]
+    text = encode_table(".csv", {"=id": names, "y": [-1.5] * len(names)}).decode()
+    shown = ["'=1+1", "'+A1", "'-2+3", "'@SUM(A1)", r"\t=A1", r"\r=A1", "' =A1", r"\x1b[31mred", "-5"]
+    assert text.splitlines() == ["'=id,y", *(f"{name},-1.50000" for name in shown)]
+
+
+def test_json_and_parquet_hold_names_as_they_are():
+    columns = {"=id": ["=1+1", "\x1b[31mred"]}
+    assert [row["=id"] for row in json.loads(encode_table(".json", columns))] == columns["=id"]
+    assert pl.read_parquet(BytesIO(encode_table(".parquet", columns))).to_dict(as_series=False) == columns
+
+
+def sheet_of(columns, like=PLAIN):
+    return [*load_workbook(BytesIO(encode_table(".xlsx", columns, like))).active.values]
+
+
+def test_a_control_code_is_shown_in_excel():
+    assert sheet_of({"a\x00": ["\x1b[31mred\uffff"]}) == [(r"a\x00",), (r"\x1b[31mred\uffff",)]
+
+
+def test_more_rows_than_a_sheet_holds_are_refused():
+    with pytest.raises(InvalidValueError, match=r"1,048,576 rows, and the limit is 1,048,575; write \.csv"):
+        encode_table(".xlsx", {"y": range(1_048_576)})
+
+
+def test_tiny_and_huge_numbers_have_an_exponent_and_are_read_again(tmp_path):
+    like, values = Writing(";", ",", decimals=2), [1.04e-9, -2.5e20, 0.5]
+    write_table(tmp_path / "o.csv", {"id": ["a"] * 3, "y": values}, like)
+    assert (tmp_path / "o.csv").read_text().split() == ["id;y", "a;1,04000e-09", "a;-2,50000e+20", "a;0,500"]
+    assert read_table(str(tmp_path / "o.csv")).columns["y"].values.tolist() == values
+    assert sheet_of({"y": values}, like)[1:] == [(value,) for value in values]
+
+
+def columns_of(times, **calendar):
+    ones = np.ones(len(times))
+    found = Forecast("a", None, np.array(times, "datetime64[s]"), ones, ones, ones, {}, 1, **calendar)
+    return {"ds": forecast_columns([found])["ds"]}, Forecasts((found,), ()).in_words()
+
+
+SPRING = ["2025-03-30T00:00", "2025-03-30T01:00"]
+
+
+def test_each_kind_of_file_has_the_right_times_across_a_clock_change():
+    columns, words = columns_of(SPRING, zone=Zone("Europe/Berlin"))
+    local = ["2025-03-30T01:00:00+01:00", "2025-03-30T03:00:00+02:00"]
+    assert words == f"1 for {local[0]}"
+    assert encode_table(".csv", columns).decode().split()[1:] == local
+    assert [row["ds"] for row in json.loads(encode_table(".json", columns))] == local
+    assert sheet_of(columns)[1:] == [(datetime(2025, 3, 30, 1),), (datetime(2025, 3, 30, 3),)]
+    instants = pl.read_parquet(BytesIO(encode_table(".parquet", columns)))["ds"].to_list()
+    assert instants == [datetime.fromisoformat(f"{time}Z") for time in SPRING]
+
+
+@pytest.mark.parametrize(
+    ("cell", "texts"),
+    [
+        ("2025-03-29 23:00+0100", ["2025-03-30 01:00+0100", "2025-03-30 03:00+0200"]),
+        ("2025-03-29 23:00:00+01", ["2025-03-30 01:00:00+01", "2025-03-30 03:00:00+02"]),
+        ("2025-03-29T22:00:00Z", ["2025-03-30T01:00:00+01:00", "2025-03-30T03:00:00+02:00"]),
+        ("29.03.2025 23:00", ["30.03.2025 01:00", "30.03.2025 03:00"]),
+    ],
+)
+def test_local_times_have_an_offset_as_the_members_table_has_one(cell, texts):
+    columns, _ = columns_of(SPRING, zone=Zone("Europe/Berlin"))
+    assert plain(columns, Writing(cells={"ds": [cell]})) == {"ds": texts}
+
+
+def test_counted_rows_are_numbers_in_every_file():
+    columns, words = columns_of([84, 85], rule=Rule.STEPS)
+    assert (plain(columns), words) == ({"ds": [84, 85]}, "1 for row 84")
+    assert sheet_of(columns)[1:] == [(84,), (85,)]
+
+
+@pytest.mark.parametrize(
+    ("cells", "day", "own", "iso"),
+    [
+        (["2024-11", "2024-12"], "2025-01-01", "2025-01", "2025-01"),
+        (["Nov 2024", "Dec 2024"], "2025-01-01", "Jan 2025", "2025-01"),
+        (["November 2024", "December 2024"], "2025-01-01", "January 2025", "2025-01"),
+        (["2024Q3", "2024Q4"], "2025-01-01", "2025Q1", "2025-Q1"),
+        (["Q3 2024", "Q4 2024"], "2025-01-01", "Q1 2025", "2025-Q1"),
+        (["2025-W51", "2025-W52"], "2025-12-29", "2026-W01", "2026-W01"),
+        (["31.12.2024", "31.01.2025"], "2025-02-28", "28.02.2025", "2025-02-28"),
+        (["2025-01-01 09:12", "2025-01-01 17:40"], "2025-01-02", "2025-01-02", "2025-01-02"),
+    ],
+)
+def test_periods_are_written_as_the_table_has_them_and_in_iso_for_programs(tmp_path, cells, day, own, iso):
+    like = written_like(str(written(tmp_path / "own.csv", ["ds,y", *(f"{cell},1.5" for cell in cells)])), "y")
+    columns, _ = columns_of([day])
+    assert plain(columns, like) == {"ds": [own]}
+    assert json.loads(encode_table(".json", columns, like)) == [{"ds": iso}]
+
+
+def test_years_are_numbers_in_excel():
+    assert sheet_of({"ds": [datetime(2025, 1, 1)]}, Writing(spelling=Spelling.YEAR)) == [("ds",), (2025,)]

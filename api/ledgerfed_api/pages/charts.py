@@ -29,31 +29,40 @@ def chart(
     shown = [p for line in lines for p in line.points if isfinite(p[1])] + [p for p in band if isfinite(p[1])]
     if not shown:
         return Markup("")
-    xs, ys = [x for x, _ in shown], [y for _, y in shown]
+    xs, ys = [x for x, _ in (*shown, *labels)], [y for _, y in shown]
     low, high, ticks = _scale(min(ys), max(ys))
     across = (WIDTH - LEFT - RIGHT) / ((max(xs) - min(xs)) or 1)
     up = (HEIGHT - TOP - BOTTOM) / (high - low)
 
+    left = min(xs)
+
     def at(x: float, y: float) -> str:
-        return f"{LEFT + (x - min(xs)) * across:.1f},{HEIGHT - BOTTOM - (y - low) * up:.1f}"
+        return f"{LEFT + (x - left) * across:.1f},{HEIGHT - BOTTOM - (y - low) * up:.1f}"
 
     parts = [f'<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img"><title>{escape(title)}</title>']
     for tick in ticks:
-        y = at(min(xs), tick).partition(",")[2]
+        y = at(left, tick).partition(",")[2]
         parts.append(f'<line class="axis" x1="{LEFT}" x2="{WIDTH - RIGHT}" y1="{y}" y2="{y}"/>')
         parts.append(f'<text x="{LEFT - 6}" y="{float(y) + 4:.1f}" text-anchor="end">{tick:,g}</text>')
     for x, label in labels:
         place = at(x, low).partition(",")[0]
-        anchor = "start" if x == min(xs) else "end" if x == max(xs) else "middle"
+        anchor = "start" if x == left else "end" if x == max(xs) else "middle"
         parts.append(f'<text x="{place}" y="{HEIGHT - 6}" text-anchor="{anchor}">{escape(label)}</text>')
-    if band:
+    if len(band) == 2:  # the ends at a single time enclose no area
+        parts.append(f'<polyline class="bar" points="{" ".join(at(*point) for point in band)}"/>')
+    elif band:
         parts.append(f'<polygon class="band" points="{" ".join(at(*point) for point in band)}"/>')
     for line in lines:
-        parts += [
-            f'<polyline class="{line.kind}" points="{" ".join(at(*point) for point in piece)}"/>'
-            for piece in _pieces(line.points)
-        ]
+        parts += [_drawn(line.kind, [at(*point) for point in piece]) for piece in _pieces(line.points)]
     return Markup("".join([*parts, "</svg>"]))
+
+
+def _drawn(kind: str, places: Sequence[str]) -> str:
+    """Return a line through the places, or a dot at a single one."""
+    if len(places) > 1:
+        return f'<polyline class="{kind}" points="{" ".join(places)}"/>'
+    x, y = places[0].split(",")
+    return f'<circle class="{kind}" cx="{x}" cy="{y}" r="1.5"/>'
 
 
 def _pieces(points: Sequence[Point]) -> list[list[Point]]:

@@ -3,13 +3,22 @@
 from __future__ import annotations
 
 import json
+from itertools import islice
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
+from ledgerfed.display.numbers import readable
 from ledgerfed.errors import NotFoundError
 from ledgerfed_api.pages.charts import Line, chart
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from ledgerfed.series import Panel
+    from ledgerfed.series.arrays import Times
+    from ledgerfed.series.frequency import Frequency
 
 PAST: Final = 8
 """How many times as many rows as are forecast are shown before them."""
@@ -24,69 +33,79 @@ def newest(directory: Path) -> dict[str, Any]:
     Raises:
         NotFoundError: it is no node's directory, or no round has been certified since it started.
     """
-    from ledgerfed.forecasting.accuracy import ALONE, accuracy, newest_forecasts, over_all_series
-    from ledgerfed.forecasting.frame import MODEL, SERIES, TIME, band
+    from ledgerfed.forecasting.accuracy import accuracy, newest_forecasts, over_all_series
+    from ledgerfed.forecasting.frame import SERIES
     from ledgerfed.runtime.member import open_node
 
     member = open_node(directory)
     found, rows = newest_forecasts(directory), member.rows()
     panels = {panel.name: panel for panel in rows.panels}
-    series = []
-    for name, table in list(found.groupby(SERIES))[:MOST]:
-        panel, low_high = panels.get(name), [table[column].to_numpy() for column in band(_LEVEL)]
-        times = table[TIME].to_numpy().astype("datetime64[s]")
-        start = times[0]
-        ahead = _hours(times, start)
-        past = [] if panel is None else _past(panel, len(times), start)
-        joined = past[-1:]
-        outline = [*zip(ahead, low_high[0], strict=True), *reversed([*zip(ahead, low_high[1], strict=True)])]
-        lines = [
-            Line("past", past),
-            Line("alone", [*joined, *zip(ahead, table[ALONE], strict=True)]),
-            Line("together", [*joined, *zip(ahead, table[MODEL], strict=True)]),
-        ]
-        labels = [(x, _day(start, x)) for x in (past[0][0] if past else ahead[0], ahead[-1])]
-        title = f"{name}: what was, and the next {len(times)} rows with a band that shall hold {_LEVEL:g} %"
-        numbers = [table[MODEL], *low_high]
-        series.append(
-            {
-                "name": name,
-                "chart": chart(title, lines, labels, outline),
-                "rows": [
-                    (str(time).removesuffix("T00:00:00").replace("T", " "), *values)
-                    for time, *values in zip(times, *numbers, strict=True)
-                ],
-            }
-        )
+    series = [
+        shown_series(str(name), table, panels.get(name), member.basis.frequency)
+        for name, table in islice(found.groupby(SERIES), MOST)
+    ]
     errors = over_all_series(accuracy(directory, rows)).to_dict("records")
     if not series:
         raise NotFoundError("the newest round has no forecasts; the node says why")
-    return {"measured": member.basis.measured, "series": series, "errors": errors}
+    return {"measured": member.basis.measured, "series": series, "errors": errors, "readable": readable}
+
+
+def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency: Frequency) -> dict[str, Any]:
+    """Return the chart and the rows of a series' stored forecasts, on its local clock.
+
+    `panel` is None if the member's table no longer has the series.
+    """
+    from ledgerfed.forecasting.accuracy import ALONE
+    from ledgerfed.forecasting.frame import MODEL, TIME, band
+
+    times = table[TIME].to_numpy().astype("datetime64[s]")
+    if panel is not None and panel.zone is not None:
+        times = panel.zone.walls(times)
+    before = np.flatnonzero([] if panel is None else panel.times < times[0])[-PAST * max(4, len(times)) :]
+    every = times if panel is None else np.concatenate([panel.times[before], times])
+    places, dates = frequency.rows(every[0], every).tolist(), _dates(every, frequency)
+    past = [] if panel is None else list(zip(places, panel.target[before].tolist(), strict=False))
+    ahead, (low, high) = places[len(past) :], (table[column].tolist() for column in band(_LEVEL))
+    lines = [
+        Line("past", past),
+        Line("alone", [*past[-1:], *zip(ahead, table[ALONE], strict=True)]),
+        Line("together", [*past[-1:], *zip(ahead, table[MODEL], strict=True)]),
+    ]
+    outline = [*zip(ahead, low, strict=True), *reversed([*zip(ahead, high, strict=True)])]
+    title = f"{name}: what was, and the next {len(times)} rows with a band that shall hold {_LEVEL:g} %"
+    return {
+        "name": name,
+        "chart": chart(title, lines, [(places[at], dates[at]) for at in (0, -1)], outline),
+        "rows": list(zip(dates[len(past) :], table[MODEL], low, high, strict=True)),
+    }
 
 
 def newest_rows(directory: Path) -> str:
     """Return for programs, as JSON: the rows of the newest round, each with the model that made it.
 
+    Times of a series with a time zone are in UTC; counted rows are their numbers.
+
     Raises:
         NotFoundError: it is no node's directory, or no round has been certified since it started.
     """
     from ledgerfed.forecasting.accuracy import newest_forecasts
+    from ledgerfed.forecasting.frame import TIME
     from ledgerfed.runtime.member import open_node
+    from ledgerfed.series.frequency import Rule
 
     basis, found = open_node(directory).basis, newest_forecasts(directory)
+    if basis.rule is Rule.STEPS:
+        found = found.assign(**{name: basis.frequency.ticks(found[name]) for name in (TIME, "cutoff")})
     rows = found.to_json(orient="records", date_format="iso")
     return f'{{"target":{json.dumps(basis.target)},"unit":{json.dumps(basis.unit)},"forecasts":{rows}}}'
 
 
-def _past(panel: Any, ahead: int, until: np.datetime64) -> list[tuple[float, float]]:
-    known = panel.times < until
-    times, values = panel.times[known][-PAST * ahead :], panel.target[known][-PAST * ahead :]
-    return list(zip(_hours(times, until), values.tolist(), strict=True))
+def _dates(walls: Times, frequency: Frequency) -> list[str]:
+    """Return times as briefly as they are exact: 2026, 2026-01, 2026-01-31, 2026-01-31 14:00, or row 84."""
+    from ledgerfed.series.frequency import Rule
 
-
-def _hours(times: Any, start: np.datetime64) -> list[float]:
-    return [float(seconds) / 3600 for seconds in (times - start).astype(np.int64)]
-
-
-def _day(start: np.datetime64, hours: float) -> str:
-    return str((start + np.timedelta64(round(hours * 3600), "s")).astype("datetime64[D]"))
+    if frequency.rule is Rule.STEPS:
+        return [frequency.label(time) for time in walls]
+    units = ("Y", "M", "D", "m", "s") if frequency.rule is Rule.MONTHS else ("D", "m", "s")
+    brief = (walls.astype(f"datetime64[{unit}]") for unit in units)
+    return [str(time).replace("T", " ") for time in next(times for times in brief if (times == walls).all())]

@@ -15,6 +15,7 @@ from fastapi import APIRouter, Query, Request
 from fastapi.responses import Response
 from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescape
 
+from ledgerfed.display.text import on_page
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed_api.access import is_at_home, require_home, require_reader
@@ -195,6 +196,7 @@ def _templates() -> Environment:
     return Environment(
         loader=loader,
         autoescape=select_autoescape(),
+        finalize=on_page,
         undefined=StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,
