@@ -165,9 +165,7 @@ def _outline(text: str, fonts: Fonts) -> Any:
         Path.CURVE3: pen.qCurveTo,
         Path.CURVE4: pen.curveTo,
     }
-    corners, codes = (
-        text_to_path.get_text_path(FontProperties(family=list(fonts.families)), text) if text else ([], [])
-    )
+    corners, codes = text_to_path.get_text_path(FontProperties(family=list(fonts.families)), text or " ")
     for points, code in Path(corners, codes).iter_segments(simplify=False) if len(codes) else ():
         if code in strokes:
             strokes[code](*map(tuple, points.reshape(-1, 2) * _EM / text_to_path.FONT_SCALE))

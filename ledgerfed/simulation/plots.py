@@ -106,9 +106,10 @@ def _mark_times(chart: Axes, panel: Panel) -> None:
     if panel.rule is Rule.STEPS:
         chart.xaxis.set_major_locator(MaxNLocator("auto", integer=True))
         return
-    locator = AutoDateLocator(tz=UTC, minticks=3, maxticks=9)  # wall times are drawn as they are
+    # In UTC, wall times are drawn as they are. matplotlib's dates have no annotations.
+    locator = AutoDateLocator(tz=UTC, minticks=3, maxticks=9)  # type: ignore[no-untyped-call]
     chart.xaxis.set_major_locator(locator)
-    chart.xaxis.set_major_formatter(ConciseDateFormatter(locator, tz=UTC))
+    chart.xaxis.set_major_formatter(ConciseDateFormatter(locator, tz=UTC))  # type: ignore[no-untyped-call]
 
 
 def _line(chart: Axes, places: NDArray[Any], values: Floats, label: str, **look: Any) -> None:

@@ -69,7 +69,7 @@ class Writing:
         If neither tells them apart they are in ISO 8601, without the time of day if all are days.
         """
         distinct = list({(time, time.utcoffset()): time for time in times}.values())
-        texts = formatted(distinct, self.cells[column]) if column in self.cells else None
+        texts = formatted(distinct, column, self.cells[column]) if column in self.cells else None
         if texts is None and self.spelling is not Spelling.DATE:
             texts = [self.spelling.of(time) for time in distinct]
         if texts is None or len(set(texts)) < len(distinct):

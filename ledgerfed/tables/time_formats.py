@@ -2,6 +2,7 @@
 
 Rules:
 - a format is used only if it reproduces the cells: all of them, or of many an even sample;
+- and only if it loses nothing of the times, such as their hours;
 - a time with an offset is written as its local clock shows it, and with its offset if the cells have one;
 - days are written without a time of day, unless the cells are midnights with one.
 """
@@ -10,11 +11,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from datetime import datetime, time
+from datetime import datetime, time, timedelta
 from itertools import product
 from typing import Final
 
-from ledgerfed.tables.times import read_times
+from ledgerfed.tables.time_columns import read_time_column
 
 _DAYS: Final = (
     *("%Y-%m-%d", "%d.%m.%Y", "%d/%m/%Y", "%m/%d/%Y", "%Y/%m/%d", "%Y.%m.%d", "%Y%m%d", "%d-%m-%Y"),
@@ -37,21 +38,24 @@ _STYLES: Final[tuple[Callable[[str], str], ...]] = (str, lambda text: _LEADING_Z
 _ZONE: Final = re.compile(r"(.*\d:\d\d(?: [AP]M)?)( ?)(Z|UTC|GMT|[+-]\d\d(?::?\d\d)?)")
 """A time of day with its distance from UTC."""
 _SAMPLE: Final = 2_000
+_SECOND: Final = timedelta(seconds=1)
 
 
-def formatted(times: Sequence[datetime], cells: Sequence[str]) -> list[str] | None:
-    """Return the times in the format of the cells; None if they have none that is known."""
+def formatted(times: Sequence[datetime], name: str, cells: Sequence[str]) -> list[str] | None:
+    """Return the times in the format of the cells of column `name`; None if they have none that is known."""
     distinct = [cell for cell in dict.fromkeys(cells) if cell]
     zoned = [match for match in map(_ZONE.fullmatch, distinct) if match is not None]
     if zoned and (len(zoned) < len(distinct) or not all(one.tzinfo for one in times)):
         return None
-    known = _known([match[1] for match in zoned] or distinct)
+    known = _known(name, [match[1] for match in zoned] or distinct)
     found = _format(known) if known else None
     if found is None:
         return None
     day, clock, style = found
     if all(map(is_day, times)) and not all(is_day(one) for one, _ in known):
         clock = ""
+    if any(_written(one, day + clock) == _written(one - _SECOND, day + clock) for one in times):
+        return None
     texts = [style(_written(one, day + clock)) for one in times]
     if not zoned:
         return texts
@@ -64,9 +68,9 @@ def is_day(one: datetime) -> bool:
     return one.tzinfo is None and one.time() == time()
 
 
-def _known(cells: Sequence[str]) -> list[tuple[datetime, str]]:
+def _known(name: str, cells: Sequence[str]) -> list[tuple[datetime, str]]:
     """Return a sample of the cells that are times, each after the time that it stands for."""
-    column = read_times(cells, cells) if cells else None
+    column = read_time_column(name, cells, cells) if cells else None
     if column is None or column.doubt is not None:
         return []
     sample = slice(None, None, (len(cells) // _SAMPLE) | 1)

@@ -59,7 +59,7 @@ def test_no_line_carries_a_control_code(capsys):
     step_teller(Teller(as_json=False), list, dict)(Progress(7, 0, "note", RED))
     with plain_warnings():
         logging.lastResort.handle(logging.makeLogRecord({"msg": RED, "levelno": logging.ERROR}))
-    said = "".join(capsys.readouterr()) + called("simulate", f"{RED}.csv").stderr
+    said = "".join(capsys.readouterr()) + called("simulate", f"{RED}.csv").err
     assert said.count(r"\x1b[31mred") == 5
     assert "\x1b" not in said
 
@@ -83,8 +83,8 @@ def test_names_stay_text_from_the_table_to_terminal_workbook_and_picture(tmp_pat
     book, picture = tmp_path / "o.xlsx", tmp_path / "o.png"
     ended = called("simulate", names, "--horizon", "1", "-o", str(book), "--plot", str(picture))
     assert ended.code == 0
-    assert "\x1b" not in ended.stdout
-    assert ended.stderr.splitlines() == [
+    assert "\x1b" not in ended.out
+    assert ended.err.splitlines() == [
         "note: no installed font has the letters 東京駅, so their code points are drawn; "
         "install Noto Sans CJK (fonts-noto-cjk)"
     ]
@@ -96,7 +96,7 @@ def test_names_stay_text_from_the_table_to_terminal_workbook_and_picture(tmp_pat
 @pytest.mark.integration
 def test_tiny_values_are_shown_and_written_with_an_exponent(tmp_path):
     ended = called("simulate", table(tmp_path / "tiny.csv", ["a"], 1e-11), "-o", str(tmp_path / "o.csv"))
-    shown = next(line for line in ended.stdout.splitlines() if "2025-03-03" in line).split()[-3]
+    shown = next(line for line in ended.out.splitlines() if "2025-03-03" in line).split()[-3]
     written = (tmp_path / "o.csv").read_text().splitlines()[1].split(",")[-3]
     assert all("e-" in text for text in (shown, written))
     assert [float(shown), float(written)] == pytest.approx([1e-9, 1e-9], rel=0.05, abs=0)

@@ -94,6 +94,7 @@ def test_no_way_of_writing_is_taken_that_loses_the_hour():
     own = Writing(cells={"Datum": ["31.08.2026", "31.08.2026"], "Stunde": ["10:00", "11:00"]})
     hours = [datetime(2026, 8, 31, 12), datetime(2026, 8, 31, 13)]
     assert plain({"Datum": hours}, own) == {"Datum": ["2026-08-31T12:00:00", "2026-08-31T13:00:00"]}
+    assert plain({"Datum": hours[:1]}, own) == {"Datum": ["2026-08-31T12:00:00"]}
 
 
 THOUSANDS = st.sampled_from(["", ".", ",", " ", "'"])

@@ -47,7 +47,13 @@ def newest(directory: Path) -> dict[str, Any]:
     errors = over_all_series(accuracy(directory, rows)).to_dict("records")
     if not series:
         raise NotFoundError("the newest round has no forecasts; the node says why")
-    return {"measured": member.basis.measured, "series": series, "errors": errors, "readable": readable}
+    return {
+        "measured": member.basis.measured,
+        "series": series,
+        "errors": errors,
+        "warnings": member.warnings(rows),
+        "readable": readable,
+    }
 
 
 def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency: Frequency) -> dict[str, Any]:
