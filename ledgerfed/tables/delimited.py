@@ -1,12 +1,11 @@
 """Splits a text table into cells, whatever program or person saved it.
 
 Rules:
-- the encoding and the separator are read off the file; so is where the column names stand: above the first
-  row with a time, so that titles may come before them; without times, in the first row that is more
-  than half full;
-- last rows without a time that hold sums or averages of those above are left out;
-- rows and columns without any value are left out; all else that is left out stands in `TextTable.notes`;
-- a row has as many cells as there are column names; another one is an error that names its line.
+- the encoding and the separator are read off the file; `tables.headers` finds the column names;
+- a file with too many lines or columns is refused before it is split;
+- in a `TextTable`, last rows without a time that hold sums or averages of those above are left out. So are
+  rows and columns without any value; all else that is left out stands in its `notes`;
+- there, a row has as many cells as there are column names; another one is an error that names its line.
 """
 
 from __future__ import annotations
@@ -16,14 +15,20 @@ import csv
 import io
 import re
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import islice
 from typing import Final
 
+import numpy as np
+
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tables.numbers import is_number, is_sum
-from ledgerfed.tables.table import UNNAMED
+from ledgerfed.tables.headers import body_of
+from ledgerfed.tables.periods import period_of
+from ledgerfed.tables.sheets import HEAD, Row, Sheet, require_shape, sheet_of
+from ledgerfed.tables.table import Places
 from ledgerfed.tables.times import is_time
+from ledgerfed.tables.totals import without_totals
 
 _MARKS: Final = (
     (codecs.BOM_UTF8, "utf-8-sig"),
@@ -37,17 +42,18 @@ _NOT_WESTERN: Final = re.compile(rb"[\xc2-\xf4][\x80-\xbf]|[\x80-\xff]{3}")
 letter."""
 _SEPARATORS: Final = ";\t|,"
 """The comma comes last: where decimal commas look like separators, the other sign is the one."""
-_TOTAL: Final = re.compile(
-    r"(sums?|totals?|subtotal|average|mean|summen?|gesamt|gesamtsumme|insgesamt|mittel|mittelwert|durchschnitt|"
-    r"somme|totaux|moyenne|suma|promedio|media|totale|somma|totaal|som|gemiddelde|razem)\b",
-    re.IGNORECASE,
-)
-"""How a row begins that sums up those above it."""
-_SAMPLE: Final = 200
-"""The number of rows from which separator and column names are detected."""
+_LINE: Final = re.compile(r"[^\r\n]*")
+_BEGINNING: Final = 1 << 20
+"""So many letters show the separator."""
 
-Row = tuple[int, list[str]]
-"""A line's number, and its cells."""
+
+@dataclass(frozen=True, slots=True)
+class Dialect:
+    """How a text file is written; `notes` say what of that is a guess."""
+
+    separator: str = ""
+    encoding: str = ""
+    notes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +66,11 @@ class TextTable:
     encoding: str
     notes: tuple[str, ...]
 
+    @property
+    def where(self) -> Places:
+        """The position of each row, for messages."""
+        return Places("line", np.array(self.lines))
+
 
 def read_text(place: str, data: bytes) -> TextTable:
     """Return the table in a file; `place` names the file in messages.
@@ -67,20 +78,34 @@ def read_text(place: str, data: bytes) -> TextTable:
     Raises:
         InvalidValueError: the file is no such table; the message names the line.
     """
+    return text_table(*split_text(place, data))
+
+
+def text_table(sheet: Sheet, dialect: Dialect) -> TextTable:
+    """Return the table in a sheet; it raises what `read_text` raises about its rows."""
+    body = without_totals(body_of(sheet))
+    body.require_widths(short=False)
+    notes = (*dialect.notes, *body.notes())
+    return TextTable(body.columns(), body.rows.lines.tolist(), dialect.separator, dialect.encoding, notes)
+
+
+def split_text(place: str, data: bytes, *, series: bool = False) -> tuple[Sheet, Dialect]:
+    """Return the cells of a file, which may be a table of `series`, and how they are written.
+
+    Raises:
+        InvalidValueError: the file is no text, or too large.
+    """
+    lines = data.count(b"\n") or data.count(b"\r")
+    require_shape(place, lines - 1, 1, series=series)
     text, encoding, notes = _decoded(place, data)
-    separator, text = _separator(text)
-    return read_rows(place, _rows(place, text, separator), separator, encoding, notes)
-
-
-def read_rows(
-    place: str, rows: Sequence[Row], separator: str = "", encoding: str = "", notes: Sequence[str] = ()
-) -> TextTable:
-    """Return the table in rows, none of which is empty; it raises what `read_text` raises about them."""
-    if not rows:
-        raise InvalidValueError(f"{place} is empty")
-    header, body, unused = _split(place, rows)
-    columns = _columns(place, header, body)
-    return TextTable(columns, [line for line, _ in body], separator, encoding, (*notes, *unused))
+    separator, declared = _separator(text[:_BEGINNING])
+    first = _LINE.match(text)
+    if first and '"' not in first[0]:
+        require_shape(place, lines - 1, first[0].count(separator) + 1, series=series)
+    del text
+    file = io.TextIOWrapper(io.BytesIO(data), encoding, "replace", newline="")
+    rows = _rows(place, file, separator, skipped=int(declared))
+    return sheet_of(place, rows, series=series), Dialect(separator, encoding, notes)
 
 
 def _decoded(place: str, data: bytes) -> tuple[str, str, tuple[str, ...]]:
@@ -103,113 +128,31 @@ def _decoded(place: str, data: bytes) -> tuple[str, str, tuple[str, ...]]:
     return data.decode("cp1252", "replace"), "cp1252", (note,)
 
 
-def _separator(text: str) -> tuple[str, str]:
-    """Return the separator, and the text with an empty first line instead of `sep=`, if it has that."""
-    first, _, rest = text.partition("\n")
-    if first.strip().lower().startswith("sep=") and len(first.strip()) == 5:  # written for Excel
-        return first.strip()[-1], f"\n{rest}"
+def _separator(text: str) -> tuple[str, bool]:
+    """Return the separator, and whether the first line declares it as `sep=`."""
+    first = text.partition("\n")[0].strip()
+    if first.lower().startswith("sep=") and len(first) == 5:  # written for Excel
+        return first[-1], True
 
-    def rows_alike(separator: str) -> int:
+    def merits(separator: str) -> tuple[bool, int]:
+        """Return whether most rows begin with a time, and how many are equally long."""
         reader = csv.reader(io.StringIO(text, newline=""), delimiter=separator, skipinitialspace=True)
-        widths = Counter(len(row) for _, row in zip(range(_SAMPLE), reader, strict=False) if len(row) > 1)
-        return max(widths.values(), default=0)
+        rows = list(islice(filter(None, reader), HEAD))
+        split = [row for row in rows if len(row) > 1]
+        dated = sum(is_time(row[0].strip()) or period_of(row[0].strip()) is not None for row in split)
+        return 2 * dated > len(rows), max(Counter(map(len, split)).values(), default=0)
 
     try:
-        return max(_SEPARATORS, key=rows_alike), text
+        return max(_SEPARATORS, key=merits), False
     except csv.Error:
-        return ",", text  # `_rows` names the line
+        return ",", False  # `_rows` names the line
 
 
-def _rows(place: str, text: str, separator: str) -> list[Row]:
-    """Return the rows that are not empty, each with the number of its last line."""
-    reader = csv.reader(
-        io.StringIO(text, newline=""), delimiter=separator, skipinitialspace=separator != "\t", strict=True
-    )
-    rows = []
+def _rows(place: str, file: Iterator[str], separator: str, skipped: int) -> Iterator[Row]:
+    """Yield the rows after those `skipped`, each with the number of its last line."""
+    reader = csv.reader(file, delimiter=separator, skipinitialspace=separator != "\t", strict=True)
     try:
-        for row in reader:
-            cells = [cell.strip() for cell in row]
-            if any(cells):
-                rows.append((reader.line_num, cells))
+        for row in islice(reader, skipped, None):
+            yield reader.line_num, row
     except csv.Error as error:
         raise InvalidValueError(f"{place}, line {reader.line_num}: {error}") from error
-    return rows
-
-
-def _split(place: str, rows: Sequence[Row]) -> tuple[list[str], list[Row], list[str]]:
-    """Return the column names, the rows below them, and notes on the lines that are neither."""
-    first, column = _first_time(rows) or (None, None)
-    if first == 0:
-        raise InvalidValueError(f"{place} has no column names above its first row {' '.join(rows[0][1])!r}")
-    above = rows[: first or _first_full(rows) + 1]
-    at = max(range(len(above)), key=lambda i: sum(map(bool, above[i][1])))  # the first of the fullest
-    data_above = [row for row in above[at + 1 :] if any(map(is_number, row[1]))]
-    unused = [row for row in above if row is not above[at] and row not in data_above]
-    body = [*data_above, *rows[len(above) :]]
-    while _ends_with_sums(body) if column is None else _is_total(body, column):
-        unused.append(body.pop())
-    notes = [f"{place}, line {line} is not used: {' '.join(filter(None, cells))!r}" for line, cells in unused]
-    return above[at][1], body, notes
-
-
-def _is_total(body: Sequence[Row], time: int) -> bool:
-    """Return whether the last row sums up those above it: it has no time, but such a word or a sum."""
-    *others, (_, last) = body
-    if not others or is_time("".join(last[time : time + 1])):
-        return False
-    if _TOTAL.match(next(filter(None, last))):
-        return True
-    above = [cells for _, cells in others if len(cells) >= len(last)]
-    return any(is_sum(cell, [cells[at] for cells in above]) for at, cell in enumerate(last) if at != time)
-
-
-def _ends_with_sums(body: Sequence[Row]) -> bool:
-    """Return whether the last row of a table without times has both the word for a total and a sum."""
-    if not body or not _TOTAL.fullmatch(body[-1][1][0]):
-        return False
-    *above, last = (cells for _, cells in body if len(cells) >= len(body[-1][1]))
-    return any(is_sum(cell, [cells[at] for cells in above]) for at, cell in enumerate(last))
-
-
-def _first_full(rows: Sequence[Row]) -> int:
-    filled = [sum(map(bool, cells)) for _, cells in rows[:_SAMPLE]]
-    return next(at for at, count in enumerate(filled) if 2 * count > max(filled))
-
-
-def _first_time(rows: Sequence[Row]) -> tuple[int, int] | None:
-    """Return the first row with a time in the column that holds most times, and that column.
-
-    None without any.
-    """
-    places = [
-        (column, place)
-        for place, (_, cells) in enumerate(rows[:_SAMPLE])
-        for column, cell in enumerate(cells)
-        if is_time(cell)
-    ]
-    if not places:
-        return None
-    (column, _), *_ = Counter(column for column, _ in places).most_common(1)
-    return min(place for c, place in places if c == column), column
-
-
-def _columns(place: str, header: Sequence[str], body: Sequence[Row]) -> dict[str, list[str]]:
-    width = len(header)
-    for line, cells in body:
-        if len(cells) < width or any(cells[width:]):
-            remedy = "Complete or remove it" if len(cells) < width else "Put cells with a separator in quotes"
-            raise InvalidValueError(
-                f"{place}, line {line} has {len(cells)} cells, not {width} as the column names: "
-                f"{' '.join(cells)[:60]!r}. {remedy}"
-            )
-    columns: dict[str, list[str]] = {}
-    for at, given in enumerate(header):
-        cells = [row[at] for _, row in body]
-        name = given or f"{UNNAMED} {at + 1}"
-        if name in columns:
-            raise InvalidValueError(f"{place} has two columns {name!r}; rename one of them")
-        if given or any(cells):
-            columns[name] = cells
-    if len(columns) < 2 or not body:
-        raise InvalidValueError(f"{place} needs a line of column names, one for times, and rows below it")
-    return columns

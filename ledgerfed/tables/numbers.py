@@ -18,10 +18,16 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.series.arrays import Floats
-from ledgerfed.tables.table import Column, Kind
+from ledgerfed.tables.table import Column, Kind, coded
 
 MISSING: Final = frozenset({"", "na", "n/a", "nan", "null", "none", "<na>", "#n/a", "#na"})
 """What people and programs write, in any letter case, where they have no number."""
+NOT_AVAILABLE: Final = MISSING | {
+    *(".", "..", "...", "....", "…", ":", "-", "--", "---", "–", "—", "?", "*", "**", "***", "/", "x", "(x)"),
+    *("n.a.", "n.a", "n/d", "n.d.", "nd", "k.a.", "(na)", "(d)", "[x]", "[z]", "[c]", "missing", "\\n"),
+    *("#n/a n/a", "#nv", "#n/d", "#n/b", "-nan", "nat"),
+}
+"""With these, what statistical offices and spreadsheets in other languages write in tables of series."""
 _ROUNDED: Final = 1e-4
 """How far a sum in a table may be off, of what it is, since its numbers are rounded."""
 _NAMED: Final = 5
@@ -42,6 +48,17 @@ def _pattern(decimal: str, thousands: str) -> re.Pattern[str]:
 
 _PATTERNS: Final = {".": _pattern(".", ","), ",": _pattern(",", ".")}
 _WHOLE: Final = re.compile(r"[1-9]\d{1,2}")
+_EXPONENT: Final = r"(?:[eE][+-]?\d\d?)?"
+_PLAIN: Final = {
+    sign: re.compile(rf"(?:-?\d{{1,99}}+(?:[{sign}]\d++)?+{_EXPONENT}\n)*+", re.ASCII) for sign in _PATTERNS
+}
+"""Lines of numbers that have at most this one sign."""
+_EITHER: Final = rf"-?[1-9]\d{{0,2}}[.,]\d{{3}}{_EXPONENT}$"
+_CASES: Final = tuple(
+    re.compile(f"^{case}", re.MULTILINE)
+    for case in (rf"(?!{_EITHER})-?\d+[.,].*", _EITHER, r"[1-9]\d\d?$", ".+")
+)
+"""All that such numbers can tell: a decimal sign, a sign that may be one, a whole number, or nothing."""
 
 
 def cell_of(value: object) -> str:
@@ -79,7 +96,12 @@ def is_sum(cell: str, cells: Sequence[str]) -> bool:
 
 
 def read_numbers(
-    columns: Mapping[str, Sequence[str]], where: Sequence[str], separator: str, *, year_first: bool
+    columns: Mapping[str, Sequence[str]],
+    where: Sequence[str],
+    separator: str,
+    *,
+    year_first: bool,
+    missing: frozenset[str] = MISSING,
 ) -> dict[str, Column]:
     """Return the columns with mostly numbers; other cells in them are named in the column's doubt.
 
@@ -87,8 +109,9 @@ def read_numbers(
         where: the position of each row, for messages.
         separator: the character between cells, if there is one.
         year_first: whether the table's dates begin with the year, such as 2026-01-31.
+        missing: what stands for a missing value, in small letters.
     """
-    read = {name: _Cells(cells) for name, cells in columns.items()}
+    read = {name: _Cells(cells, missing) for name, cells in columns.items()}
     read = {name: cells for name, cells in read.items() if cells.mostly_numbers()}
     proven = {sign for cells in read.values() if len(cells.proven) == 1 for sign in cells.proven}
     if len(proven) != 1:  # who writes decimal commas separates with something else
@@ -100,12 +123,18 @@ class _Cells:
     """The cells of a column.
 
     `read` maps each different one to its value with a decimal point and with a comma, None if it is no
-    number; `proven` are the decimal signs that some cell allows only.
+    number; `proven` are the decimal signs that some cell allows only. If all are plain numbers with at most
+    one sign, that is `plain`, and `read` has only an example of each case. `marks` stand for missing values.
     """
 
-    def __init__(self, cells: Sequence[str]) -> None:
-        self.cells = cells
-        different = [cell for cell in dict.fromkeys(cells) if cell.lower() not in MISSING]
+    def __init__(self, cells: Sequence[str], missing: frozenset[str]) -> None:
+        self.cells, every = cells, dict.fromkeys(cells)
+        ticked = "-" in every or "x" in every or "X" in every
+        if ticked and all(cell.lower() in missing or cell.lower() in ("1", *_WORDS) for cell in every):
+            missing = MISSING  # such a column marks days
+        self.marks = [cell for cell in every if cell.lower() in missing]
+        different = [cell for cell in every if cell not in self.marks]
+        self.plain, different = _examples(different)
         self.read = {cell: (_value(cell, "."), _value(cell, ",")) for cell in different}
         self.proven = {"." for point, comma in self.read.values() if point is not None and comma is None}
         self.proven |= {"," for point, comma in self.read.values() if comma is not None and point is None}
@@ -113,6 +142,16 @@ class _Cells:
     def mostly_numbers(self) -> bool:
         good = sum(any(value is not None for value in values) for values in self.read.values())
         return 2 * good > len(self.read) or not self.read
+
+    def values(self, decimal: str) -> Floats:
+        """Return the numbers with this decimal sign, NaN for other cells."""
+        texts, codes = coded(self.cells)
+        if self.plain is None:
+            read = [self.read.get(text, (None, None))[decimal == ","] for text in texts]
+        else:
+            lines = "\n".join(["nan" if text in self.marks else text for text in texts])
+            read = list(map(float, lines.replace(self.plain, "." * (self.plain == decimal)).splitlines()))
+        return np.array(read, dtype=np.float64)[codes]
 
     def decimal_sign(self, elsewhere: set[str], *, year_first: bool) -> str | None:
         """Return the decimal sign, None if it is ambiguous; `elsewhere` is that of the other columns."""
@@ -126,6 +165,22 @@ class _Cells:
         if any(map(_WHOLE.fullmatch, self.read)):  # 987 beside 1.234: decimals would have other lengths, too
             return "," if signs == {"."} else "."
         return "." if year_first and signs == {"."} else None
+
+
+def _examples(different: list[str]) -> tuple[str | None, list[str]]:
+    """Return the sign of plain numbers and an example of each case; for other cells, None and all of them."""
+    lines, kinds = "\n".join([*different, ""]), set(map(type, different))
+    sign = "," if "," in lines else "."
+    if (
+        lines.count("\n") > len(different)
+        or not _PLAIN[sign].fullmatch(lines)
+        or (Exact in kinds and sign == ",")
+    ):
+        return None, different
+    exact = [next(cell for cell in different if isinstance(cell, Exact))] if Exact in kinds else []
+    return sign, list(
+        dict.fromkeys([*exact, *(found[0] for case in _CASES if (found := case.search(lines)))])
+    )
 
 
 def _column(cells: _Cells, elsewhere: set[str], where: Sequence[str], *, year_first: bool) -> Column:
@@ -145,10 +200,10 @@ def _column(cells: _Cells, elsewhere: set[str], where: Sequence[str], *, year_fi
         )
     elif either is not None and not cells.proven and not elsewhere:
         note = f"numbers such as {either} were read as {cells.read[either][sign == ',']:g}"
-    values = {cell: read[sign == ","] for cell, read in cells.read.items()}
-    numbers: Floats = np.array([values.get(cell) for cell in cells.cells], dtype=np.float64)
+    if marks := [repr(mark) for mark in cells.marks if mark.lower() not in MISSING]:
+        note = "; ".join(filter(None, (note, f"{' and '.join(marks)} stands for a missing value")))
     shown = sign if either is not None or cells.proven else next(iter(elsewhere), None)
-    return Column(Kind.NUMBER, numbers, cells.cells, doubt, note, shown)
+    return Column(Kind.NUMBER, cells.values(sign or "."), cells.cells, doubt, note, shown)
 
 
 def _value(cell: str, decimal: str) -> float | None:

@@ -1,30 +1,36 @@
 """Reads tables from files (text, Excel, Parquet) and databases.
 
+`read_table` takes a table as it stands, `read_dated` one of series as it is published (`tables.dated`).
+
 A file may be written to while it is read, so one that ends within a line is incomplete. Then the reader waits
 a moment, and if the line stays incomplete, the error says to read the file again.
 """
 
 from __future__ import annotations
 
-import datetime
 import re
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from decimal import Decimal
 from functools import lru_cache
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.tables.delimited import Row, TextTable, read_rows, read_text
+from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
+from ledgerfed.tables.dated import Said, dated_table
+from ledgerfed.tables.delimited import Dialect, TextTable, read_text, split_text, text_table
 from ledgerfed.tables.dialect import DIGITS, PLAIN, Writing
-from ledgerfed.tables.numbers import Exact, read_numbers
-from ledgerfed.tables.table import UNNAMED, Column, Kind, Table
-from ledgerfed.tables.times import REGULAR, is_clock, read_times, regularity
+from ledgerfed.tables.headers import Body, series_body
+from ledgerfed.tables.numbers import cells_of, read_numbers
+from ledgerfed.tables.parquet import read_columns
+from ledgerfed.tables.sheets import Sheet, require_size
+from ledgerfed.tables.table import Column, Kind, Places, Table, text_column
+from ledgerfed.tables.time_parts import with_clock
+from ledgerfed.tables.times import REGULAR, is_clock, read_times, regularity, sample
+from ledgerfed.tables.workbooks import read_sheet
 
 PARQUET: Final = (".parquet", ".pq")
 EXCEL: Final = (".xlsx", ".xlsm")
@@ -37,28 +43,20 @@ _BLOCK: Final = 4096
 
 
 def read_table(place: str, query: str | None = None, *, sheet: str | None = None) -> Table:
-    """Return the table at a path, or a database's answer to a query.
+    """Return the table at a path or on a workbook's `sheet`, or a database's answer to a query.
 
     Raises:
-        NotFoundError: there is no such file.
-        InvalidValueError: not a table, or still being written; the message names the line and the remedy.
+        NotFoundError: there is no such file or sheet.
+        InvalidValueError: not a table, too large, or still being written; the message names the line and the
+            remedy.
     """
-    if "://" in place:
-        from ledgerfed.tables.sql import run_query
-
-        return _typed(*run_query(place, query))
-    path = Path(place)
-    if query is not None:
-        raise InvalidValueError(f"{place} is a file; a query needs the URL of a database")
-    if not path.is_file():
-        raise NotFoundError(f"there is no table {place}")
-    if path.suffix.lower() in PARQUET:
-        return _typed(place, path.stem, _parquet(path))
+    path = _file(place, query, sheet)
+    if path is None or path.suffix.lower() in PARQUET:
+        return _typed(*_values(place, query, path, series=False))
     if path.suffix.lower() in EXCEL:
-        rows, notes = _first_sheet(path, sheet)
-        found = read_rows(place, rows)
-        return Table(place, path.stem, _read(found), (*notes, *found.notes))
-    return _from_text(place, path.stem, _whole(path))
+        cells, notes = read_sheet(path, sheet, series=False)
+        return _read(cells.place, path.stem, text_table(cells, Dialect(notes=notes)))
+    return _from_text(place, path.stem, _whole(path), None)
 
 
 def read_dated(
@@ -69,8 +67,23 @@ def read_dated(
     time: str | None = None,
     named: Sequence[str | None] = (),
 ) -> Table:
-    """Return a table of series; `time` and `named` are what the user said of times, target and series."""
-    return read_table(place, query, sheet=sheet)
+    """Return a table of series, with a time for each row in its column `Table.time`.
+
+    `time` names the column of times, or several. `named` are the target and then any other columns that the
+    user gave a role, or None. It raises what `read_table` and `dated_table` raise.
+    """
+    target, *others = named or [None]
+    parts = (part for given in filter(None, others) for part in (given, *given.split(",")))
+    said, path = Said(time, target, tuple(parts)), _file(place, query, sheet)
+    if path is None or path.suffix.lower() in PARQUET:
+        place, name, columns = _values(place, query, path, series=True)
+        cells = np.array([cells_of(values) for values in columns.values()], dtype=object).T
+        rows = Sheet(place, cells, np.arange(1, len(cells) + 1), np.full(len(cells), len(columns)))
+        return dated_table(Body(list(columns), rows), name, said, word="row")
+    if path.suffix.lower() in EXCEL:
+        rows, notes = read_sheet(path, sheet, series=True)
+        return _dated(rows, Dialect(notes=notes), path.stem, said)
+    return _from_text(place, path.stem, _whole(path), said)
 
 
 def files_of(place: str) -> list[Path]:
@@ -85,27 +98,32 @@ def files_of(place: str) -> list[Path]:
 def written_like(
     place: str, target: str | None = None, *, sheet: str | None = None, time: str | None = None
 ) -> Writing:
-    """Return the format of a text table, and of the numbers in its column `target`.
-
-    Its decimal sign is the one that `read_table` found. Where no number shows one, it is that of the
-    spreadsheets that write such tables. For a database, or none, that is plain CSV; for another kind of
-    file, too, with as many decimals as its numbers have.
-    """
-    path = Path(place)
-    if "://" in place or not path.is_file():
+    """Return `writing_of` the table in a file; for a database, or a file that is none, that of plain CSV."""
+    if "://" in place:
         return PLAIN
-    if path.suffix.lower() in (*PARQUET, *EXCEL):
-        return replace(PLAIN, decimals=_decimals(read_table(place, sheet=sheet), target))
     try:
-        table = read_text(place, path.read_bytes())
-    except (OSError, InvalidValueError):
+        return writing_of(read_dated(place, sheet=sheet, time=time), target)
+    except LedgerFedError:
         return PLAIN
-    numbers = {n: c for n, c in _read(table).items() if c.kind is Kind.NUMBER and not c.empty}
+
+
+def writing_of(table: Table, target: str | None = None) -> Writing:
+    """Return the format of a table, of its times, and of the numbers in its column `target`.
+
+    Its decimal sign is the one that was found. Where no number shows one, it is that of the spreadsheets that
+    write such tables. For a file that is no text, it is plain CSV with as many decimals as its numbers have.
+    """
+    spelling = PLAIN.spelling if table.time is None else table.columns[table.time].spelling
+    if not table.separator:
+        return replace(PLAIN, decimals=_decimals(table, target), spelling=spelling)
+    numbers = {n: c for n, c in table.columns.items() if c.kind is Kind.NUMBER and not c.empty}
     numbers = {target: numbers[target]} if target in numbers else numbers
     signs = [column.decimal for column in numbers.values() if column.decimal is not None]
     decimal = signs[0] if signs else _likely_decimal(table)
-    places = [len(cell.partition(decimal)[2]) for column in numbers.values() for cell in column.cells]
-    return Writing(table.separator, decimal, table.columns, table.encoding, max(places, default=None))
+    written = (cell for column in numbers.values() for cell in set(column.cells) if cell[-1:] != ".")
+    places = max((len(cell.partition(decimal)[2]) for cell in written), default=None)
+    cells = {name: column.cells for name, column in table.columns.items()}
+    return Writing(table.separator, decimal, cells, table.encoding, places, spelling)
 
 
 def _decimals(table: Table, target: str | None) -> int | None:
@@ -117,22 +135,56 @@ def _decimals(table: Table, target: str | None) -> int | None:
     return next((n for n in range(DIGITS) if np.allclose(values, np.round(values, n), 1e-12, 0)), DIGITS)
 
 
-def _likely_decimal(table: TextTable) -> str:
+def _likely_decimal(table: Table) -> str:
     """Return a comma beside semicolons or days such as 31.12.2026, but a point where thousands are 1'000."""
-    cells = [cell for column in table.columns.values() for cell in column]
+    cells = [cell for column in table.columns.values() for cell in sample(column.cells)]
     european = table.separator == ";" or any(map(_DAY_WITH_DOTS.match, cells))
     return "," if european and not any(map(_SWISS.fullmatch, cells)) else "."
 
 
+def _file(place: str, query: str | None, sheet: str | None) -> Path | None:
+    """Return the file at a place, None for a database; raises if the other arguments do not fit it."""
+    path = None if "://" in place else Path(place)
+    if path is not None and query is not None:
+        raise InvalidValueError(f"{place} is a file; a query needs the URL of a database")
+    if path is not None and not path.is_file():
+        raise NotFoundError(f"there is no table {place}")
+    if sheet is not None and (path is None or path.suffix.lower() not in EXCEL):
+        raise InvalidValueError(f"{path or 'a database'} is no Excel workbook; leave out --sheet {sheet!r}")
+    return path
+
+
+def _values(
+    place: str, query: str | None, path: Path | None, *, series: bool
+) -> tuple[str, str, Mapping[str, Sequence[Any]]]:
+    """Return the place for messages, the name and the columns of a database's answer or a Parquet file."""
+    if path is None:
+        from ledgerfed.tables.sql import run_query
+
+        place, name, columns = run_query(place, query)
+    else:
+        name, columns = path.stem, read_columns(path, series=series)
+    if not len(next(iter(columns.values()), ())):
+        raise InvalidValueError(f"{place} holds no rows")
+    return place, name, columns
+
+
 @lru_cache(maxsize=1)
-def _from_text(place: str, name: str, data: bytes) -> Table:
+def _from_text(place: str, name: str, data: bytes, said: Said | None) -> Table:
     """Return the table in a text file; cached, as a node reads its file often and it seldom changes."""
-    text = read_text(place, data)
-    return Table(place, name, _read(text), text.notes)
+    if said is None:
+        return _read(place, name, read_text(place, data))
+    return _dated(*split_text(place, data, series=True), name, said)
 
 
-def _read(text: TextTable) -> dict[str, Column]:
-    return _columns(text.columns, [f"line {line}" for line in text.lines], text.separator)
+def _read(place: str, name: str, text: TextTable) -> Table:
+    columns = _columns(text.columns, text.where, text.separator)
+    return Table(place, name, columns, text.notes, None, text.separator, text.encoding)
+
+
+def _dated(sheet: Sheet, dialect: Dialect, name: str, said: Said) -> Table:
+    table = dated_table(series_body(sheet), name, said, dialect.separator)
+    return replace(table, notes=(*dialect.notes, *table.notes), encoding=dialect.encoding)
 
 
 def _whole(path: Path) -> bytes:
@@ -141,13 +193,14 @@ def _whole(path: Path) -> bytes:
     while True:
         try:
             before = path.stat()
+            require_size(str(path), before.st_size)
             data = path.read_bytes()
             after = path.stat()
         except OSError as error:
             raise InvalidValueError(f"{path} cannot be read: {error.strerror or error}") from error
         same_file = (before.st_ino, before.st_mtime_ns) == (after.st_ino, after.st_mtime_ns)
         resting = same_file and len(data) == after.st_size
-        ended = not data or data.rstrip(b"\0")[-1:] in (b"\n", b"\r")
+        ended = not data or data[-4:].rstrip(b"\0")[-1:] in (b"\n", b"\r")
         age = time.time() - after.st_mtime
         settled = resting and not 0 <= age < _SETTLED
         if (resting and ended) or (settled and len(data) % _BLOCK):
@@ -159,46 +212,11 @@ def _whole(path: Path) -> bytes:
         time.sleep(_SETTLED / 5)
 
 
-def _first_sheet(path: Path, name: str | None) -> tuple[list[Row], list[str]]:
-    """Return the rows of an Excel file's first sheet, and a note if others hold something, too."""
-    from openpyxl import load_workbook
-
-    try:
-        book = load_workbook(path, read_only=True, data_only=True)
-        first, *others = book.worksheets if name is None else [book[name]]
-        rows = [[_cell(value) for value in row] for row in first.iter_rows(values_only=True)]
-        unread = [sheet.title for sheet in others if any(map(any, sheet.iter_rows(values_only=True)))]
-    except Exception as error:
-        reason = str(error).partition("\n")[0]
-        raise InvalidValueError(f"{path} cannot be read as Excel, or is being written: {reason}") from error
-    notes = [f"{path}: only the sheet {first.title!r} is read, not {', '.join(unread)}"] if unread else []
-    return [(line, cells) for line, cells in enumerate(rows, start=1) if any(cells)], notes
-
-
-def _parquet(path: Path) -> dict[str, list[Any]]:
-    """Return the columns of a Parquet file, read by pyarrow or polars, whichever is installed."""
-    import narwhals as nw
-
-    if not find_spec("pyarrow") and not find_spec("polars"):
-        raise InvalidValueError(f"{path} is a Parquet file; to read it: pip install pyarrow")
-    try:
-        found = nw.read_parquet(str(path), backend="pyarrow" if find_spec("pyarrow") else "polars")
-        columns = found.to_dict(as_series=False)
-    except Exception as error:
-        reason = str(error).partition("\n")[0]
-        raise InvalidValueError(f"{path} cannot be read as Parquet, or is being written: {reason}") from error
-    # So pandas saves row labels that have no name.
-    return {re.sub(r"^__index_level_(\d+)__$", rf"{UNNAMED} \1", name): columns[name] for name in columns}
-
-
 def _typed(place: str, name: str, columns: Mapping[str, Sequence[Any]]) -> Table:
     """Return a table of typed values; columns of text may still hold times and numbers."""
-    rows = len(next(iter(columns.values()), ()))
-    if not rows:
-        raise InvalidValueError(f"{place} holds no rows")
-    where = [f"row {row + 1}" for row in range(rows)]
+    where = Places("row", np.arange(len(next(iter(columns.values())))) + 1)
     numbers = {name: values for name, values in columns.items() if _all_numbers(values)}
-    texts = {name: [_cell(value) for value in values] for name, values in columns.items()}
+    texts = {name: cells_of(values) for name, values in columns.items()}
     read = _columns({name: cells for name, cells in texts.items() if name not in numbers}, where, "")
     read |= {
         name: Column(Kind.NUMBER, np.array(values, dtype=np.float64), texts[name], _infinite(values, where))
@@ -216,15 +234,6 @@ def _infinite(values: Sequence[Any], where: Sequence[str]) -> str | None:
     return None if at is None else f"{where[at]}: {values[at]} is not finite; leave a missing cell empty"
 
 
-def _cell(value: Any) -> str:
-    if value is None or value != value:  # NaN and NaT
-        return ""
-    if isinstance(value, (datetime.date, datetime.datetime)):
-        return value.isoformat()
-    text = str(value).strip()
-    return Exact(text) if isinstance(value, float) else text
-
-
 def _columns(cells: Mapping[str, Sequence[str]], where: Sequence[str], separator: str) -> dict[str, Column]:
     """Return the columns as times, numbers, or text, according to their cells."""
     read = {name: read_times(column, where) for name, column in cells.items()}
@@ -233,7 +242,7 @@ def _columns(cells: Mapping[str, Sequence[str]], where: Sequence[str], separator
     others = {name: column for name, column in cells.items() if name not in times}
     year_first = any(column.cells[0][:4].isdecimal() for column in times.values())
     numbers = read_numbers(others, where, separator, year_first=year_first)
-    texts = {n: Column(Kind.TEXT, np.array(c, dtype=object), c) for n, c in cells.items()}
+    texts = {n: text_column(c) for n, c in cells.items()}
     return texts | numbers | times
 
 
@@ -248,11 +257,11 @@ def _with_clock(
     if len(times) != 1 or len(clocks) != 1:
         return cells, times
     ((date, column),), (clock,) = times.items(), clocks
-    days = column.cells if column.doubt else np.datetime_as_string(column.values, unit="D").tolist()
-    both = read_times([f"{day} {hour}" for day, hour in zip(days, cells[clock], strict=True)], where)
-    if both is None or both.doubt or len(set(days)) == len(days):
+    days = len(set(column.cells) if column.doubt else np.unique(column.values.astype("datetime64[D]")))
+    both = with_clock(column, cells[clock], where)
+    if both is None or np.isnat(both.values).any() or days == len(where):
         return cells, times
-    if len(np.unique(both.values)) < len(days) and regularity(both.values) < REGULAR:
+    if len(np.unique(both.values)) < len(where) and regularity(both.values) < REGULAR:
         return cells, times
     others = {name: column for name, column in cells.items() if name != clock}
     return others, {date: replace(both, note=f"read together with {clock!r}")}

@@ -4,7 +4,9 @@ Rules:
 - a name that is given counts; letter case, spaces and underscores do not matter where only one column fits;
 - a column that nobody named is taken only if no other could be it; otherwise the error names the option;
 - an empty column is not what is to be forecast; one for holidays says that there were none;
-- a table in which times come again and again holds several series, named in a column of text;
+- a table in which times come again and again holds several series, named in one column or in several
+  (`tables.series_keys`), unless its rows are to be summed;
+- the numbers of the rows and the parts of their dates are no target unless they are named;
 - with `EACH_COLUMN` as what names the series, every column of numbers is one, but for those of only 0 and 1.
 """
 
@@ -17,16 +19,17 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.series.arrays import Times
+from ledgerfed.series.arrays import Floats, Integers
 from ledgerfed.tables.holidays import is_flag, marks, tells_of_holidays
+from ledgerfed.tables.series_keys import Keys, find_keys, groups_of, repeats_within
 from ledgerfed.tables.series_rows import LongRows, SeriesRows, by_series
-from ledgerfed.tables.table import Kind, Table
+from ledgerfed.tables.spellings import Spelling
+from ledgerfed.tables.table import JOIN, Kind, Table, columns_named
+from ledgerfed.tables.time_names import PARTS, Role, role_of
+from ledgerfed.tables.times import BELOW_A_SECOND
 
 EACH_COLUMN: Final = "columns"
 """Given as `series` when each column is a series of its own."""
-_SEVERAL: Final = 1.5
-"""The least average number of rows per time in a table of several series; with fewer, rows were entered
-twice."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +37,8 @@ class Layout:
     """The names of a table's columns; `series` is None if the table holds one series.
 
     `targets` are the columns with the values to be forecast, one, or with `each_column` one for each series;
-    `target` is what all of them measure.
+    `target` is what all of them measure. `keys` are the columns that name the series, and `series` is their
+    names, joined. `notes` say what else could have been meant.
     """
 
     time: str
@@ -42,15 +46,19 @@ class Layout:
     targets: tuple[str, ...]
     series: str | None = None
     each_column: bool = False
+    keys: Keys = ()
+    notes: tuple[str, ...] = ()
 
     @property
     def columns(self) -> tuple[str, ...]:
         """All columns that are used."""
-        return (self.time, *self.targets, *((self.series,) if self.series else ()))
+        return (self.time, *self.targets, *self.keys)
 
 
 def time_column(table: Table, given: str | None) -> str:
     """Return the column of times; raises what `lay_out` raises."""
+    if table.time is not None:
+        return table.time
     if given is not None:
         return table.require(given)
     times = table.of(Kind.TIME)
@@ -59,8 +67,7 @@ def time_column(table: Table, given: str | None) -> str:
     if times:
         raise InvalidValueError(f"{table.place} has times in {' and '.join(times)}; say which with --time")
     raise InvalidValueError(
-        f"{table.place} has no column of times such as 2026-01-31 14:00, only {', '.join(table.columns)}; "
-        "times that are counted, as spreadsheets do, have to be written as dates first"
+        f"{table.place} has no column of times such as 2026-01-31 14:00, only {', '.join(table.columns)}"
     )
 
 
@@ -73,21 +80,21 @@ def lay_out(
     taken: Collection[str] = (),
     *,
     summed: bool = False,
+    member: str | None = None,
 ) -> Layout:
     """Return the roles of the columns.
 
     `expected` is the target's name in the federation, which may differ here; `taken` are columns with another
     role, which are neither target nor series. If rows are `summed`, a time may have several.
+    The column of `member`s is no target, and a key only if the series need it.
     Raises:
         NotFoundError: there is no column of a given name.
         InvalidValueError: a role is neither given nor clear.
     """
     time = time_column(table, time)
-    free = [name for name in table.columns if name != time and name not in taken]
+    free = [name for name in table.columns if name not in (time, member, *taken)]
     if series == EACH_COLUMN and table.find(series) is None:
-        numbers = tuple(
-            name for name in table.of(Kind.NUMBER) if name in free and not is_flag(table.columns[name].values)
-        )
+        numbers = tuple(n for n in measures(table, free) if not is_flag(table.columns[n].values))
         if not numbers:
             raise InvalidValueError(f"{table.place} has no column of numbers beside {time!r}")
         return Layout(time, target or expected or "value", numbers, each_column=True)
@@ -95,10 +102,31 @@ def lay_out(
         target = table.require(target)
     elif expected is not None:
         target = table.find(expected)
-    if series or not summed:
-        series = table.require(series) if series else _series(table, time, [n for n in free if n != target])
-    target = target or _target(table, [name for name in free if name != series], expected)
-    return Layout(time, target, (target,), series)
+    others = [name for name in table.columns if name in (*free, member) and name != target]
+    keys = columns_named(table.place, table.columns, series) if series else None
+    keys = keys or _keys(table, time, others, member, valued=target is not None)
+    if not summed:
+        _require_one_row_a_time(table, time, keys, others)
+    free = [name for name in free if name not in (keys or ())]
+    target = target or _target(table, free, expected)
+    groups = groups_of(table, [name for name in free if name != target]) if summed and not keys else ()
+    notes = [
+        f"{table.place}: all {n!r} are taken together; for a series of each, add --series {n}" for n in groups
+    ]
+    return Layout(time, target, (target,), JOIN.join(keys or ()) or None, keys=keys or (), notes=tuple(notes))
+
+
+def measures(table: Table, free: Collection[str]) -> list[str]:
+    """Return the `free` columns of numbers, without parts of dates and row numbers unless they are all."""
+    among = set(free)
+    numbers = [name for name in table.of(Kind.NUMBER) if name in among]
+    return [name for name in numbers if not _is_position(name, table.columns[name].values)] or numbers
+
+
+def offsets_of(table: Table, time: str, *, zoned: bool) -> Integers | None:
+    """Return how many seconds each row's clock is ahead of UTC; Unix times have 0 if they are `zoned`."""
+    column = table.columns[time]
+    return np.zeros(len(table), np.int64) if zoned and column.utc else column.offsets
 
 
 def series_of(table: Table, layout: Layout, columns: Sequence[str] = ()) -> tuple[SeriesRows, ...]:
@@ -107,11 +135,13 @@ def series_of(table: Table, layout: Layout, columns: Sequence[str] = ()) -> tupl
     Raises:
         InvalidValueError: a column is in doubt, or a series has two rows for one time.
     """
-    return by_series(*long_rows(table, layout, columns))
+    return by_series(*long_rows(table, layout, columns)[:4])
 
 
-def long_rows(table: Table, layout: Layout, columns: Sequence[str]) -> LongRows:
+def long_rows(table: Table, layout: Layout, columns: Sequence[str], *, zoned: bool = False) -> LongRows:
     """Return a table in long format, with the requested other `columns` as numbers.
+
+    If the user names a time zone (`zoned`), Unix times are given as what they are, times in UTC.
 
     Raises:
         InvalidValueError: a column is in doubt.
@@ -125,42 +155,57 @@ def long_rows(table: Table, layout: Layout, columns: Sequence[str]) -> LongRows:
         if name in columns
     }
     targets = np.concatenate([table.values(name, Kind.NUMBER) for name in layout.targets])
-    if layout.series is not None:
-        return LongRows(table.names(layout.series), times, targets, others)
-    names = layout.targets if layout.each_column else [table.name]
-    others = {name: np.tile(values, len(names)) for name, values in others.items()}
-    return LongRows(np.repeat(names, len(table)).tolist(), np.tile(times, len(names)), targets, others)
+    offsets = offsets_of(table, layout.time, zoned=zoned)
+    counted = table.columns[layout.time].spelling is Spelling.COUNT
+    if layout.keys:
+        return LongRows(table.names(*layout.keys), times, targets, others, offsets, counted)
+    series = layout.targets if layout.each_column else [table.name]
+    names = np.repeat(np.array(series, dtype=object), len(table)).tolist()
+    others = {name: np.tile(values, len(series)) for name, values in others.items()}
+    offsets = None if offsets is None else np.tile(offsets, len(series))
+    return LongRows(names, np.tile(times, len(series)), targets, others, offsets, counted)
 
 
-def holds_several(table: Table, time: str) -> bool:
-    """Return whether the times repeat, as in a table of several series."""
-    times: Times = table.values(time, Kind.TIME)
-    return len(times) >= _SEVERAL * len(np.unique(times))
-
-
-def _series(table: Table, time: str, free: Sequence[str]) -> str | None:
-    """Return the column that names the series, None if there is one series."""
+def _keys(table: Table, time: str, free: Sequence[str], member: str | None, *, valued: bool) -> Keys | None:
+    """Return the columns that name the series, as `find_keys` does."""
     if "unique_id" in free:
-        return "unique_id"
-    if not holds_several(table, time):
-        return None
-    times = table.columns[time].values
+        return ("unique_id",)
+    keys = find_keys(table, time, [name for name in free if name != member], valued=valued)
+    if keys is None and member is not None:
+        return find_keys(table, time, free, valued=valued) or (member,)
+    return keys
 
-    def tells_apart(name: str) -> bool:
-        return len(set(zip(table.columns[name].cells, times.tolist(), strict=True))) == len(table)
 
-    texts = [name for name in table.of(Kind.TEXT) if name in free and tells_apart(name)]
-    if len(texts) == 1:
-        return texts[0]
-    found = f"{' and '.join(texts)} could" if texts else "no column of text does"
-    raise InvalidValueError(
-        f"{table.place} has several rows for a time: which column names the series? {found}; "
-        "say so with --series. If a column holds the hour, write it with the date"
-    )
+def _require_one_row_a_time(table: Table, time: str, keys: Keys | None, free: Sequence[str]) -> None:
+    """Raise InvalidValueError if no `keys` tell the rows of a time apart, or only split seconds do."""
+    column = table.columns[time]
+    if column.finer and repeats_within(table, time, keys or ()) and (keys or not _same_cells(column.cells)):
+        raise InvalidValueError(f"{table.place}, {time!r}: {BELOW_A_SECOND}")
+    if keys is None:
+        groups = groups_of(table, free)
+        named = f"--series {groups[0]}" if groups else "--series"
+        raise InvalidValueError(
+            f"{table.place} has several rows for a time. If they are transactions, add them up with "
+            f"--agg sum (and --freq D for days); if not, which column names the series? Say so with {named}"
+        )
+
+
+def _same_cells(cells: Sequence[str]) -> bool:
+    """Return whether times repeat even with their fractions of a second."""
+    return 3 * len(set(cells)) < 2 * len(cells)
+
+
+def _is_position(name: str, values: Floats) -> bool:
+    """Return whether a column holds a part of the date, or numbers the rows."""
+    role = role_of(name)
+    if role in PARTS:
+        return bool((values == np.round(values)).all())
+    numbered = role in (Role.COUNTER, Role.TIME) or name.lower() in ("id", "_id", "no", "nr", "#", "instant")
+    return numbered and len(values) > 2 and bool((np.diff(values) == 1).all())
 
 
 def _target(table: Table, free: Sequence[str], expected: str | None) -> str:
-    numbers = [name for name in table.of(Kind.NUMBER) if name in free and not table.columns[name].empty]
+    numbers = [name for name in measures(table, free) if not table.columns[name].empty]
     if "y" in numbers:
         return "y"
     if len(numbers) == 1:
@@ -170,7 +215,8 @@ def _target(table: Table, free: Sequence[str], expected: str | None) -> str:
         remedy = f", but {example!r}; write only the number" if example else ""
         raise InvalidValueError(f"{table.place} has no column of numbers to forecast{remedy}")
     asked = "which column is to be forecast" if expected is None else f"no column {expected!r}; which is it"
+    which = " or ".join(numbers[:20]) + " or …" * (len(numbers) > 20)
     raise InvalidValueError(
-        f"{table.place}: {asked}, {' or '.join(numbers)}? Say so with --target; "
+        f"{table.place}: {asked}, {which}? Say so with --target; "
         f"if each column is a series of its own, add --series {EACH_COLUMN}"
     )

@@ -4,6 +4,7 @@ Rules:
 - `tables.read` reads a file and `tables.schema` finds which column is which;
 - several files are one series each, named as the file, or as its folder where files have the same name;
 - a single file of numbers with one row a time, and without a named target, holds one series in each column;
+- the frame has times as datetime64, as whole numbers if rows are counted, and as ISO 8601 text with offsets;
 - `Found.notes` says in sentences what was understood.
 """
 
@@ -14,12 +15,18 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import numpy as np
+
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.series.arrays import Integers, Times
 from ledgerfed.tables.dataframe import Columns
+from ledgerfed.tables.dialect import PLAIN, Writing
 from ledgerfed.tables.holidays import is_flag
-from ledgerfed.tables.read import read_table
-from ledgerfed.tables.schema import EACH_COLUMN, Layout, holds_several, lay_out, time_column
-from ledgerfed.tables.table import Kind, Table
+from ledgerfed.tables.read import read_dated, writing_of
+from ledgerfed.tables.schema import EACH_COLUMN, Layout, lay_out, measures, offsets_of, time_column
+from ledgerfed.tables.series_keys import holds_several
+from ledgerfed.tables.spellings import Spelling
+from ledgerfed.tables.table import Kind, Table, free_name
 from ledgerfed.tables.timing import Timing
 
 if TYPE_CHECKING:
@@ -28,11 +35,16 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Found:
-    """The rows of some files in one pandas frame: `names` are its columns for series, time and target."""
+    """The rows of some files in one pandas frame: `names` are its columns for series, time and target.
+
+    `writing` is the format of the first file, and `member` the column that says whose a series is.
+    """
 
     frame: pd.DataFrame
     names: Columns
     notes: tuple[str, ...]
+    writing: Writing = PLAIN
+    member: str | None = None
 
 
 def read_files(
@@ -51,11 +63,13 @@ def read_files(
         NotFoundError: there is no such file or column.
         InvalidValueError: a file is no table, or the role of a column is ambiguous.
     """
-    tables = [read_table(str(path), sheet=sheet) for path in paths]
+    tables = [read_dated(str(path), sheet=sheet, time=time, named=(target, series, member)) for path in paths]
     if len(tables) == 1:
-        return _from_one(tables[0], target, time, series, timing, member)
-    named = zip(tables, _names(paths), strict=True)
-    return _from_each([replace(table, name=name) for table, name in named], target, time)
+        found = _from_one(tables[0], target, series, timing, member and tables[0].require(member))
+    else:
+        named = [replace(table, name=name) for table, name in zip(tables, _names(paths), strict=True)]
+        found = _from_each(named, target, timing, member)
+    return replace(found, writing=writing_of(tables[0], found.names.target))
 
 
 def _names(paths: Sequence[Path]) -> list[str]:
@@ -71,69 +85,112 @@ def _names(paths: Sequence[Path]) -> list[str]:
 
 
 def _from_one(
-    table: Table, target: str | None, time: str | None, series: str | None, timing: Timing, member: str | None
+    table: Table, target: str | None, series: str | None, timing: Timing, member: str | None
 ) -> Found:
-    taken = [] if member is None else [table.require(member)]
-    time = time_column(table, time)
+    time = time_column(table, None)
     if series is None and target is None and "y" not in table.columns and not table.of(Kind.TEXT):
-        numbers = [n for n in table.of(Kind.NUMBER) if n != time and not is_flag(table.columns[n].values)]
+        free = [name for name in table.columns if name != member]
+        numbers = [name for name in measures(table, free) if not is_flag(table.columns[name].values)]
         if len(numbers) == 1:
             target = numbers[0]
         elif not holds_several(table, time):
             series = EACH_COLUMN
-    layout = lay_out(table, target, time, series, taken=taken, summed=timing.agg is not None)
+    layout = lay_out(table, target, time, series, summed=timing.agg is not None, member=member)
+    frame, notes = _frame(table, layout, timing, member), _notes(table, layout)
     if layout.each_column:
-        others = [name for name in table.columns if name not in layout.columns]
-        frame = _frame(table, layout).melt([time, *others], list(layout.targets), "series", "value")
+        others = list(table.columns.keys() - set(layout.columns))
+        names = Columns(free_name("series", [time, *others]), time, free_name("value", [time, *others]))
         what = f"{table.place}: times in {time!r}, one series in each of {len(layout.targets)} other columns"
-        return Found(frame, Columns("series", time, "value"), (what, *_notes(table, layout)))
-    frame, (value,) = _frame(table, layout), layout.targets
+        return Found(_long(frame, layout.targets, names), names, (what, *notes), member=member)
     if layout.series is None:
-        return Found(_named(frame, table.name), Columns("series", time, value), _notes(table, layout))
-    what = f"{table.place}: {value!r} by {time!r} for each {layout.series!r}"
-    return Found(frame, Columns(layout.series, time, value), (what, *_notes(table, layout)))
+        names = Columns(free_name("series", (*layout.columns, member or "")), time, layout.target)
+        return Found(_named(frame, names.series, table.name), names, notes, member=member)
+    what = f"{table.place}: {layout.target!r} by {time!r} for each {layout.series!r}"
+    return Found(frame, Columns(layout.series, time, layout.target), (what, *notes), member=member)
 
 
-def _from_each(tables: Sequence[Table], target: str | None, time: str | None) -> Found:
+def _from_each(tables: Sequence[Table], target: str | None, timing: Timing, member: str | None) -> Found:
     import pandas as pd
 
-    layouts = [lay_out(table, target, time) for table in tables]
-    first = layouts[0]
+    member = member and tables[0].require(member)
+    layouts = [lay_out(table, target, summed=timing.agg is not None, member=member) for table in tables]
     for table, layout in zip(tables, layouts, strict=True):
-        if layout.series is not None:
-            raise InvalidValueError(
-                f"{table.place} holds several series by {layout.series!r}; with several files, each is one"
-            )
-        if (layout.time, layout.targets) != (first.time, first.targets):
-            raise InvalidValueError(
-                f"{table.place} has {layout.targets[0]!r} by {layout.time!r}, the first file "
-                f"{first.targets[0]!r} by {first.time!r}; give the columns the same names in all files"
-            )
-    parts = [_named(_frame(t, layout), t.name) for t, layout in zip(tables, layouts, strict=True)]
-    names = Columns("series", first.time, first.targets[0])
+        _require_alike(table, layout, tables[0], layouts[0], member)
+    first = layouts[0]
+    names = Columns(free_name("series", (first.time, first.target, member or "")), first.time, first.target)
+    pairs = list(zip(tables, layouts, strict=True))
+    parts = [_named(_frame(t, layout, timing, member), names.series, t.name) for t, layout in pairs]
+    if any(part[names.time].dtype.kind == "O" for part in parts):
+        parts = [part.astype({names.time: str}) for part in parts]
     what = f"{len(parts)} files, {names.target!r} by {names.time!r} in each"
-    notes = [note for t, layout in zip(tables, layouts, strict=True) for note in _notes(t, layout)]
-    return Found(pd.concat(parts, ignore_index=True), names, (what, *notes))
+    notes = [note for table, layout in pairs for note in _notes(table, layout)]
+    return Found(pd.concat(parts, ignore_index=True), names, (what, *notes), member=member)
 
 
-def _frame(table: Table, layout: Layout) -> pd.DataFrame:
+def _require_alike(table: Table, layout: Layout, first: Table, model: Layout, member: str | None) -> None:
+    """Raise InvalidValueError unless a table is one series with the columns of the `first`."""
+    if layout.series not in (None, member):
+        raise InvalidValueError(
+            f"{table.place} holds several series by {layout.series!r}; with several files, each is one"
+        )
+    if (layout.time, layout.targets) != (model.time, model.targets):
+        raise InvalidValueError(
+            f"{table.place} has {layout.target!r} by {layout.time!r}, the first file "
+            f"{model.target!r} by {model.time!r}; give the columns the same names in all files"
+        )
+    if len({one.columns[model.time].spelling is Spelling.COUNT for one in (table, first)}) > 1:
+        raise InvalidValueError(f"of {first.place} and {table.place}, one counts its rows; give both dates")
+
+
+def _frame(table: Table, layout: Layout, timing: Timing, member: str | None) -> pd.DataFrame:
     """Return a table as a pandas frame; a column in doubt stays text, so that it is not used in models."""
     import pandas as pd
 
-    used: dict[str, Any] = {name: table.values(name, Kind.NUMBER) for name in layout.targets}
-    used[layout.time] = table.values(layout.time, Kind.TIME)
+    columns: dict[str, Any] = {n: c.cells if c.doubt else c.values for n, c in table.columns.items()}
+    columns |= {name: table.values(name, Kind.NUMBER) for name in layout.targets}
+    columns[layout.time] = _times(table, layout.time, timing)
     if layout.series is not None:
-        used[layout.series] = table.names(layout.series)
-    others = {name: c.cells if c.doubt else c.values for name, c in table.columns.items()}
-    return pd.DataFrame({name: used.get(name, others[name]) for name in table.columns})
+        keys = () if len(layout.keys) == 1 else layout.keys
+        columns = {name: values for name, values in columns.items() if name not in keys}
+        columns[layout.series] = table.names(*layout.keys)
+    if member is not None:
+        columns[member] = table.names(table.require(member))
+    return pd.DataFrame(columns)
 
 
-def _named(frame: pd.DataFrame, name: str) -> pd.DataFrame:
+def _times(table: Table, time: str, timing: Timing) -> np.ndarray[Any, Any]:
+    times = table.values(time, Kind.TIME)
+    if table.columns[time].spelling is Spelling.COUNT:
+        return times.astype(np.int64)
+    offsets = offsets_of(table, time, zoned=timing.timezone is not None)
+    return times if offsets is None else _with_offsets(times, offsets)
+
+
+def _with_offsets(times: Times, offsets: Integers) -> np.ndarray[Any, Any]:
+    """Return times in UTC as text on their local clock, such as 2026-01-31T14:00:00+01:00."""
+    texts = np.empty(len(times), dtype=object)
+    for offset in np.unique(offsets).tolist():
+        walls, codes = np.unique(times[offsets == offset] + offset, return_inverse=True)
+        zone = f"{'-' if offset < 0 else '+'}{abs(offset) // 3600:02}:{abs(offset) // 60 % 60:02}"
+        written = [wall + zone for wall in np.datetime_as_string(walls).tolist()]
+        texts[offsets == offset] = np.array(written, dtype=object)[codes]
+    return texts
+
+
+def _long(wide: pd.DataFrame, series: Sequence[str], names: Columns) -> pd.DataFrame:
+    """Return a frame with a row for each value in the columns that are `series`."""
+    frame = wide.drop(columns=list(series)).take(np.tile(np.arange(len(wide)), len(series)))
+    frame[names.series] = np.repeat(np.array(series, dtype=object), len(wide))
+    frame[names.target] = wide[list(series)].to_numpy().ravel(order="F")
+    return frame.reset_index(drop=True)
+
+
+def _named(frame: pd.DataFrame, column: str, name: str) -> pd.DataFrame:
     """Return the frame of one series with its name as first column."""
-    frame = frame.drop(columns="series", errors="ignore")
-    frame.insert(0, "series", name)
+    frame = frame.drop(columns=column, errors="ignore")
+    frame.insert(0, column, name)
     return frame
 
 
 def _notes(table: Table, layout: Layout) -> tuple[str, ...]:
-    return (*table.notes, *table.notes_on(layout.columns))
+    return (*table.notes, *table.notes_on(layout.columns), *layout.notes)

@@ -8,6 +8,7 @@ from typing import Any, Final
 from sqlalchemy import create_engine, make_url, select, table, text
 from sqlalchemy.exc import ArgumentError, NoSuchModuleError, SQLAlchemyError
 
+from ledgerfed import limits
 from ledgerfed.errors import InvalidValueError, NotFoundError, shown_url, without_secrets
 
 _REMEDY: Final = {"postgresql": "; pip install 'psycopg[binary]'"}
@@ -55,7 +56,7 @@ def run_query(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any
         try:
             with engine.connect() as connection:
                 result = connection.execute(statement)
-                names, rows = list(result.keys()), result.fetchall()
+                names, rows = list(result.keys()), result.fetchmany(limits.MOST_ROWS + 1)
         finally:
             engine.dispose()
     except (ImportError, NoSuchModuleError) as error:
@@ -64,6 +65,9 @@ def run_query(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any
     except (SQLAlchemyError, ValueError) as error:  # ValueError: an option in the URL's query is malformed
         reason = without_secrets(str(getattr(error, "orig", None) or error), url).partition("\n")[0]
         raise InvalidValueError(f"{place} does not answer {query!r}: {reason}") from None
+    limits.require_at_most(
+        f"{place} answers with {{}} rows or more", len(rows), limits.MOST_ROWS, "select fewer"
+    )
     if len(set(names)) < len(names):
         raise InvalidValueError(f"{query!r} names two columns alike, {', '.join(names)}; rename one with AS")
     columns = {column: [row[at] for row in rows] for at, column in enumerate(names)}

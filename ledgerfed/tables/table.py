@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from typing import Any, Final, overload
@@ -17,6 +17,9 @@ from ledgerfed.tables.spellings import Spelling
 
 UNNAMED: Final = "unnamed"
 """The beginning of names that programs give to columns without one, such as pandas' row numbers."""
+JOIN: Final = " / "
+"""Stands between the keys in the name of a series that has several, and between their columns' names."""
+_SHOWN: Final = 40
 
 
 class Kind(Enum):
@@ -84,12 +87,18 @@ class Column:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Table:
-    """A table's columns by name; `place` is its path in messages, `name` that of its series if it has one."""
+    """A table's columns by name; `place` is its path in messages, `name` that of its series if it has one.
+
+    `time` is the column with the times, if that is settled. A text file has a `separator` and an `encoding`.
+    """
 
     place: str
     name: str
     columns: Mapping[str, Column]
     notes: tuple[str, ...] = ()
+    time: str | None = None
+    separator: str = ""
+    encoding: str = ""
 
     def __len__(self) -> int:
         return len(next(iter(self.columns.values())).cells)
@@ -107,17 +116,11 @@ class Table:
 
         Letter case, spaces and underscores are ignored if only one column matches.
         """
-        if name in self.columns:
-            return name
-        alike = [column for column in self.columns if _plain(column) == _plain(name)]
-        return alike[0] if len(alike) == 1 else None
+        return find_name(self.columns, name)
 
     def require(self, name: str) -> str:
         """Return the column with this name; NotFoundError: there is none."""
-        found = self.find(name)
-        if found is None:
-            raise NotFoundError(f"{self.place} has no column {name!r}, only {', '.join(self.columns)}")
-        return found
+        return _required(self.place, self.columns, name)
 
     def values(self, name: str, kind: Kind) -> np.ndarray[Any, Any]:
         """Return a column's times or numbers; InvalidValueError: it is of another kind, or in doubt."""
@@ -129,13 +132,17 @@ class Table:
             raise InvalidValueError(f"{self.place}, {name!r}, {column.doubt}")
         return column.values
 
-    def names(self, column: str) -> Sequence[str]:
-        """Return the name of each row's series; InvalidValueError: a row has none."""
-        cells = self.columns[column].cells
+    def names(self, *keys: str) -> Sequence[str]:
+        """Return the name of each row's series: its keys, joined; InvalidValueError: a row has none."""
+        rows = list(zip(*(self.columns[key].cells for key in keys), strict=True)) if keys[1:] else ()
+        joined = {cells: JOIN.join(filter(None, cells)) for cells in set(rows)}
+        cells = list(map(joined.__getitem__, rows)) or self.columns[keys[0]].cells
         spelled = {cell: " ".join(unicodedata.normalize("NFC", cell).split()) for cell in set(cells)}
         if not all(spelled.values()):
-            raise InvalidValueError(f"{self.place} has a row without a name in {column!r}; complete it")
-        return [spelled[cell] for cell in cells]
+            raise InvalidValueError(
+                f"{self.place} has a row without a name in {JOIN.join(keys)!r}; complete it"
+            )
+        return list(map(spelled.__getitem__, cells))
 
     def notes_on(self, columns: Iterable[str]) -> tuple[str, ...]:
         """Return the notes on how these columns were read."""
@@ -143,10 +150,48 @@ class Table:
         return tuple(f"{self.place}, {name!r}: {note}" for name, note in found if note is not None)
 
 
+def text_column(cells: Sequence[str]) -> Column:
+    """Return cells as a column of text."""
+    return Column(Kind.TEXT, np.array(cells, dtype=object), cells)
+
+
+def find_name(names: Collection[str], name: str) -> str | None:
+    """Return `name` if it is there, else the only one that differs in case, spaces and underscores."""
+    if name in names:
+        return name
+    alike = [other for other in names if _plain(other) == _plain(name)]
+    return alike[0] if len(alike) == 1 else None
+
+
+def columns_named(place: str, names: Collection[str], given: str) -> tuple[str, ...]:
+    """Return the column of this name, or else those of a list such as `shop,item`.
+
+    Raises:
+        NotFoundError: there is no such column.
+    """
+    parts = [given] if find_name(names, given) else re.split(f",|{JOIN}", given)
+    return tuple(dict.fromkeys(_required(place, names, part) for part in parts))
+
+
+def free_name(wanted: str, names: Collection[str]) -> str:
+    """Return a name for a new column: the one `wanted`, with underscores after it if that is in use."""
+    while wanted in names:
+        wanted += "_"
+    return wanted
+
+
 def coded(cells: Sequence[str]) -> tuple[list[str], Integers]:
     """Return the different cells in the order in which they come, and each row's place among them."""
     places = {cell: at for at, cell in enumerate(dict.fromkeys(cells))}
     return list(places), np.fromiter(map(places.__getitem__, cells), np.int64, len(cells))
+
+
+def _required(place: str, names: Collection[str], name: str) -> str:
+    found = find_name(names, name)
+    if found is None:
+        shown = ", ".join(list(names)[:_SHOWN]) + ", …" * (len(names) > _SHOWN)
+        raise NotFoundError(f"{place} has no column {name!r}, only {shown}")
+    return found
 
 
 def _plain(name: str) -> str:

@@ -1,0 +1,192 @@
+"""Makes a table of series from the cells of a published one, with a time for each row.
+
+Rules:
+- times that run across the columns are turned into rows (`tables.across`); `tables.time_axis` finds them;
+- rows without a time are named and left out: any number of remarks, footers and totals, a few with values;
+- the cells that a short row lacks are empty;
+- marks such as `.`, `..` and `:` are missing values (`numbers.NOT_AVAILABLE`).
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.series.arrays import Integers
+from ledgerfed.tables.across import times_across, turned
+from ledgerfed.tables.headers import Body
+from ledgerfed.tables.numbers import NOT_AVAILABLE, is_number, read_numbers
+from ledgerfed.tables.periods import is_longer, is_period
+from ledgerfed.tables.table import Column, Places, Table, find_name, text_column
+from ledgerfed.tables.time_axis import Axis, find_axis
+from ledgerfed.tables.time_columns import too_many
+from ledgerfed.tables.time_names import Role, role_of
+from ledgerfed.tables.times import is_time, read_times
+from ledgerfed.tables.totals import TOTAL, without_totals
+
+_YEAR: Final = re.compile(r"[12]\d{3}")
+_WHOLE_YEAR: Final = re.compile(r"annual|year|jahr|M13|Q05", re.IGNORECASE)
+
+
+@dataclass(frozen=True, slots=True)
+class Said:
+    """The columns that the user named: of the times, of the target, and any `others`."""
+
+    time: str | None = None
+    target: str | None = None
+    others: tuple[str, ...] = ()
+
+
+def dated_table(body: Body, name: str, said: Said, separator: str = "", word: str = "line") -> Table:
+    """Return the table with its `time` settled; `word` is what messages call a row.
+
+    Raises:
+        NotFoundError: there is no column of a given name.
+        InvalidValueError: it has no times, too many rows without one, or a row with too many cells.
+    """
+    body = _without_footer(body)
+    across = _across(body, said)
+    body = without_totals(_without_empty(body, across)) if across else body
+    columns, rows, notes = body.columns(), np.arange(len(body.rows)), list[str]()
+    labels: Collection[str] = ()
+    if across:
+        columns, said, notes = _long(body, columns, across, said)
+        rows, labels = np.repeat(rows, len(across)), list(columns)[:-1]
+    where = Places(word, body.rows.lines[rows])
+    taken = {find_name(columns, given) for given in (said.target, *said.others) if given}
+    axis = find_axis(body.rows.place, columns, where, said.time, set(filter(None, taken)))
+    kept = _with_time(body, axis, columns, where, rows)
+    lost = np.setdiff1d(rows[np.isnat(axis.column.values)], rows[kept])
+    body = body.without(lost.tolist())
+    body.require_widths(short=True)
+    typed = _typed(columns, axis, kept, Places(word, where.numbers[kept]), separator, labels)
+    notes = [*body.notes(), *_short(body), *notes, *_times_lost(body, axis, columns, across)]
+    return Table(body.rows.place, name, typed, tuple(notes), axis.name, separator)
+
+
+def _without_footer(body: Body) -> Body:
+    """Return the body without the last rows that have neither a time nor a number."""
+    end = len(body.rows)
+    while end and not any(is_number(c) or is_time(c) or is_period(c) for c in body.rows.row(end - 1)):
+        end -= 1
+    return body.without(range(end, len(body.rows))) if end else body
+
+
+def _across(body: Body, said: Said) -> list[int]:
+    """Return the columns whose names are times, unless one of them is the target or the rows have dates."""
+    across = times_across(body.names)
+    if not across or not len(body.rows) or said.target in (body.names[at] for at in across):
+        return []
+    first = body.rows.row(0)
+    labels = range(min(len(first), across[0]))
+    if not body.names[across[0]].isdecimal():
+        return across
+    dated = any(is_time(first[at]) or is_period(first[at]) or role_of(body.names[at]) for at in labels)
+    return [] if dated else across
+
+
+def _without_empty(body: Body, across: Sequence[int]) -> Body:
+    """Return the body without the rows that have no value at any time."""
+    cells = body.rows.cells[:, list(across)]
+    return body.without([at for at, row in enumerate(cells) if not any(map(is_number, filter(None, row)))])
+
+
+def _long(
+    body: Body, columns: Mapping[str, Sequence[str]], across: Sequence[int], said: Said
+) -> tuple[dict[str, list[str]], Said, list[str]]:
+    """Return the columns with a row for each value, the names in them, and notes."""
+    place, times = body.rows.place, [body.names[at] for at in across]
+    long, unused = turned(columns, times, said.time, said.target)
+    *labels, time, target = long
+    notes = [f"{place}: the times run across the columns, from {times[0]} to {times[-1]}"]
+    notes += [f"{place}: not used beside them: {', '.join(unused)}"] if unused else []
+    if any(character.isdigit() for character in times[0][:-1]):
+        return long, replace(said, time=time, target=target), notes
+    years = [n for n in labels if role_of(n) is Role.YEAR or all(map(_YEAR.fullmatch, set(long[n])))]
+    if not years:
+        raise InvalidValueError(f"{place} has a column for each {time}, but none of years; add one")
+    year = find_name(labels, said.time or "") or years[0]
+    return long, replace(said, time=f"{year},{time}", target=target), notes
+
+
+def _with_time(
+    body: Body, axis: Axis, columns: Mapping[str, Sequence[str]], where: Places, rows: Integers
+) -> Integers:
+    """Return the places that have a time; InvalidValueError: it is in doubt, or many values have none."""
+    missing = np.flatnonzero(np.isnat(axis.column.values))
+    doubt = axis.column.doubt
+    if doubt is None and len(missing):
+        parts = zip(*(columns[name] for name in axis.sources), strict=True)
+        cells = [" ".join(filter(None, part)) for part in parts]
+        valued = [at for at in missing.tolist() if not _is_remark(columns, at, cells[at], axis)]
+        doubt = too_many(cells, where, np.array(valued, dtype=np.int64))
+    if doubt is not None:
+        raise InvalidValueError(f"{body.rows.place}, {axis.name!r}, {doubt}")
+    return np.delete(np.arange(len(rows)), missing)
+
+
+def _is_remark(columns: Mapping[str, Sequence[str]], at: int, time: str, axis: Axis) -> bool:
+    """Return whether a row without a time has no value to lose: none at all, or a total of others."""
+    row = [cells[at] for cells in columns.values()]
+    values = [cell for name, cell in zip(columns, row, strict=True) if cell and name not in axis.sources]
+    return (
+        not any(map(is_number, values))
+        or any(map(TOTAL.match, row))
+        or _WHOLE_YEAR.search(time) is not None
+        or is_longer(time, axis.column.spelling)
+    )
+
+
+def _typed(
+    columns: Mapping[str, Sequence[str]],
+    axis: Axis,
+    kept: Integers,
+    where: Places,
+    separator: str,
+    labels: Collection[str],
+) -> dict[str, Column]:
+    """Return the `kept` rows as times, numbers or text; the `labels` of turned rows stay text."""
+    times, whole = axis.column, len(kept) == len(axis.column.cells)
+
+    def some(cells: Sequence[str]) -> Sequence[str]:
+        return cells if whole else list(map(cells.__getitem__, kept.tolist()))
+
+    offsets = None if times.offsets is None else times.offsets[kept]
+    times = replace(times, values=times.values[kept], cells=some(times.cells), offsets=offsets)
+    cells = {name: some(column) for name, column in columns.items() if name not in axis.sources}
+    found = {name: read_times(column, where) for name, column in cells.items() if name not in labels}
+    others = {
+        name: cells[name] for name, dates in found.items() if dates is None or cells[name][0].isdecimal()
+    }
+    year_first = times.cells[0][:4].isdecimal() and (times.cells[0] != times.cells[0][:4] or separator != ";")
+    found |= read_numbers(others, where, separator, year_first=year_first, missing=NOT_AVAILABLE)
+    typed = {name: found.get(name) or text_column(column) for name, column in cells.items()}
+    names = (
+        axis.name if name == axis.sources[0] else name for name in columns if name not in axis.sources[1:]
+    )
+    return {name: typed.get(name, times) for name in names}
+
+
+def _short(body: Body) -> list[str]:
+    rows = body.rows
+    short = rows.lines[rows.widths < max(at for at, name in enumerate(["", *body.names]) if name or not at)]
+    if not len(short):
+        return []
+    which = f"line {short[0]} has" if len(short) == 1 else f"line {short[0]} and {len(short) - 1} more have"
+    return [f"{rows.place}: {which} fewer cells than there are column names; the last ones count as empty"]
+
+
+def _times_lost(
+    body: Body, axis: Axis, columns: Mapping[str, Sequence[str]], across: Sequence[int]
+) -> list[str]:
+    """Return a note on the columns of a turned table whose names are no times like the others."""
+    if not across or len(axis.sources) > 1:
+        return []
+    names, times = columns[axis.sources[0]][: len(across)], axis.column.values[: len(across)]
+    lost = [name for name, time in zip(names, times, strict=True) if np.isnat(time)]
+    return [f"{body.rows.place}: not used, as no times like the others: {', '.join(lost)}"] if lost else []
