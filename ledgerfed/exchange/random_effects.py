@@ -22,6 +22,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.information import Information
+from ledgerfed.exchange.own_error import apart_from_base
 from ledgerfed.exchange.quantise import dequantise, quantise
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.protocol.payload import Update
@@ -67,9 +68,10 @@ def age_weights(rows: Booleans, gamma: float) -> Floats:
     return np.asarray(gamma ** (len(rows) - 1.0 - np.flatnonzero(rows)), dtype=np.float64)
 
 
-def add_up(updates: Sequence[Update]) -> Update:
+def add_up(updates: Sequence[Update], theta: Floats | None = None) -> Update:
     """Return the sum of updates relative to one base model; it reports a drift if one of them does.
 
+    Series that differ from the base model may cancel; given its `theta`, the sum stays `apart_from_base`.
     Raises:
         InvalidValueError: there is none, or the sum does not fit its integers.
     """
@@ -77,9 +79,9 @@ def add_up(updates: Sequence[Update]) -> Update:
         raise InvalidValueError("no series is left to make an update from; give more rows")
     if len(updates) == 1:
         return updates[0]
-    one = updates[0]
+    one, whole = updates[0], joined([dequantise(update) for update in updates])
     return quantise(
-        joined([dequantise(update) for update in updates]),
+        whole if theta is None else apart_from_base(whole, theta),
         schema=one.schema,
         base_model=one.base_model,
         family=one.family,

@@ -30,7 +30,7 @@ GATES: Final = Gates(
     noise_band=8 * ONE,
     norm_bound=16 * ONE,
     base_distance=3 * ONE // 128,
-    copy_alignment_bits=14,
+    copy_alignment_bits=30,
     copy_memory=8,
     moment_band=4 * ONE,
     lag_spread=ONE,
@@ -46,6 +46,8 @@ GATES: Final = Gates(
     model_root_bound=ONE,
     drift_share=ONE // 3,
 )
+"""The R of members with one pattern approach each other as rows and series grow and noise shrinks. So R alone
+makes a copy only if it differs by no more than rounding; any other copy is told by its coefficients."""
 PRIOR: Final = 1 << 16
 """Precision of the zero model, at PRECISION_SCALE: 1, as much as a single row."""
 THETA_SCALE: Final = 30

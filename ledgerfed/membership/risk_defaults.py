@@ -23,7 +23,12 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import Exchange
 
 RISK_GATES: Final = replace(
-    GATES, stale_rounds=0, copy_memory=1, twin_distance=ONE >> 12, score_floor=-ONE // 2
+    GATES,
+    stale_rounds=0,
+    copy_alignment_bits=14,
+    copy_memory=1,
+    twin_distance=ONE >> 12,
+    score_floor=-ONE // 2,
 )
 """A Newton step belongs to its base model. Of `Gates`, the task also reads `max_payload_bytes`,
 `copy_alignment_bits` and `sample_cap`."""

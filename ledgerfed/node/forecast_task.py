@@ -14,6 +14,7 @@ import numpy as np
 
 from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.exchange import model_to_theta
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.fetching import Fetcher
@@ -84,13 +85,16 @@ class NodeForecasting:
         return self._found
 
     def without_news(self) -> str:
-        last = str(np.datetime64(max(self._rows.newest().values()), "s")).removesuffix("T00:00:00")
+        frequency = self._rows.series[0].train.basis.frequency
+        last = frequency.label(np.datetime64(max(self._rows.newest().values()), "s"))
         return f"no new rows since {last}; forecasting goes on with the last model"
 
     def update(self, start: RoundStart) -> Update:
         self._rows.remember()
-        update = self._behind.update(self._updates(start))
-        return unless_refused(start, update) if self._make_update is honest_update else update
+        made = self._updates(start)
+        if self._make_update is not honest_update:
+            return self._behind.update(made)
+        return unless_refused(start, self._behind.update(made, model_to_theta(start.base)))
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         scores = give_verdicts(self._rows.series, index, given, held)

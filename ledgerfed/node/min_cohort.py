@@ -25,6 +25,7 @@ from ledgerfed.protocol.hashing import EMPTY, keccak, word
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.payload import Update, decode_update, encode_update, update_hash
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, clip_score
+from ledgerfed.series.arrays import Floats
 
 BLUR: Final = ONE // 1024
 """The largest noise added to a score. A validator's scores have a standard deviation of 0.2
@@ -95,13 +96,16 @@ class SeriesBehind:
             return True
         return bool(sendable(last["series"], self._rows.newest(), least))
 
-    def update(self, made: Sequence[tuple[str, Update]]) -> Update:
-        """Return the sum of the series' updates that may be sent, or the last update again."""
+    def update(self, made: Sequence[tuple[str, Update]], theta: Floats | None = None) -> Update:
+        """Return the sum of the series' updates that may be sent, or the last update again.
+
+        `theta` are the coefficients of the base model (`add_up`).
+        """
         config = self._chain.config
         if config.min_series == 1 or not made:
-            return add_up([update for _, update in made])
+            return add_up([update for _, update in made], theta)
         # decided once a round, whatever becomes of the chain's branches
-        data = self._signing.remembered(_BEHIND, b"", lambda: canonical_json(self._next(made)))
+        data = self._signing.remembered(_BEHIND, b"", lambda: canonical_json(self._next(made, theta)))
         self._last = parse_canonical(data)
         payload, samples = bytes.fromhex(self._last["payload"]), self._last["samples"]
         base, digest = made[0][1].base_model, update_hash(payload)
@@ -110,7 +114,7 @@ class SeriesBehind:
         )
         return decode_update(payload, opening)
 
-    def _next(self, made: Sequence[tuple[str, Update]]) -> Mapping[str, Any]:
+    def _next(self, made: Sequence[tuple[str, Update]], theta: Floats | None) -> Mapping[str, Any]:
         """Return the next update, its series and the time of each one's newest row, for the journal."""
         config, newest, last = self._chain.config, self._rows.newest(), self._last_sent()
         least, now = config.min_series, {name: newest[name] for name, _ in made}
@@ -123,7 +127,7 @@ class SeriesBehind:
             self._reporter.note("note", what)
         if last is not None and not chosen:
             return last
-        update = add_up([update for name, update in made if name in chosen])
+        update = add_up([update for name, update in made if name in chosen], theta)
         if update.n_samples < config.min_samples:
             raise InvalidValueError(
                 f"{update.n_samples} rows stand behind the update, and {least} series need "
