@@ -7,6 +7,7 @@ from typing import Annotated
 
 import typer
 
+from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.runtime import directory
 
@@ -47,7 +48,7 @@ Tables = Annotated[
         help="CSV, Excel or Parquet: one file with all series, or one for each; none: an example."
     ),
 ]
-RowsAhead = Annotated[int, typer.Option(min=1, max=1000, help="How many steps ahead to forecast.")]
+RowsAhead = Annotated[int, typer.Option(help=f"How many steps ahead to forecast, 1 to {MOST_HORIZON}.")]
 Picture = Annotated[Path | None, typer.Option("--plot", help="Write a plot (PNG, SVG or PDF) to this file.")]
 ChainFound = Annotated[
     str | None, typer.Option(help="The chain's JSON-RPC URL; default: the last one, or the embedded devnet.")

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.output import aligned, emit
+from ledgerfed.cli.jobs import default_jobs, pool
+from ledgerfed.cli.output import emit, shortened
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import require_spared
+from ledgerfed.limits import checked_horizon, require_at_most
 
 if TYPE_CHECKING:
     from ledgerfed.simulation.simulated import Simulation
@@ -22,6 +26,36 @@ _PRETRAINED = ", and without the pretrained one, which makes half of the forecas
 _Ignored = Annotated[
     list[str] | None, typer.Option(metavar="COLUMN", help="A column that forecasts must not use; repeatable.")
 ]
+_Members = Annotated[
+    int | None,
+    typer.Option("--members", min=1, help="Deal the series into so many members; or --member-col."),
+]
+_Country = Annotated[
+    str | None,
+    typer.Option(
+        help="Use this country's public holidays, such as DE or DE-BY; by member: north=DE,west=FR."
+    ),
+]
+_Jobs = Annotated[
+    int | None, typer.Option(min=1, max=61, help="Processes that fit series; default: by the table's size.")
+]
+_RIVALS_COST = 50
+"""How many times as long a series takes with the baselines."""
+_ALL_ERRORS = "--json has all"
+
+
+@dataclass(frozen=True, slots=True)
+class _Asked:
+    """The options that say what to read, and `settings` for `lf.simulate`."""
+
+    files: Sequence[Path]
+    columns: tuple[str | None, str | None, str | None]
+    sheet: str | None
+    member_col: str | None
+    horizon: int
+    jobs: int | None
+    timing: Mapping[str, Any]
+    settings: Mapping[str, Any]
 
 
 def simulate(
@@ -52,7 +86,8 @@ def simulate(
     task: options.Task = "forecast",
     modality: options.Modalities = None,
     member_col: Annotated[
-        str | None, typer.Option(help="Risk: the column that names the member; default: member.")
+        str | None,
+        typer.Option(help="The column that names the member; default: each series is one. Risk: member."),
     ] = None,
     cases: Annotated[
         Path | None, typer.Option(help="Risk: a table of ids and times for which risks are wanted.")
@@ -61,7 +96,10 @@ def simulate(
     freq: options.Freq = None,
     agg: options.Agg = None,
     timezone: options.Timezone = None,
-    country: options.Country = None,
+    country: _Country = None,
+    sheet: options.Sheet = None,
+    members: _Members = None,
+    jobs: _Jobs = None,
 ) -> None:
     """Simulate federated learning on your own tables.
 
@@ -77,29 +115,30 @@ def simulate(
     from ledgerfed.membership.risk_settings import RISK, require_task
 
     places = named_places(modality)
-    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": country}
+    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": _countries(country)}
     if require_task(task) == RISK:
         from ledgerfed.cli.simulate_risk import Asked, simulate_risk
 
         _require_absent(
             "forecast", hostile=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual, ignore=ignore
         )
-        _require_absent("forecast", **timing)
-        asked = Asked(files or (), places, member_col, target, time, series, horizon, cases, level or ())
-        simulate_risk(asked, output, as_json=as_json)
+        _require_absent("forecast", sheet=sheet, members=members, jobs=jobs, **timing)
+        risks = Asked(files or (), places, member_col, target, time, series, horizon, cases, level or ())
+        simulate_risk(risks, output, as_json=as_json)
         return
-    _require_absent(RISK, member_col=member_col, cases=cases)
+    _require_absent(RISK, cases=cases)
     settings = {
         "hostile": dict(map(_attack, hostile or ())),
         "rounds": rounds or 2,
         "keep_unusual": keep_unusual,
         "modalities": places,
         "ignore": ignore or (),
-        **timing,
+        "n_members": members,
     }
-    _forecast(
-        files, (target, time, series), _steps(horizon), level, output, picture, settings, as_json=as_json
+    asked = _Asked(
+        files or (), (target, time, series), sheet, member_col, _steps(horizon), jobs, timing, settings
     )
+    _forecast(asked, level or [80], output, picture, as_json=as_json)
 
 
 def _require_absent(task: str, **given: object) -> None:
@@ -113,48 +152,57 @@ def _require_absent(task: str, **given: object) -> None:
 
 def _steps(horizon: str | None) -> int:
     text = "7" if horizon is None else str(horizon).strip()
-    if not text.isdecimal() or not 1 <= int(text[:9]) <= 1000:
-        raise ConfigurationError(f"--horizon of a forecast is 1 to 1000 steps, got {horizon!r}; see --help")
-    return int(text)
+    try:
+        steps: object = int(text)
+    except ValueError:
+        steps = text
+    return checked_horizon(steps)
+
+
+def _countries(text: str | None) -> str | dict[str, str] | None:
+    """Return one country, or that of each member."""
+    if text is None or "=" not in text:
+        return text
+    pairs = [pair.rpartition("=") for pair in text.split(",")]
+    if not all(member.strip() for member, _, _ in pairs):
+        raise InvalidValueError(f"--country is one such as DE, or north=DE,west=FR for members, got {text!r}")
+    return {member.strip(): country for member, _, country in pairs}
 
 
 def _forecast(
-    files: Sequence[Path] | None,
-    names: tuple[str | None, ...],
-    horizon: int,
-    level: list[float] | None,
-    output: Path | None,
-    picture: Path | None,
-    settings: Mapping[str, Any],
-    *,
-    as_json: bool,
+    asked: _Asked, levels: list[float], output: Path | None, picture: Path | None, *, as_json: bool
 ) -> None:
     from ledgerfed.forecasting.frame import for_people, forecast_columns
+    from ledgerfed.forecasting.predict import checked_levels
     from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
 
-    _require_spared(files, output, picture, settings["modalities"])
+    checked_levels(levels)
+    _require_spared(asked.files, output, picture, asked.settings["modalities"])
     if output is not None:
         checked_ending(output)
-    found, own, federation = _trained(files, names, horizon, **settings)
-    forecasts = federation.forecasts(level=level or [80])
-    columns = forecast_columns(forecasts.found, found.names.series, found.names.time)
-    headed = for_people(forecasts.found, found.names.series, found.names.time)
-    written = []
-    if output is not None:
-        write_table(output, headed if output.suffix.lower() in FOR_PEOPLE else columns, own)
-        written.append(f"wrote the forecasts to {output}")
-    if picture is not None:
-        picture.parent.mkdir(parents=True, exist_ok=True)
-        federation.plot(picture, (level or [80])[0])
-        written.append(f"wrote a picture to {picture}")
+    with _trained(asked, output) as (found, own, federation):
+        forecasts = federation.forecasts(level=levels)
+        names, written = federation.columns, []
+        columns, headed = (
+            federation.with_keys(table(forecasts.found, names.series, names.time))
+            for table in (forecast_columns, for_people)
+        )
+        if output is not None:
+            write_table(output, headed if output.suffix.lower() in FOR_PEOPLE else columns, own)
+            written.append(f"wrote the forecasts to {output}")
+        if picture is not None:
+            picture.parent.mkdir(parents=True, exist_ok=True)
+            federation.plot(picture, levels[0])
+            written.append(f"wrote a picture to {picture}")
+        errors = federation.compare_rows()
     notes = [*found.notes, *federation.notes, *forecasts.notes]
     document = {
         "notes": notes,
-        "forecasts": plain(columns),
-        "errors": federation.compare_rows(),
+        "forecasts": plain(columns, own.iso) if as_json else {},
+        "errors": _keyed(federation, errors),
         "refused": federation.refused.to_dict("list"),
     }
-    shown = aligned(plain(headed, own), own.decimal)
+    shown = [] if as_json else shortened(plain(headed, own), own.decimal)
     lines = [*notes, "", *shown, "", *_comparison(federation, own.decimal), *written]
     emit(document, as_json=as_json, lines=lines)
 
@@ -173,7 +221,13 @@ def compare(
     freq: options.Freq = None,
     agg: options.Agg = None,
     timezone: options.Timezone = None,
-    country: options.Country = None,
+    country: _Country = None,
+    sheet: options.Sheet = None,
+    member_col: Annotated[
+        str | None, typer.Option(help="The column that names the member; default: each series is one.")
+    ] = None,
+    members: _Members = None,
+    jobs: _Jobs = None,
 ) -> None:
     """Compare federated forecasts with baselines.
 
@@ -188,16 +242,23 @@ def compare(
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.simulation.baselines import own_models
     from ledgerfed.simulation.comparison import details, verdict, verdict_alone
+    from ledgerfed.simulation.gains import span
     from ledgerfed.simulation.plots import draw_worth
 
-    places = named_places(modality)
-    _require_spared(files, None, picture, places)
+    horizon, places = checked_horizon(horizon), named_places(modality)
+    _require_spared(files or (), None, picture, places)
     own_models()  # before minutes of work, say what is not installed
-    settings = {"keep_unusual": keep_unusual, "modalities": places, "ignore": ignore or ()}
-    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": country}
-    read, own, federation = _trained(files, (target, time, series), horizon, **settings, **timing)
-    found = federation.worth()
-    rows = federation.worth_rows(found)
+    settings = {
+        "keep_unusual": keep_unusual,
+        "modalities": places,
+        "ignore": ignore or (),
+        "n_members": members,
+    }
+    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": _countries(country)}
+    asked = _Asked(files or (), (target, time, series), sheet, member_col, horizon, jobs, timing, settings)
+    with _trained(asked, None, cost=_RIVALS_COST) as (read, own, federation):
+        found = federation.worth()
+    rows = _keyed(federation, federation.worth_rows(found))
     together = federation.trained_together
     said = [verdict(found), *details(found)] if together else [verdict_alone(found)]
     if picture is not None:
@@ -211,11 +272,12 @@ def compare(
     lines = [
         *notes,
         "",
-        f"how far off forecasts up to {horizon} rows ahead were (root mean square, in the target's",
+        f"how far off forecasts up to {span(horizon, federation.frequency)} ahead were (root mean square, in "
+        "the target's",
         "unit), by models that had not seen the rows.",
         "own: the best model that the series has alone; alone: ledgerfed without the others; pooled: one",
         "LightGBM on all rows:",
-        *aligned(columns, own.decimal),
+        *shortened(columns, own.decimal, _ALL_ERRORS),
         "",
         *said,
     ]
@@ -223,7 +285,7 @@ def compare(
 
 
 def _require_spared(
-    files: Sequence[Path] | None, output: Path | None, picture: Path | None, modalities: Mapping[str, str]
+    files: Sequence[Path], output: Path | None, picture: Path | None, modalities: Mapping[str, str]
 ) -> None:
     """Raise ConfigurationError if an output is one of the tables, a model's file, or the other output."""
     from ledgerfed.forecasting.plugins import model_files
@@ -234,41 +296,60 @@ def _require_spared(
 
         picture = saved_as(picture)
     others = [file for place in modalities.values() for file in files_of(place)]
-    require_spared([*(files or ()), *others, *model_files()], [output, picture])
+    require_spared([*files, *others, *model_files()], [output, picture])
 
 
+@contextmanager
 def _trained(
-    files: Sequence[Path] | None, columns: tuple[str | None, ...], horizon: int, **options: Any
-) -> tuple[Found, Writing, Simulation]:
-    """Return the rows of the tables, or of an example, how they are written, and the trained federation.
+    asked: _Asked, output: Path | None, cost: int = 1
+) -> Iterator[tuple[Found, Writing, Simulation]]:
+    """Yield the rows of the tables, or of an example, how they are written, and the trained federation.
 
-    `columns` are the names of the target, the times and the series; `options` go to `lf.simulate`.
+    Its processes run until the context ends; by default there are enough for `cost` times the usual work.
     """
     from ledgerfed.simulation import simulated
     from ledgerfed.simulation.example import example
-    from ledgerfed.tables.dialect import PLAIN
-    from ledgerfed.tables.read import written_like
     from ledgerfed.tables.simulation_files import read_files
+    from ledgerfed.tables.timing import Timing
+    from ledgerfed.tables.write import EXCEL_ROWS
 
-    found = read_files(files, *columns) if files else example()
-    names = found.names
-    own = written_like(str(files[0]), names.target) if files else PLAIN
-    federation = simulated.simulate(
-        found.frame,
-        horizon,
-        id_col=names.series,
-        time_col=names.time,
-        target_col=names.target,
-        **options,
+    how: dict[str, Any] = {"sheet": asked.sheet, "timing": Timing(**asked.timing).checked()}
+    found = (
+        read_files(asked.files, *asked.columns, member=asked.member_col, **how) if asked.files else example()
     )
-    return found, own, federation
+    names, member = found.names, found.member or asked.member_col
+    keys = [*(names.keys or [names.series])]
+    series = len(found.frame[[name for name in found.frame if name in (*keys, member)]].drop_duplicates())
+    if output is not None and output.suffix.lower() == ".xlsx":
+        require_at_most(
+            f"{output} would have {{}} rows", series * asked.horizon, EXCEL_ROWS, "write CSV or Parquet"
+        )
+    with pool(asked.jobs or default_jobs(cost * series)) as executor:
+        federation = simulated.simulate(
+            found.frame,
+            asked.horizon,
+            id_col=names.keys or names.series,
+            time_col=names.time,
+            target_col=names.target,
+            member_col=member,
+            executor=executor,
+            **asked.timing,
+            **asked.settings,
+        )
+        yield found, found.writing, federation
+
+
+def _keyed(federation: Simulation, rows: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Return the rows with the table's key columns instead of a series' name."""
+    columns = federation.with_keys({name: [row[name] for row in rows] for name in (rows or [{}])[0]})
+    return [dict(zip(columns, cells, strict=True)) for cells in zip(*columns.values(), strict=True)]
 
 
 def _columns(rows: Sequence[Mapping[str, Any]]) -> dict[str, list[Any]]:
     """Return a table of errors, with the gain in per cent if there is one."""
     columns = {name: [row[name] for row in rows] for name in rows[0]}
     if "gain" in columns:  # there is none without a federation
-        columns["gain"] = [f"{gain:.0f} %" for gain in columns["gain"]]
+        columns["gain"] = [f"{gain:z.0f} %" for gain in columns["gain"]]
     return columns
 
 
@@ -282,15 +363,16 @@ def _attack(text: str) -> tuple[str, str]:
 def _comparison(federation: Simulation, decimal: str) -> list[str]:
     """Return each member's errors, what joining is worth on average, and who was refused."""
     from ledgerfed.forecasting.zero_shot import installed
+    from ledgerfed.simulation.gains import last_season, span
 
-    rows = federation.compare_rows()
+    rows, worth = _keyed(federation, federation.compare_rows()), federation.summary()
     if not rows:
-        return ["too few rows to say how far off forecasts are"]
-    worth = federation.summary()
+        return ["too few rows to say how far off forecasts are", *worth[1:]]
+    tested = span(federation.tested_rows, federation.frequency)
     return [
-        f"how far off forecasts of the newest {federation.tested_rows} rows were (root mean square, in the "
+        f"how far off forecasts of the newest {tested} were (root mean square, in the "
         f"target's unit), by models that had not seen them{_PRETRAINED * bool(installed())};",
-        f"naive repeats the last {federation.season} rows, alone are the member's own models:",
-        *aligned(_columns(rows), decimal),
+        f"naive repeats {last_season(federation.frequency)}, alone are the member's own models:",
+        *shortened(_columns(rows), decimal, _ALL_ERRORS),
         *(["", *worth] if worth else []),
     ]

@@ -63,12 +63,17 @@ def backtest(members: Sequence[Forecaster], h: int, rows: int) -> dict[str, dict
 
 
 def backtest_all(
-    played: Played, h: int, rows: int, executor: Executor | None, on_progress: Callable[[str], None]
+    panels: Sequence[Panel],
+    played: Played,
+    h: int,
+    rows: int,
+    executor: Executor | None,
+    on_progress: Callable[[str], None],
 ) -> dict[str, dict[str, float]]:
-    """Return `backtest` of each series that was trained on; one whose models fail is left out."""
+    """Return `backtest` of each series, also of one too short to train the shared model, if it has models."""
     work = partial(_errors, basis=played.basis, ahead=played.ahead, model=played.model, h=h, rows=rows)
     found: dict[str, dict[str, float]] = {}
-    for panel, errors in zip(played.panels, each(work, played.panels, executor), strict=True):
+    for panel, errors in zip(panels, each(work, panels, executor), strict=True):
         found |= errors
         on_progress(f"testing {panel.name}")
     return found

@@ -9,6 +9,8 @@ from itertools import count
 from time import monotonic
 from typing import Final
 
+from ledgerfed.display.text import visible
+
 MANY_STEPS: Final = 500
 SECONDS_BETWEEN_LINES: Final = 10.0
 
@@ -30,7 +32,7 @@ def progress_bar(total: int | None) -> Iterator[Callable[[str], None]]:
     columns = (BarColumn(), TimeElapsedColumn(), TextColumn("{task.description}", markup=False))
     with Progress(*columns, console=console, transient=True, disable=not seen) as bar:
         task = bar.add_task("", total=total)
-        yield lambda what: bar.update(task, advance=1, description=what)
+        yield lambda what: bar.update(task, advance=1, description=visible(what))
 
 
 def _lines(total: int) -> Callable[[str], None]:
@@ -41,6 +43,6 @@ def _lines(total: int) -> Callable[[str], None]:
         done = next(steps)
         if monotonic() - last >= SECONDS_BETWEEN_LINES:
             last = monotonic()
-            sys.stderr.write(f"{100 * done // total} %: {what}\n")
+            sys.stderr.write(f"{100 * done // total} %: {visible(what)}\n")
 
     return tell

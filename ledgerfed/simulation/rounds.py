@@ -20,7 +20,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, RoundAbortedError
-from ledgerfed.exchange import Basis
+from ledgerfed.exchange import Basis, model_to_theta
 from ledgerfed.exchange.random_effects import add_up
 from ledgerfed.forecasting.cold_start import fewest_values
 from ledgerfed.forecasting.forecaster import Forecaster, trained
@@ -79,7 +79,7 @@ class _Task(ForecastTask):
             with suppress(InvalidValueError, ArithmeticError, np.linalg.LinAlgError):
                 updates.append(self.make_update(context))
         self.on_sent()
-        return add_up(updates)
+        return add_up(updates, model_to_theta(start.base))
 
 
 def play(

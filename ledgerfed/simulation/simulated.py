@@ -1,4 +1,4 @@
-"""Try a federation on a data frame: every series is a member, and all of them are on this machine.
+"""Try a federation on a data frame: members have a series each, or several, and are all on this machine.
 
     fed = simulate(df, h=7)
     fed.forecast(level=[80, 95])  # for each member the next seven rows
@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Iterable, Mapping, Sequence
+from concurrent.futures import Executor
 from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
@@ -19,36 +20,43 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
+from ledgerfed.display.text import visible
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.files import require_spared
 from ledgerfed.forecasting.frame import forecast_columns
+from ledgerfed.forecasting.notes import condensed
+from ledgerfed.forecasting.parallel import require_executor
 from ledgerfed.forecasting.plugins import added_models, model_files
 from ledgerfed.forecasting.predict import checked_levels, forecast_all, newest
 from ledgerfed.forecasting.result import Forecasts
+from ledgerfed.limits import MOST_FORECASTS, checked_count, checked_horizon, require_at_most, some_of
 from ledgerfed.membership.log_transform import in_logarithms, suits_logarithm
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.series import Panel
+from ledgerfed.series.frequency import Frequency
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
-from ledgerfed.simulation.backtest import backtest, most_tested, windows
-from ledgerfed.simulation.comparison import NO_DIFFERENCE, Worth, against_rivals, places
+from ledgerfed.simulation.backtest import backtest_all, most_tested, windows
+from ledgerfed.simulation.comparison import Worth, against_rivals, places
 from ledgerfed.simulation.covariates import Modalities, chosen_basis, usage
 from ledgerfed.simulation.frames import Frames
+from ledgerfed.simulation.gains import ENOUGH_HORIZONS as ENOUGH_HORIZONS
+from ledgerfed.simulation.gains import Errors, by_member, gains, refusals, setbacks, with_gain
+from ledgerfed.simulation.members import UNGROUPED, Grouping, grouped, series_in
 from ledgerfed.simulation.progress import progress_bar
-from ledgerfed.simulation.rounds import Played, play
-from ledgerfed.tables.dataframe import Columns, SeriesTable, joined, opened, read_series
+from ledgerfed.simulation.rounds import Played, play, steps_of
+from ledgerfed.tables.dataframe import Columns, SeriesTable, read_series
 from ledgerfed.tables.timing import Timing
 from ledgerfed.training.modalities import read_tables, settle_all, static_notes
 from ledgerfed.training.update import UpdateMaker
 
 if TYPE_CHECKING:
+    import pandas as pd
     from matplotlib.figure import Figure
 
 ATTACKS: Final[Mapping[str, UpdateMaker]] = {"sign flip": SignFlip(), "free rider": FreeRider(0)}
 """The attacks that a simulated member can make: send a falsified model, or copy another member's."""
 WORKSPACE: Final = "ledgerfed-simulation"
-ENOUGH_HORIZONS: Final = 4
-"""With fewer tested horizons the summary warns that a comparison may be chance."""
 
 
 def simulate(
@@ -65,17 +73,20 @@ def simulate(
     ledger: bool = False,
     directory: str | Path | None = None,
     keep_unusual: bool = False,
-    id_col: str = "unique_id",
+    id_col: str | Sequence[str] = "unique_id",
     time_col: str = "ds",
     target_col: str = "y",
-    freq: str | None = None,
+    freq: str | int | pd.DateOffset | None = None,
     agg: str | None = None,
     timezone: str | None = None,
-    country: str | None = None,
+    country: str | Mapping[Any, str] | None = None,
+    member_col: str | None = None,
+    n_members: int | None = None,
+    executor: Executor | None = None,
 ) -> Simulation:
-    """Return a federation whose members are the series of `df`, after it has trained together.
+    """Return a federation of the series of `df`, after it has trained together.
 
-    With fewer than four series, which make no federation, each is forecast by a model of its own.
+    With fewer than four members, which make no federation, each series is forecast by a model of its own.
     Args:
         df: a pandas, polars or pyarrow frame with one row per series and time (`tables.dataframe` has the
             rules).
@@ -93,59 +104,68 @@ def simulate(
             audit export`.
         directory: the workspace, a new directory; by default `ledgerfed-simulation`.
         keep_unusual: use values many times as large as usual; by default they are left out and reported.
+        id_col: the column that names the series, or several; a frame without it is one series.
         freq: the frequency, as a pandas alias such as "MS" or "B"; by default the table's own.
         agg: how several rows of one period become one, such as "sum".
         timezone: the local clock, such as "Europe/Berlin"; by default that of the times.
-        country: whose public holidays are used, such as "DE" or "DE-BY".
+        country: whose public holidays are used, such as "DE" or "DE-BY"; or a country for each member.
+        member_col: the column that names each series' member; by default each series is a member.
+        n_members: instead of `member_col`, deal the series into so many members.
+        executor: fits and forecasts the series in parallel, with the same results. It must stay open while
+            the federation is used.
     Raises:
-        InvalidValueError: the frame cannot be used, a series is too short, or there are too few of them for
-            an attack or a ledger.
+        InvalidValueError: the frame cannot be used or is beyond the `limits`, all series are too short, or
+            there are too few members for an attack or a ledger.
         NotFoundError: there is no such member, attack or column to ignore.
         ConfigurationError: the workspace is not empty.
     """
-    if h < 1:
-        raise InvalidValueError(f"h is the number of rows to forecast, 1 or more, got {h}")
+    h = checked_horizon(h)
+    require_executor(executor)
     if directory is not None and not ledger:
         raise InvalidValueError("only the ledger needs a directory; give ledger=True, too")
-    names = Columns(str(id_col), str(time_col), str(target_col))
-    rows = df if X_df is None else joined(names, df, X_df)
-    ignored = _ignored(ignore, names, df, X_df)
-    timing = Timing(freq, agg, timezone, country)
-    table = read_series(rows, h, names, keep_unusual=keep_unusual, ignore=ignored, timing=timing)
-    if len(table.panels) < FEWEST_MEMBERS:
+    timing = Timing(freq, agg, timezone, country).checked()
+    grouping, keys = grouped(df, id_col, member_col, n_members)
+    frames = Frames.of(df, keys, time_col, target_col, timing)
+    names, rows = frames.names, frames.long(df) if X_df is None else frames.joined(df, X_df)
+    series = series_in(rows, frames)
+    grouping.require_few_enough(frames, series, ledger=ledger)
+    checked_horizon(h, len(series))
+    ignored, timing_of_each = _ignored(ignore, frames, df, X_df), grouping.by_series(timing, frames, series)
+    with progress_bar(None) as tell:
+        tell(f"reading {len(series):,} series")
+        table = read_series(rows, h, names, keep_unusual=keep_unusual, ignore=ignored, timing=timing_of_each)
+    members = [*dict.fromkeys(grouping.owners(frames, [panel.name for panel in table.panels]).values())]
+    if len(members) < FEWEST_MEMBERS:
         few = (
-            f"a federation needs {FEWEST_MEMBERS} members, the table has {len(table.panels)} "
-            f"({', '.join(p.name for p in table.panels)})"
+            f"a federation needs {FEWEST_MEMBERS} members, the table has {len(members)} ({some_of(members)})"
         )
         if hostile or ledger:
-            raise InvalidValueError(f"{few}; each value of {id_col!r} is one")
-        rounds, table = 0, replace(table, notes=(*table.notes, f"{few}: each was forecast alone"))
-    attacks = _attacks(hostile or {}, [panel.name for panel in table.panels])
+            raise InvalidValueError(f"{few}; {grouping.rule(frames)}")
+        alone = f"each {'series ' * grouping.groups}was forecast alone"
+        rounds, table = 0, replace(table, notes=(*table.notes, f"{few}: {alone}"))
+    attacks = _attacks(hostile or {}, members)
     workspace = Path(directory or WORKSPACE) if ledger else None
-    frames = Frames.like(df, names)
     tables = read_tables({} if modalities is None else modalities, names)
-    encodings = settle_all(tables, encoders or {}, table.step)
+    encodings = settle_all(tables, encoders or {}, table.frequency)
     others = Modalities(tables, encodings, frames.zone, None if cache is None else Path(cache))
     table, said = others.added_to(table)
     table = replace(table, notes=(*table.notes, *static_notes(tables, names.time), *said))
+    given = rows, frames, table, h, attacks, rounds, workspace
     return Simulation(
-        rows,
-        frames,
-        table,
-        h,
-        attacks,
-        rounds,
-        workspace,
+        *given,
         keep_unusual=keep_unusual,
         modalities=others,
         timing=timing,
+        grouping=grouping,
+        executor=executor,
     )
 
 
 class Simulation:
     """A trained federation, from which members get forecasts and comparisons; made by `simulate`.
 
-    Every table is of the kind that was given, pandas for instance. `notes` say what of the table was used.
+    Every table is of the kind that was given, pandas for instance. `notes` say what of the table was used,
+    and `member_of` whose each series is. `executor` may be replaced, by None for instance when it has closed.
     """
 
     def __init__(
@@ -161,13 +181,18 @@ class Simulation:
         keep_unusual: bool,
         modalities: Modalities | None = None,
         timing: Timing = Timing(),
+        grouping: Grouping = UNGROUPED,
+        executor: Executor | None = None,
     ) -> None:
-        self._timing = timing
+        self._timing, self._grouping, self.executor = timing, grouping, executor
+        self._of_members = grouping.of_members(frames)
         self._modalities = modalities or Modalities()
         self._logarithm = suits_logarithm(table.panels)
         self.h = h
-        self.notes = (*table.notes, *([in_logarithms(frames.names.target)] if self._logarithm else []))
-        self.members = tuple(panel.name for panel in table.panels)
+        self.member_of = grouping.owners(frames, [panel.name for panel in table.panels])
+        self.members = tuple(dict.fromkeys(self.member_of.values()))
+        self.notes = (*condensed(table.notes), *grouping.notes(frames, self.member_of))
+        self.notes += (in_logarithms(frames.names.target),) * self._logarithm
         self._rows, self._table, self._frames, self._names = rows, table, frames, frames.names
         self._attacks, self._rounds, self._keep_unusual = attacks, rounds, keep_unusual
         self._earlier: dict[int, Played] = {}
@@ -179,7 +204,7 @@ class Simulation:
             self.notes += (f"{few}: each series was forecast alone",)
 
     def __repr__(self) -> str:
-        return "\n".join([*self.summary(), *self.notes])
+        return "\n".join(map(visible, [*self.summary(), *self.notes]))
 
     @property
     def model(self) -> str:
@@ -194,40 +219,36 @@ class Simulation:
     @property
     def season(self) -> int:
         """The number of rows in the season that the naive forecast repeats."""
-        return self._table.frequency.season
+        return self.frequency.season
+
+    @property
+    def frequency(self) -> Frequency:
+        """The calendar rule of all series."""
+        return self._table.frequency
+
+    @property
+    def columns(self) -> Columns:
+        """The names of the columns of series, time and target."""
+        return self._names
+
+    def with_keys(self, columns: Mapping[str, Sequence[Any]]) -> dict[str, list[Any]]:
+        """Return table columns in which that of the series' names is split into the user's key columns."""
+        keys, series = self._names.keys, self._names.series
+        if not keys or series not in columns:
+            return {name: list(cells) for name, cells in columns.items()}
+        parts = {name: self._frames.parts(name) for name in set(columns[series])}
+        split = {key: [parts[name][place] for name in columns[series]] for place, key in enumerate(keys)}
+        return split | {name: list(cells) for name, cells in columns.items() if name != series}
 
     def summary(self) -> list[str]:
         """Return sentences on the average gain from joining, and on refused members and the reasons."""
         if not self._rounds:
             return []
-        rows = self.compare_rows()
-        if not rows:
-            return ["too few rows to say whether joining helps"]
-        ratios = [row["together"] / row["alone"] for row in rows]
-        gain = 100 * (1 - float(np.exp(np.mean(np.log(ratios)))))
-        better = sum(ratio < 1 for ratio in ratios)
-        if abs(gain) < NO_DIFFERENCE:
-            worth = "joining makes practically no difference: errors are as large together as alone"
-        else:
-            worth = f"errors are {abs(gain):.0f} % {'smaller' if gain > 0 else 'larger'} together than alone"
-        lines = [
-            f"{self.h} rows ahead, {worth}, on average over {len(ratios)} members; {better} of them forecast "
-            "better together"
-        ]
-        if self.tested_rows < ENOUGH_HORIZONS * self.h:
-            lines.append(f"that rests on the newest {self.tested_rows} rows alone, and may be chance")
-        young = [name for name in self.members if name not in {row[self._names.series] for row in rows}]
-        if young:
-            lines.append(f"too few rows to compare: {', '.join(young)}")
-        best_naive = [row for row in rows if row["naive"] < min(row["alone"], row["together"])]
-        if best_naive:
-            names = ", ".join(row[self._names.series] for row in best_naive)
-            lines.append(f"repeating the last {self.season} rows was better than both models for {names}")
-        rounds: dict[tuple[str, str], list[str]] = {}
-        for member, number, reason in self._refusals():
-            rounds.setdefault((member, reason), []).append(str(number))
-        lines += [f"{who} was refused in round {', '.join(n)}: it {why}" for (who, why), n in rounds.items()]
-        return lines + [f"a round was given up: {reason}" for reason in self._played.given_up]
+        errors = by_member(self._tested, self.member_of)
+        if not errors:
+            return ["too few rows to say whether joining helps", *setbacks(self._played)]
+        said = gains(errors, self.members, self.h, self.tested_rows, self.frequency)
+        return [*said, *setbacks(self._played)]
 
     def forecast(
         self,
@@ -264,10 +285,11 @@ class Simulation:
         modalities: Mapping[str, Any] | None = None,
     ) -> Forecasts:
         """Like `forecast`, but return a `Forecasts` object, with the warnings as notes."""
-        steps = self.h if h is None else h
+        steps = checked_horizon(self.h if h is None else h, len(self._table.panels) if df is None else 1)
         table = self._rows_now(steps, df, X_df, {} if modalities is None else modalities)
         found = self._forecast(table.panels, steps, level or (), table.newest)
-        doubts = [doubt for doubt in table.doubts if doubt not in self._table.doubts]
+        known = set(self._table.doubts)
+        doubts = condensed([doubt for doubt in table.doubts if doubt not in known])
         found = replace(found, notes=(*doubts, *found.notes))
         unused = [] if X_df is None else sorted(self._frames.others(X_df) - set(self._table.known))
         if not unused:
@@ -275,38 +297,34 @@ class Simulation:
         note = f"{', '.join(unused)}: not used, since the federation trained without; give X_df to simulate"
         return replace(found, notes=(note, *found.notes))
 
-    def compare(self, *, rivals: bool = False) -> Any:
+    def compare(self, *, rivals: bool = False, per_series: bool = False) -> Any:
         """Return each member's errors on its newest rows, forecast by models that were not trained on them.
 
         `naive` repeats the last season, `alone` are the member's own models in ledgerfed, `together` is the
         federation's forecast; without a federation there are only `naive` and `alone`. Root mean squared
         errors over all horizons up to `h`, in the unit of the target; `gain` is how much smaller the error is
-        together than alone, in per cent.
+        together than alone, in per cent. A member's errors are the root mean squares of its series'.
         Args:
             rivals: compare also with the best models outside ledgerfed, which takes minutes and the extra
                 `compare`. `best own` is the error of the model named in `own`, `pooled` that of one LightGBM
                 on all members' rows, and `gain` is relative to `best own`. All are fitted again for each
-                forecast.
+                forecast. There is a row for each series.
+            per_series: give a row for each series, also where members have several.
         Raises:
             ConfigurationError: the extra `compare` is not installed.
             InvalidValueError: no series has rows enough.
         """
-        rows = self.compare_rows() if not rivals else self.worth_rows(self.worth())
+        rows = self.compare_rows(per_series=per_series) if not rivals else self.worth_rows(self.worth())
         if not rows:
             raise InvalidValueError("too few rows to compare models on; give longer histories")
-        return self._frames.made({name: [row[name] for row in rows] for name in rows[0]})
+        frames = self._frames if rivals or per_series else self._of_members
+        return frames.made({name: [row[name] for row in rows] for name in rows[0]})
 
-    def compare_rows(self) -> list[dict[str, Any]]:
-        """Return the table of `compare` as one mapping for each member."""
-        rows = []
-        for name, errors in self._tested.items():
-            found: dict[str, Any] = {self._names.series: name, "naive": errors["naive"]}
-            if not self._rounds:
-                rows.append({**found, "alone": errors["together"]})
-                continue
-            gain = 100 * (1 - errors["together"] / errors["alone"]) if errors["alone"] else 0.0
-            rows.append({**found, **errors, "gain": gain})
-        return rows
+    def compare_rows(self, *, per_series: bool = False) -> list[dict[str, Any]]:
+        """Return the table of `compare` as one mapping for each member, or for each series."""
+        heading = self._names.series if per_series else self._of_members.names.series
+        errors = self._tested if per_series else by_member(self._tested, self.member_of)
+        return [{heading: name, **with_gain(e, together=self.trained_together)} for name, e in errors.items()]
 
     def worth(self, *, baselines: bool = True) -> tuple[Worth, ...]:
         """Return each series' errors with the federation and with the best models that its member has alone.
@@ -315,12 +333,20 @@ class Simulation:
             baselines: whether to measure `best own` and `pooled`, which need the extra `compare`.
         Raises:
             ConfigurationError: the extra `compare` is not installed.
+            InvalidValueError: too few rows are left to train on.
         """
         cutoffs = places(self.tested_rows, self.h)
         played, panels = self._without(cutoffs[0]), self._table.panels
-        with progress_bar(len(panels) + len(cutoffs)) as tell:
+        with progress_bar(len(panels) * len(cutoffs)) as tell:
             return against_rivals(
-                panels, played.basis, played.model, cutoffs, self.h, tell, baselines=baselines
+                panels,
+                played.basis,
+                played.model,
+                cutoffs,
+                self.h,
+                tell,
+                baselines=baselines,
+                executor=self.executor,
             )
 
     def worth_rows(self, found: Iterable[Worth]) -> list[dict[str, Any]]:
@@ -348,27 +374,29 @@ class Simulation:
         Raises:
             InvalidValueError: too few rows are left to train on.
         """
-        steps = self.h if h is None else h
-        stride = steps if step_size is None else step_size
-        if min(steps, stride, 1 if n_windows is None else n_windows) < 1:
-            raise InvalidValueError("h, n_windows and step_size are 1 or more")
+        panels, steps = self._table.panels, checked_horizon(self.h if h is None else h)
+        stride = steps if step_size is None else checked_count("step_size", step_size)
         fitting = 1 + max(0, self.tested_rows - steps) // stride
-        cutoffs = [steps + stride * number for number in reversed(range(n_windows or fitting))]
-        played = self._without(max(cutoffs[0], self.tested_rows))
+        count = fitting if n_windows is None else checked_count("n_windows", n_windows)
+        what = f"{len(panels):,} series, {steps:,} rows ahead in {count:,} windows, make {{}} forecasts"
+        require_at_most(what, len(panels) * steps * count, MOST_FORECASTS, "ask for fewer windows")
+        cutoffs = [steps + stride * number for number in reversed(range(count))]
         levels, warn = checked_levels(level or ()), partial(warnings.warn, stacklevel=4)
-        table = self._table.panels
-        return self._frames.made(
-            windows(table, played.basis, played.model, cutoffs, steps, levels, self._names, warn)
-        )
+        played = self._without(max(cutoffs[0], self.tested_rows))
+        given = panels, played.basis, played.model, cutoffs, steps, levels, self._names, warn
+        with progress_bar(len(panels) * count) as tell:
+            return self._frames.made(windows(*given, executor=self.executor, on_progress=tell))
 
     @property
     def refused(self) -> Any:
         """The refused members, with round and reason in words; a frame of the kind that was given."""
-        names, found = (self._names.series, "round", "reason"), self._refusals()
-        return self._frames.made({name: [row[place] for row in found] for place, name in enumerate(names)})
+        names, found = (self._of_members.names.series, "round", "reason"), refusals(self._played)
+        return self._of_members.made(
+            {name: [row[place] for row in found] for place, name in enumerate(names)}
+        )
 
     def plot(self, path: str | Path | None = None, level: float = 80, members: int = 8) -> Figure:
-        """Return a figure of the first members' forecasts, and write it to `path` if given.
+        """Return a figure of the first series' forecasts, and write it to `path` if given.
 
         ConfigurationError: `path` is the file of a model that the forecasts use.
         """
@@ -378,7 +406,8 @@ class Simulation:
             require_spared(model_files(), [saved_as(Path(path))])
         panels = self._table.panels[:members]
         found = self._forecast(panels, self.h, (level,), self._table.newest).found
-        figure = draw(panels, found, together=self.trained_together)
+        by_name = {panel.name: panel for panel in panels}
+        figure = draw([by_name[forecast.series] for forecast in found], found, together=self.trained_together)
         if path is not None:
             figure.savefig(path, dpi=110)
         return figure
@@ -386,17 +415,22 @@ class Simulation:
     def _forecast(
         self, panels: Sequence[Panel], steps: int, levels: Iterable[float], after: np.datetime64 | None
     ) -> Forecasts:
-        played = self._played
-        return forecast_all(panels, played.basis, played.model, steps, levels, after, added_models())
+        given = panels, self._played.basis, self._played.model, steps, levels, after, added_models()
+        with progress_bar(len(panels)) as tell:
+            return forecast_all(*given, executor=self.executor, on_progress=tell)
 
     @cached_property
-    def _tested(self) -> dict[str, dict[str, float]]:
+    def _tested(self) -> Errors:
         """The errors by series and model; none where too few rows are left to train on."""
+        panels, rows = self._table.panels, self.tested_rows
         try:
-            members = self._without(self.tested_rows).members
+            played = self._without(rows)
         except InvalidValueError:
             return {}
-        return backtest(members, self.h, self.tested_rows)
+        if self.trained_together and len(played.names) < FEWEST_MEMBERS:
+            return {}
+        with progress_bar(len(panels)) as tell:
+            return backtest_all(panels, played, self.h, rows, self.executor, tell)
 
     @property
     def tested_rows(self) -> int:
@@ -404,6 +438,11 @@ class Simulation:
 
     def _without(self, rows: int) -> Played:
         """Return the federation trained without the newest `rows` values of all members."""
+        if (longest := max(map(len, self._table.panels)) - self.h) <= rows:
+            raise InvalidValueError(
+                f"the test needs the newest {rows:,} rows, and the longest series has {longest:,}; choose a "
+                "shorter horizon, or fewer windows"
+            )
         if rows not in self._earlier:
             self._earlier[rows] = self._play(self.h + rows)
         return self._earlier[rows]
@@ -417,17 +456,19 @@ class Simulation:
             )
         if df is None and X_df is None and not newer and steps <= self.h:
             return self._table
-        rows, known = joined(self._names, self._rows, df, X_df), self._table.known
-        ignored = self._frames.others(rows) - {*known, *self._table.past}
-        table = read_series(
-            rows,
-            steps,
-            self._names,
-            known,
-            keep_unusual=self._keep_unusual,
-            ignore=ignored,
-            timing=self._timing,
-        )
+        frames, known = self._frames, self._table.known
+        rows = frames.joined(self._rows, df, X_df)
+        series = series_in(rows, frames)
+        checked_horizon(steps, len(series))
+        with progress_bar(None) as tell:
+            tell(f"reading {len(series):,} series")
+            table = read_series(
+                *(rows, steps, self._names, known),
+                keep_unusual=self._keep_unusual,
+                ignore=frames.others(rows) - {*known, *self._table.past},
+                timing=self._grouping.by_series(self._timing, frames, series),
+                frequency=self.frequency,
+            )
         used = replace(self._modalities, encodings=self._played.basis.encodings)
         table, _ = used.followed_by(newer).added_to(table)
         if df is None:
@@ -440,25 +481,15 @@ class Simulation:
         """Train without the last `ahead` rows, empty future rows included."""
         table = self._table
         basis = chosen_basis(table, ahead, self._modalities.encodings, logarithm=self._logarithm)
-        with progress_bar(len(table.panels) + self._rounds) as tell:
-            return play(table.panels, basis, ahead, self._attacks, self._rounds, tell, workspace)
-
-    def _refusals(self) -> list[tuple[str, int, str]]:
-        """Return the member, the round and the reason in words of each refused update."""
-        members = self._played.names
-        return [
-            (members[verdict.index], manifest.round, verdict.reason.words)
-            for manifest in self._played.decided
-            for verdict in manifest.verdicts
-            if verdict.index < len(members) and not verdict.admitted
-        ]
+        given, owners = (table.panels, basis, ahead, self._attacks, self._rounds), [*self.member_of.values()]
+        with progress_bar(steps_of(len(owners), len(self.members), self._rounds)) as tell:
+            return play(*given, tell, workspace, owners=owners, executor=self.executor)
 
 
-def _ignored(ignore: str | Iterable[str], names: Columns, *frames: Any) -> set[str]:
+def _ignored(ignore: str | Iterable[str], frames: Frames, *given: Any) -> set[str]:
     """Return the names of the columns to leave out; NotFoundError: one is no covariate of any frame."""
     ignored = {ignore} if isinstance(ignore, str) else set(map(str, ignore))
-    columns = {name for frame in frames if frame is not None for name in opened(frame).columns}
-    others = sorted(columns - {names.series, names.time, names.target})
+    others = sorted({name for frame in given if frame is not None for name in frames.others(frame)})
     if unknown := sorted(ignored.difference(others)):
         raise NotFoundError(
             f"no column {unknown[0]!r} to ignore; the covariates are {', '.join(others) or 'none'}"
@@ -468,9 +499,10 @@ def _ignored(ignore: str | Iterable[str], names: Columns, *frames: Any) -> set[s
 
 def _attacks(hostile: Mapping[str, str], members: Sequence[str]) -> dict[int, UpdateMaker]:
     """Return the attacks by the member's position."""
+    hostile = {str(member): attack for member, attack in hostile.items()}
     for member, attack in hostile.items():
         if member not in members:
-            raise NotFoundError(f"no member {member!r} to be hostile; the table has {', '.join(members)}")
+            raise NotFoundError(f"no member {member!r} to be hostile; the table has {some_of(members)}")
         if attack not in ATTACKS:
             raise NotFoundError(f"no attack {attack!r}; there are {', '.join(ATTACKS)}")
     return {members.index(member): ATTACKS[attack] for member, attack in hostile.items()}
