@@ -167,7 +167,11 @@ def trained(panel: Panel, basis: Basis, ahead: int, model: GlobalModel) -> Forec
 
     InvalidValueError: the panel does not fit the basis, or has too few rows.
     """
-    together, alone = adjusted(panel, *narrowed(panel, basis, model, ahead), ahead)
+    return trained_on(*adjusted(panel, *narrowed(panel, basis, model, ahead), ahead), ahead)
+
+
+def trained_on(together: Adjusted, alone: Adjusted, ahead: int) -> Forecaster:
+    """Return the models of a series, as the federation adjusts it and as it does alone; see `trained`."""
     found = _fitted(together, ahead)
     return found if alone is together else replace(found, by_itself=_fitted(alone, ahead))
 

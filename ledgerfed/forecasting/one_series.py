@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
+from statistics import NormalDist
 from typing import Final
 
 import numpy as np
@@ -22,10 +23,11 @@ from ledgerfed.exchange.imputation import bridged, last_season, missing_rows
 from ledgerfed.forecasting.cold_start import FEWEST_VALUES, Outlook, fewest_values, outlook
 from ledgerfed.forecasting.diagnostics import rows_late
 from ledgerfed.forecasting.ensemble import Ensemble, Model, add
-from ledgerfed.forecasting.forecaster import Forecaster, trained
+from ledgerfed.forecasting.forecaster import Forecaster, trained_on
 from ledgerfed.forecasting.intervals import as_if_unseen, half_widths
 from ledgerfed.forecasting.narrowing import narrowed
 from ledgerfed.forecasting.result import Forecast
+from ledgerfed.forecasting.yearly import adjusted
 from ledgerfed.forecasting.zero_shot import pretrained_forecast
 from ledgerfed.models.chronos import Chronos
 from ledgerfed.protocol.model import GlobalModel
@@ -36,8 +38,11 @@ from ledgerfed.series.frequency import HOUR
 from ledgerfed.training.local import until
 
 ALWAYS_THE_SAME: Final = "it has always had the same value, so that is its forecast"
+BY_OTHERS_YEARS: Final = "it has no earlier year of its own; the yearly season is the federation's"
 FEWEST_ERRORS: Final = 20
 """The fewest past errors that a band is measured from; horizons with fewer use the last measured width."""
+LEAST_ERRORS: Final = 5
+"""A short series needs half as many errors as it has one row ahead, and at least so many."""
 
 
 def forecast(
@@ -78,22 +83,24 @@ def forecast(
     ):
         value = np.full(len(rows), float(np.nanmax(panel.target)))  # no model can be fitted to it
         return made(value, value, value, dict.fromkeys(levels, (value, value)), len(rows), ALWAYS_THE_SAME)
+    narrow = narrowed(asked, basis, model, steps)
+    together, alone = adjusted(asked, *narrow, steps)
     try:
-        found = _by_own_model(trained(asked, basis, steps, model), asked, steps)
+        found = _by_own_model(trained_on(together, alone, steps), asked, steps)
     except InvalidValueError:
-        found = outlook(asked, *narrowed(asked, basis, model, steps), steps)
+        found = outlook(asked, *narrow, steps)
     if np.isnan(found.mean).any():
         raise InvalidValueError(
             f"{panel.name!r} lacks readings of a column that the shared model needs, in its newest rows"
         )
     missed = _often_enough(found.missed[:, :known])
     in_unit = partial(forecast_in_unit, basis=basis, scale=found.scale)
-    ends = {
-        level: (found.mean - half, found.mean + half)
-        for level in levels
-        for half in [_padded(half_widths(missed, level / 100), steps)]
-    }
-    combined, rests = Ensemble(found.mean, found.alone, ends), found.rests
+    halves = {level: _half_widths(missed, together.doubt(steps), level / 100) for level in levels}
+    ends = {level: (found.mean - half, found.mean + half) for level, half in halves.items()}
+    combined, rests = (
+        Ensemble(found.mean, found.alone, ends),
+        found.rests or BY_OTHERS_YEARS * together.untested,
+    )
     if pretrained is not None:
         zero_shot = pretrained_forecast(
             pretrained, asked, basis, found.scale, steps, ends.keys(), found.effect
@@ -145,13 +152,16 @@ def _by_own_model(fitted: Forecaster, panel: Panel, steps: int) -> Outlook:
 
 
 def _often_enough(missed: Floats) -> Floats:
-    """Return the errors of the first horizons, up to the last that has FEWEST_ERRORS of them."""
-    enough = (~np.isnan(missed)).sum(axis=1) >= FEWEST_ERRORS
+    """Return the errors of the first horizons, up to the last that has enough of them."""
+    counts = (~np.isnan(missed)).sum(axis=1)
+    enough = counts >= np.clip(counts[0] // 2, LEAST_ERRORS, FEWEST_ERRORS)
     return missed[: max(1, int(enough.sum()))]
 
 
-def _padded(widths: Floats, steps: int) -> Floats:
-    return np.pad(widths, (0, steps - len(widths)), mode="edge")
+def _half_widths(missed: Floats, doubt: Floats, level: float) -> Floats:
+    """Return a band's half widths [steps] from past errors and a normal error [steps] that they lack."""
+    widths = np.pad(half_widths(missed, level), (0, len(doubt) - len(missed)), mode="edge")
+    return np.hypot(widths, NormalDist().inv_cdf((1 + level) / 2) * doubt)
 
 
 def _without_gaps(member: Forecaster, panel: Panel) -> Forecaster:

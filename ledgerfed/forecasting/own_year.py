@@ -4,7 +4,7 @@ Rules:
 - a row's profile comes from the other years alone. So errors on past rows are as large as they will be on
   new ones, and a regression on the profile says how much of it comes back every year;
 - the profile has parts, from the season's broad shape to single days. Each has a weight between 0 and 1,
-  which is 0 unless the regression is sure of it. So a series without a yearly season gets no profile;
+  which is 0 unless the regression is sure of it. What they leave is the federation's profile, or none;
 - single days repeat by date, as Christmas does, or by their weekday in the month, as Thanksgiving does;
 - the trend, the weekdays and what covariates explain are no part of it.
 """
@@ -32,19 +32,27 @@ _STANDS_OUT: Final = 3.0
 """A single day counts half if it is so many robust standard deviations away."""
 
 
-def own_profile(values: Floats, times: Times, frequency: Frequency, explaining: Floats) -> Floats:
-    """Return the yearly profile of `values` [T] at all `times` [T], float64 [T]; zeros if there is none.
+def own_profile(
+    values: Floats, times: Times, frequency: Frequency, explaining: Floats, prior: Floats
+) -> Floats:
+    """Return the yearly profile of `values` [T] at all `times` [T], float64 [T].
 
     `values` are NaN where they are missing or still to come. `explaining` [T, k] are weekdays and covariates.
+    The profile is `prior` [T] as far as the other years do not show a better one.
     """
-    known = np.flatnonzero(~np.isnan(values))
-    if not frequency.year or min(2 * len(known), known[-1] - known[0] + 1) < FEWEST_YEARS * frequency.year:
-        return np.zeros(len(values))
+    if has_few_years(values, frequency):
+        return prior
     rest = _unexplained(values - _trend(values, frequency.year), explaining)
     others = _aligned_years(rest, times, frequency)
-    repeated = ~np.isnan(_mean(others)) & ~np.isnan(rest)
-    parts = np.column_stack([*_smooth_parts(rest, others, frequency), *_single_days(rest, times, frequency)])
-    return np.asarray(parts @ _weights(parts, np.where(repeated, rest, np.nan)))
+    mean, beyond = _mean(others) - prior, rest - prior
+    parts = np.column_stack([*_smooth_parts(beyond, mean, frequency), *_single_days(rest, times, frequency)])
+    return np.asarray(prior + parts @ _weights(parts, np.where(np.isnan(mean), np.nan, beyond)))
+
+
+def has_few_years(values: Floats, frequency: Frequency) -> bool:
+    """Return whether a series is too short, or too full of gaps, for a profile of its own."""
+    known = np.flatnonzero(~np.isnan(values))
+    return bool(min(2 * len(known), known[-1] - known[0] + 1) < FEWEST_YEARS * frequency.year)
 
 
 def _trend(values: Floats, year: float) -> Floats:
@@ -119,15 +127,15 @@ def _mean(others: Floats) -> Floats:
     return np.asarray((weights * np.nan_to_num(others)).sum(axis=0) / np.where(total > 0, total, np.nan))
 
 
-def _smooth_parts(rest: Floats, others: Floats, frequency: Frequency) -> Iterator[Floats]:
-    """Yield the mean of the other years in bands, the broadest first.
+def _smooth_parts(rest: Floats, mean: Floats, frequency: Frequency) -> Iterator[Floats]:
+    """Yield the `mean` of the other years in bands, the broadest first.
 
     Where no other year has a value, the row's own stands in, smoothed: else the profile would jump there.
     """
-    mean, days = _mean(others), frequency.period / DAY
+    days = frequency.period / DAY
     mean = np.where(np.isnan(mean), _smoothed(rest, _WIDTHS[1] / days), mean)
     broader = np.zeros(len(mean))
-    for width in (*_WIDTHS, *[0] * (days >= 2)):
+    for width in (*_WIDTHS, 0):
         if not width or width > days / 2:
             smooth = np.nan_to_num(_smoothed(mean, width / days) if width else mean)
             yield smooth - broader

@@ -46,10 +46,8 @@ class Modalities:
         """Return the series with the modalities' features, and notes on what of these was not used."""
         if not self.tables:
             return table, ()
-        from rich.markup import escape
-
         with progress_bar(sum(len(found.units) for found in self.tables.values())) as tell:
-            work = Work(self.cache, lambda what, done, of: tell(escape(f"{what}: {done} of {of}")))
+            work = Work(self.cache, lambda what, done, of: tell(f"{what}: {done} of {of}"))
             added = with_modalities(table.panels, self.encodings, self.tables, work, self.zone)
         return replace(table, panels=added.panels), added.notes
 
