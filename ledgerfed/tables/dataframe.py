@@ -6,7 +6,7 @@
 
 Rules:
 - the grid and the covariates are derived from the rows, and `tables.panels` makes the panels with them;
-- `tables.series_rows` has the rules for times and missing values;
+- `tables.frame_times` reads the times, and `tables.regular` has the rules for them;
 - another column of numbers is known ahead if a series has it for most of the rows to be forecast, and each
   beside most of its values; one of text that is mostly empty, such as the names of holidays, if it says
   something there: it counts as 1 where it does;
@@ -18,52 +18,48 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
-from dataclasses import astuple, dataclass
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any, Final
 
 import narwhals as nw
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.series.arrays import Floats, Times
+from ledgerfed.limits import MOST_COLUMNS, MOST_ROWS, require_at_most
+from ledgerfed.series.arrays import Floats, Integers, Times
 from ledgerfed.series.frequency import Frequency
 from ledgerfed.series.panel import Panel
-from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
-from ledgerfed.tables.panels import KNOWN as KNOWN
-from ledgerfed.tables.panels import Covariate, Grid, all_covariates, to_panels
-from ledgerfed.tables.series_rows import (
-    LongRows,
-    SeriesRows,
-    common_step,
-    require_one_step,
-    step_in_words,
-    two_values,
+from ledgerfed.tables.frame_columns import Columns as Columns
+from ledgerfed.tables.frame_columns import (
+    holds_numbers,
+    names_in,
+    numbers_in,
+    require_columns,
+    require_numbers,
 )
+from ledgerfed.tables.frame_columns import opened as opened
+from ledgerfed.tables.frame_times import read_frame_times
+from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
+from ledgerfed.tables.joining import joined as joined
+from ledgerfed.tables.keys import distinct
+from ledgerfed.tables.panels import KNOWN as KNOWN
+from ledgerfed.tables.panels import Covariate, TablePanels, Wanted, all_covariates, to_panels
+from ledgerfed.tables.series_rows import LongRows, SeriesRows
 from ledgerfed.tables.timing import Timing
 
-if TYPE_CHECKING:
-    import pandas as pd
-
-
-@dataclass(frozen=True, slots=True)
-class Columns:
-    """The names of the columns that say which series a row is of, when, and how much."""
-
-    series: str = "unique_id"
-    time: str = "ds"
-    target: str = "y"
+_USUAL: Final = Columns()
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SeriesTable:
     """The series of a frame as panels, by name; the last rows of each are to be forecast.
 
-    `step` is in seconds; `known` are the columns that are known ahead, `flags` those of them that hold only 0
-    and 1; `notes` say what was used and what was not. `doubts` are the notes on values that were left out as
-    probable errors; `newest` is the time of the table's newest value, including such ones. `past` are the
-    columns that the panels have as observed covariates.
+    `step` is the mean seconds between rows; `known` are the columns that are known ahead, `flags` those of
+    them that hold only 0 and 1; `notes` say what was used and what was not. `doubts` are the notes on values
+    and series that were left out; `newest` is the instant of the table's newest value, even if it is a slip.
+    `past` are the columns that the panels have as observed covariates.
     """
 
     panels: tuple[Panel, ...]
@@ -84,53 +80,77 @@ class SeriesTable:
 def read_series(
     frame: Any,
     horizon: int,
-    names: Columns = Columns(),
+    names: Columns = _USUAL,
     known: Collection[str] | None = None,
     *,
     keep_unusual: bool = False,
     ignore: Collection[str] = (),
     timing: Timing = Timing(),
+    frequency: Frequency | None = None,
 ) -> SeriesTable:
     """Return the series of a pandas, polars or pyarrow frame, each with `horizon` rows to be forecast.
 
     `known` names the columns that are known ahead; by default those filled in for most rows to be forecast.
     The columns in `ignore` are not read. Values that look like a slip are left out, unless `keep_unusual`
-    says that they are right (`tables.outliers`).
+    says that they are right (`tables.outliers`). `frequency` is the one that a federation was trained on.
 
     Raises:
-        InvalidValueError: no data frame, a column is missing, or times are unreadable, repeated or off the
-            grid; the message names the series and the value.
+        InvalidValueError: no data frame, or too large a one; a column is missing; or the times of most series
+            are unreadable, repeated or irregular. The message names the series and the value.
     """
     table = opened(frame)
-    _require_columns(table, id_col=names.series, time_col=names.time, target_col=names.target)
-    if not len(table):
-        raise InvalidValueError("the table has no rows")
-    _require_numbers(table, names.target)
-    ids = [str(value) for value in table[names.series].to_list()]
-    others = [name for name in table.columns if name not in (*astuple(names), *ignore)]
-    numbers = {name: _numbers(table, name) for name in others if _is_number(table[name].dtype)}
+    require_columns(table, id_col=names.series, time_col=names.time, target_col=names.target)
+    require_size(table)
+    require_numbers(table, names.target)
+    others = [name for name in table.columns if name not in (*names.roles, *ignore)]
+    numbers = {name: numbers_in(table, name) for name in others if holds_numbers(table, name)}
     kinds = (nw.String, nw.Object, nw.Categorical)
-    texts = {name: marks(table[name].to_list()) for name in others if table[name].dtype in kinds}
+    texts = {name: _marks(table, name) for name in others if table[name].dtype in kinds}
     numbers |= {name: said for name, said in texts.items() if name in (known or ()) or are_marks(said)}
-    found = to_panels(
-        LongRows(ids, _times(table, names.time), _numbers(table, names.target), numbers),
-        partial(_derived_grid, names.target, horizon),
-        partial(_covariates, known, texts),
-        keep_unusual=keep_unusual,
-    )
-    step, used = found.grid.step, tuple(c.column for c in found.covariates if c.known_ahead)
+    rows, said = _long_rows(table, names, numbers)
+    wanted = Wanted(names.target, "", horizon, frequency, timing, keep_unusual)
+    found = to_panels(rows, wanted, partial(_covariates, known, texts, horizon))
+    used = tuple(c.column for c in found.covariates if c.known_ahead)
     past = tuple(c.column for c in found.covariates if not c.known_ahead)
     idle = [name for name in others if name not in (*used, *past)]
-    static = [name for name in idle if _is_static(table, names.series, name)]
+    static = _static(table, names.series, idle)
     flags = frozenset(name for name in used if is_flag(numbers[name]))
     notes = (
-        *_notes(found.series, len(ids), step, used, [n for n in idle if n not in static], names.target),
+        *_notes(found, len(table), used, [n for n in idle if n not in static], names.target),
         *([of_no_use(", ".join(static))] if static else []),
         *(counted(name) for name in used if name in texts),
+        *said,
+        *found.notes,
         *found.closed,
         *found.doubts,
     )
+    step = found.frequency.period
     return SeriesTable(found.panels, step, used, flags, notes, found.newest, found.doubts, past)
+
+
+def require_size(table: nw.DataFrame[Any]) -> None:
+    """Raise InvalidValueError if a frame has no rows, or more rows or columns than the limits allow."""
+    if not len(table):
+        raise InvalidValueError("the table has no rows")
+    require_at_most("the table has {} rows", len(table), MOST_ROWS, "give the newest, or fewer series")
+    require_at_most("the table has {} columns", len(table.columns), MOST_COLUMNS, "give those to be used")
+
+
+def _long_rows(
+    table: nw.DataFrame[Any], names: Columns, numbers: dict[str, Floats]
+) -> tuple[LongRows, tuple[str, ...]]:
+    """Return the rows that have a time, and the notes on the times."""
+    read = read_frame_times(table, names.time)
+    dated = ~np.isnat(read.times)
+    ids, target = names_in(table, names.series)[dated].tolist(), numbers_in(table, names.target)[dated]
+    columns = {name: values[dated] for name, values in numbers.items()}
+    offsets = None if read.offsets is None else read.offsets[dated]
+    return LongRows(ids, read.times[dated], target, columns, offsets, read.counted, read.zone), read.notes
+
+
+def _marks(table: nw.DataFrame[Any], name: str) -> Floats:
+    codes, cells = distinct(table[name].to_list())
+    return marks(cells)[codes]
 
 
 def of_no_use(static: str) -> str:
@@ -141,81 +161,58 @@ def of_no_use(static: str) -> str:
     )
 
 
-def _is_static(table: nw.DataFrame[Any], series: str, name: str) -> bool:
-    """Return whether a column has one value in each series, and not the same in all."""
-    cells = table[name].to_list()
-    pairs = {(one, str(cell)) for one, cell in zip(table[series].to_list(), cells, strict=True)}
-    return len(pairs) == table[series].n_unique() and len({cell for _, cell in pairs}) > 1
+def _static(table: nw.DataFrame[Any], series: str, columns: Sequence[str]) -> list[str]:
+    """Return those of the columns that have one value in each series, and not the same in all."""
+    owners = distinct(table[series].to_list())[0] if columns else np.arange(0)
 
+    def is_static(codes: Integers) -> bool:
+        own = np.zeros(owners.max() + 1, np.int64)
+        own[owners] = codes
+        return bool(codes.any() and (own[owners] == codes).all())
 
-def joined(names: Columns, *frames: Any) -> pd.DataFrame:
-    """Return one frame with a row for each series and time, and all columns of numbers of the frames.
-
-    If several frames have a value, the last one counts. None is ignored.
-    Raises:
-        InvalidValueError: one is no frame, has no column of series or times, text as target, or two rows for
-            the same time.
-    """
-    import pandas as pd
-
-    key, parts = [names.series, names.time], []
-    for table in (opened(frame) for frame in frames if frame is not None):
-        _require_columns(table, id_col=names.series, time_col=names.time)
-        if names.target in table.columns and table[names.target].null_count() < len(table):
-            _require_numbers(table, names.target)
-        numbers = [name for name in table.columns if name not in key and _is_number(table[name].dtype)]
-        ids = [str(value) for value in table[names.series].to_list()]
-        part = pd.DataFrame({names.series: ids, names.time: _times(table, names.time)})
-        parts.append(part.assign(**{name: _numbers(table, name) for name in numbers}))
-        if names.target in numbers:
-            valued = parts[-1].dropna(subset=names.target)
-            twice = valued[valued.duplicated(key)]
-            if len(twice):
-                name, time = twice[key].iloc[0]
-                raise InvalidValueError(two_values(name, np.datetime64(time, "s")))
-    return pd.concat(parts).groupby(key, as_index=False).last()
-
-
-def _derived_grid(target: str, horizon: int, series: Sequence[SeriesRows]) -> Grid:
-    """Return the grid with the commonest step. Each series is a member: it needs a value, and that step."""
-    empty = next((rows.name for rows in series if not rows.values), None)
-    if empty is not None:
-        raise InvalidValueError(f"{empty!r} has no value at all; leave it out")
-    step = common_step(series)
-    require_one_step(series, step)
-    return Grid(step, target, horizon=horizon)
+    return [name for name in columns if is_static(distinct(table[name].to_list())[0])]
 
 
 def _covariates(
     known: Collection[str] | None,
     texts: Collection[str],
+    horizon: int,
     series: Sequence[SeriesRows],
-    grid: Grid,
+    frequency: Frequency,
     newest: np.datetime64,
 ) -> list[Covariate]:
     """Return the future covariates, by default all that can be, and the observed ones.
 
     `texts` were read from text.
     """
-    columns = series[0].columns
     if known is None:
-        ahead = newest + grid.step * np.arange(1, grid.horizon + 1)
-        known = [name for name in columns if _is_known(series, name, ahead, newest, name in texts)]
+        ahead = partial(_to_forecast, frequency, newest, horizon)
+        known = [name for name in series[0].columns if _is_known(series, name, ahead, newest, name in texts)]
     return all_covariates(series, known, texts)
 
 
+def _to_forecast(frequency: Frequency, newest: np.datetime64, horizon: int, rows: SeriesRows) -> Times:
+    """Return the times of a series' grid that are to be forecast, after the instant `newest`."""
+    after = np.array([newest]) if rows.zone is None else rows.zone.walls(np.array([newest]))
+    return frequency.grid(rows.times, frequency.rows(rows.times[0], after) + np.arange(1, horizon + 1))
+
+
 def _is_known(
-    series: Sequence[SeriesRows], name: str, ahead: Times, newest: np.datetime64, text: bool
+    series: Sequence[SeriesRows],
+    name: str,
+    ahead: Callable[[SeriesRows], Times],
+    newest: np.datetime64,
+    text: bool,
 ) -> bool:
     """Return whether a column can be used: some series has it for most rows to come, and all in most before.
 
     One of text must not be silent about what comes, either.
     """
-    later = (rows.ahead(name) for rows in series)
-    told = not text or tells_of_holidays(name) or any(values[times > newest].any() for times, values in later)
+    later = (rows.columns[name][rows.instants > newest] for rows in series)
+    told = not text or tells_of_holidays(name) or any(values.any() for values in later)
     if not told or not all(rows.mostly_has(name) for rows in series):
         return False
-    return any(_mostly_tells(rows, name, ahead) for rows in series)
+    return any(_mostly_tells(rows, name, ahead(rows)) for rows in series if rows.ahead(name)[0].size)
 
 
 def _mostly_tells(rows: SeriesRows, name: str, ahead: Times) -> bool:
@@ -228,71 +225,12 @@ def _mostly_tells(rows: SeriesRows, name: str, ahead: Times) -> bool:
     return 2 * int(np.isin(wanted, times[~np.isnan(values)]).sum()) > len(wanted)
 
 
-def opened(frame: Any) -> nw.DataFrame[Any]:
-    """Return a pandas, polars or pyarrow frame with text as column names, as pandas may have numbers there.
-
-    Raises:
-        InvalidValueError: it is no such frame.
-    """
-    try:
-        found: nw.DataFrame[Any] = nw.from_native(frame, eager_only=True)
-        return found.rename({name: str(name) for name in found.columns})
-    except TypeError as error:
-        raise InvalidValueError(
-            f"a table is a pandas, polars or pyarrow frame, got {type(frame).__name__}"
-        ) from error
-
-
-def _require_columns(table: nw.DataFrame[Any], **columns: str) -> None:
-    """Raise InvalidValueError if a column is missing; `columns` has their names by the option for each."""
-    for option, name in columns.items():
-        if name not in table.columns:
-            raise InvalidValueError(
-                f"the table has no column {name!r}, only {', '.join(map(str, table.columns))}; "
-                f"say which it is with {option}"
-            )
-
-
-def _require_numbers(table: nw.DataFrame[Any], name: str) -> None:
-    if not _is_number(table[name].dtype):
-        raise InvalidValueError(f"the column {name!r} holds no numbers but {table[name].dtype}")
-
-
-def _is_number(dtype: Any) -> bool:
-    return bool(dtype.is_numeric() or dtype == nw.Boolean)
-
-
-def _numbers(table: nw.DataFrame[Any], name: str) -> Floats:
-    values = np.array(table[name].cast(nw.Float64).to_numpy(), dtype=np.float64)
-    values[~np.isfinite(values)] = np.nan
-    return values
-
-
-def _times(table: nw.DataFrame[Any], name: str) -> Times:
-    column = table[name]
-    try:
-        if column.dtype == nw.String:
-            column = column.str.to_datetime()
-        if isinstance(column.dtype, nw.Datetime) and column.dtype.time_zone is not None:
-            wall = column.dt.replace_time_zone(None)
-            is_days = (wall == wall.dt.truncate("1d")).all()  # midnights stay days, all else becomes UTC
-            column = wall if is_days else column.dt.convert_time_zone("UTC").dt.replace_time_zone(None)
-        times = np.asarray(column.to_numpy()).astype("datetime64[s]")
-    except (ValueError, TypeError, nw.exceptions.NarwhalsError) as error:
-        raise InvalidValueError(f"the column {name!r} holds no times that can be read: {error}") from error
-    if column.dtype.is_numeric():
-        raise InvalidValueError(f"the column {name!r} holds numbers; give dates, such as 2026-01-31")
-    if np.isnat(times).any():
-        raise InvalidValueError(f"row {int(np.argmax(np.isnat(times))) + 1} has no time in {name!r}")
-    return times
-
-
 def _notes(
-    series: Sequence[SeriesRows], rows: int, step: int, known: Sequence[str], unused: list[str], target: str
+    found: TablePanels, rows: int, known: Sequence[str], unused: list[str], target: str
 ) -> Iterator[str]:
     """Yield what was used of the table, and what was not."""
-    what = f"{sum(one.values for one in series)} values of {target!r} in {rows} rows, {len(series)} series, "
-    what += f"one row every {step_in_words(step)}"
+    values, series = sum(one.values for one in found.series), len(found.series)
+    what = f"{values} values of {target!r} in {rows} rows, {series} series, one row every {found.frequency}"
     yield what + (f"; known ahead: {', '.join(known)}" if known else "")
     if unused:
         yield (

@@ -6,8 +6,11 @@ Rules:
   holidays, the one column whose name means holidays in some language will do;
 - a member may lack an observed covariate. Modalities with a source of their own are added by
   `training.reading`;
+- the public holidays of a basis are no column: they are those of the member's `country`;
+- a table that is finer than the federation's frequency is aggregated to it if `agg` says how;
 - channels that the basis uses at lag 0 are known ahead: their rows after the last value serve forecasts;
-- a series without any value is left out; `values_to_train` says how many are needed for training;
+- a series that does not fit is left out (`tables.regular`); `values_to_train` says how many values training
+  needs;
 - `MemberRows.notes` names everything that is not used.
 """
 
@@ -15,7 +18,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -24,13 +26,15 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.exchange.basis import PAST, Basis
 from ledgerfed.exchange.observed import observed_in
+from ledgerfed.limits import some_of
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.series.panel import Panel
 from ledgerfed.tables.holidays import tells_of_holidays
-from ledgerfed.tables.panels import Covariate, Grid, to_panels
-from ledgerfed.tables.read import read_table
+from ledgerfed.tables.panels import Covariate, Wanted, to_panels
+from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY
+from ledgerfed.tables.read import read_dated
 from ledgerfed.tables.schema import Layout, lay_out, long_rows
-from ledgerfed.tables.series_rows import SeriesRows, common_step, step_in_words
+from ledgerfed.tables.series_rows import LongRows, SeriesRows
 from ledgerfed.tables.table import Kind, Table
 from ledgerfed.tables.timing import Timing
 
@@ -70,6 +74,18 @@ class Source:
         """What the member says about the table's times."""
         return Timing(self.freq, self.agg, self.timezone, self.country)
 
+    def read(self) -> Table:
+        """Return the table; NotFoundError, InvalidValueError: there is none, or it cannot be read."""
+        named = (self.target, self.series)
+        return read_dated(self.place, self.query, sheet=self.sheet, time=self.time, named=named)
+
+    def rows(self, table: Table, layout: Layout, columns: Sequence[str]) -> LongRows:
+        """Return the table's rows with these other columns; InvalidValueError: it has no value to use."""
+        rows = long_rows(table, layout, columns, zoned=self.timezone is not None)
+        if np.isnan(rows.target).all():
+            raise InvalidValueError(f"{table.place} has no value in {some_of(layout.targets)}")
+        return rows
+
     def resolved(self) -> Source:
         """Return the source with an absolute path, of a table or of a SQLite file."""
         before, sqlite, path = self.place.rpartition("sqlite:///")
@@ -82,10 +98,10 @@ class Source:
 class MemberRows:
     """A member's series on its federation's grid; `notes` say what was used of the table.
 
-    `doubts` are the notes on values that were left out as probable errors; `newest` is the time of the
-    table's newest value, including such ones, None if it is in a panel. `series` and `time` are the table's
-    columns with the series' names and the times; None if there is no such column. `table` has each series as
-    it stands in the table, with the zeros on closed days, which `panels` lack.
+    `doubts` are the notes on values and series that were left out; `newest` is the instant of the
+    table's newest value, even if it is a slip, None if it is in a panel. `series` and `time` are the table's
+    columns with the series' names and the times; None if there is no such column. `table` has each series on
+    its grid, with the zeros on closed days, which `panels` lack.
     """
 
     panels: tuple[Panel, ...]
@@ -105,10 +121,12 @@ def read_member(source: Source, basis: Basis) -> MemberRows:
         InvalidValueError: the table cannot be used, or is being written; the message names the value and the
             remedy.
     """
-    table = read_table(source.place, source.query)
+    table = source.read()
     channels = _channels(table, basis)
     used = sorted(set(channels.values()))
-    layout = lay_out(table, source.target, source.time, source.series, basis.target, used)
+    layout = lay_out(
+        table, source.target, source.time, source.series, basis.target, used, summed=source.agg is not None
+    )
     for (modality, _), column in channels.items():
         if modality == PAST:
             table.values(column, Kind.NUMBER)  # text is an error here, not a mark
@@ -117,21 +135,23 @@ def read_member(source: Source, basis: Basis) -> MemberRows:
         Covariate(column, modality, channel, known_ahead=modality in known)
         for (modality, channel), column in channels.items()
     ]
-    found = to_panels(
-        long_rows(table, layout, used),
-        partial(_federations_grid, table, layout, basis),
-        lambda *_: covariates,
-        keep_unusual=source.keep_unusual,
+    calendar = PUBLIC_HOLIDAY in basis.channels
+    timing = source.timing if calendar else replace(source.timing, country=None)
+    wanted = Wanted(
+        basis.target, basis.unit, 0, basis.frequency, timing, source.keep_unusual, calendar=calendar
     )
+    found = to_panels(source.rows(table, layout, used), wanted, lambda *_: covariates)
     notes = (
         usage(table, layout, used, found.as_read, "which the federation does not use"),
         *_taken_for(table, layout, channels, basis),
-        *(f"{rows.name!r} is left out: it has no value" for rows in found.as_read if not rows.values),
+        *found.notes,
+        *(["the country is not used: the federation has no public holidays"] * (timing != source.timing)),
         *_observed(table, found.series, channels, basis),
         *found.closed,
         *found.doubts,
         *_unknown_ahead(found.series, channels, basis, layout.targets[0]),
         *table.notes,
+        *layout.notes,
         *table.notes_on((*layout.columns, *used)),
     )
     by_name = {rows.name: rows for rows in found.series}
@@ -156,18 +176,11 @@ def usage(table: Table, layout: Layout, others: Sequence[str], series: Sequence[
     return line + (f"; {len(names)} series: {shown}" if len(names) > 1 else "")
 
 
-def require_a_value(table: Table, layout: Layout, series: Sequence[SeriesRows]) -> None:
-    """Raise InvalidValueError if no series of the table has a value."""
-    if not any(rows.values for rows in series):
-        raise InvalidValueError(f"{table.place} has no value in {', '.join(layout.targets)}")
-
-
 def _channels(table: Table, basis: Basis) -> dict[Channel, str]:
     """Return the column of each channel that the basis uses and the table has."""
     encoded = {encoding.name for encoding in basis.encodings}
-    wanted = {
-        (t.modality, name): t for t in basis.channels for name in t.channels if t.modality not in encoded
-    }
+    terms = (term for term in basis.channels if term.modality not in encoded and term != PUBLIC_HOLIDAY)
+    wanted = {(term.modality, name): term for term in terms for name in term.channels}
     alone = [channel for _, channel in wanted]
     one_of_holidays = sum(map(tells_of_holidays, alone)) == 1
     found, missing = {}, []
@@ -192,26 +205,6 @@ def _holidays(table: Table, channel: str) -> str | None:
     """Return the table's column of holidays, if `channel` holds them and there is no other such column."""
     likely = [name for name in table.columns if tells_of_holidays(name)]
     return likely[0] if tells_of_holidays(channel) and len(likely) == 1 else None
-
-
-def _federations_grid(table: Table, layout: Layout, basis: Basis, series: Sequence[SeriesRows]) -> Grid:
-    """Return the grid of the basis, if the series fit it; one with a value is enough."""
-    _require_step(table, series, basis.period)
-    require_a_value(table, layout, series)
-    return Grid(basis.period, basis.target, basis.unit)
-
-
-def _require_step(table: Table, series: Sequence[SeriesRows], period: int) -> None:
-    """Raise InvalidValueError unless the rows are on the federation's grid, some of them adjacent."""
-    gaps = {int(gap) for rows in series for gap in np.diff(rows.times).astype(np.int64)}
-    if period in gaps and not any(gap % period for gap in gaps):
-        return
-    step = common_step(series)
-    remedy = "sum or average them" if step < period else "the federation needs finer data"
-    raise InvalidValueError(
-        f"{table.place} has a row every {step_in_words(step)}, the federation one every "
-        f"{step_in_words(period)}; {remedy}"
-    )
 
 
 def _taken_for(table: Table, layout: Layout, channels: Mapping[Channel, str], basis: Basis) -> Iterator[str]:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from functools import partial
 from typing import Final
 
 import numpy as np
@@ -23,11 +22,10 @@ from ledgerfed.series.arrays import Floats, usual_size
 from ledgerfed.series.frequency import Frequency
 from ledgerfed.series.panel import Panel
 from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
-from ledgerfed.tables.member import MemberRows, Source, require_a_value, usage
-from ledgerfed.tables.panels import KNOWN, Covariate, Grid, all_covariates, to_panels
-from ledgerfed.tables.read import read_table
-from ledgerfed.tables.schema import Layout, lay_out, long_rows
-from ledgerfed.tables.series_rows import SeriesRows, common_step, step_in_words
+from ledgerfed.tables.member import MemberRows, Source, usage
+from ledgerfed.tables.panels import KNOWN, Covariate, Wanted, all_covariates, to_panels
+from ledgerfed.tables.schema import Layout, lay_out
+from ledgerfed.tables.series_rows import SeriesRows
 from ledgerfed.tables.table import Kind, Table
 
 _FAR: Final = 2.0
@@ -38,8 +36,9 @@ _FAR: Final = 2.0
 class Survey:
     """The summary of a table.
 
-    `step` is in seconds, `rows` the usual number of values of a series, `series` their names. `known` are
-    columns with values for most rows after the target's last one, `flags` those of them with only 0 and 1.
+    `step` is the mean seconds between rows, `rows` the usual number of values of a series, `series` their
+    names. `known` are columns with values for most rows after the target's last one, `flags` those of them
+    with only 0 and 1.
     `magnitude` is the power of ten of an ordinary value: 1 for values around 40.
     `notes` say all this in sentences. `panels` are the series on their grid, with the target alone and
     with the zeros on closed days. `named_in` is the column with the series' names, None if there is none.
@@ -74,20 +73,16 @@ def survey(
         NotFoundError: there is no such table or column.
         InvalidValueError: the source is no table, or the role of a column is ambiguous.
     """
-    table = read_table(source.place, source.query)
-    layout = lay_out(table, source.target, source.time, source.series)
+    table = source.read()
+    layout = lay_out(table, source.target, source.time, source.series, summed=source.agg is not None)
     free = {name: column for name, column in table.columns.items() if name not in layout.columns}
     others = [n for n in table.of(Kind.NUMBER) if n in free and not (free[n].doubt or free[n].empty)]
     texts = [n for n in table.of(Kind.TEXT) if n in free]
     others += [name for name in texts if are_marks(marks(table.columns[name].cells))]
-    found = to_panels(
-        long_rows(table, layout, others),
-        partial(_proposed_grid, table, layout),
-        lambda series, *_: _covariates(series, others, texts),
-        keep_unusual=source.keep_unusual,
-        keep_closed=True,
-    )
-    series, step = found.series, found.grid.step
+    wanted = Wanted(layout.target, timing=source.timing, keep_unusual=source.keep_unusual, keep_closed=True)
+    rows = source.rows(table, layout, others)
+    found = to_panels(rows, wanted, lambda series, *_: _covariates(series, others, texts))
+    series, step = found.series, found.frequency
     known = tuple(name for name in others if Covariate(name, KNOWN, name, True) in found.covariates)
     flags = tuple(name for name in known if is_flag(np.concatenate([rows.columns[name] for rows in series])))
     usual = int(np.median([rows.values for rows in series]))
@@ -96,13 +91,13 @@ def survey(
     observed = screen(panels, shared_columns(layout.target, "", step, usual, terms), usual)
     return Survey(
         layout.target,
-        step,
+        step.period,
         usual,
         tuple(rows.name for rows in series),
         known,
         flags,
         int(np.floor(np.log10(_ordinary([rows.target for rows in series])))),
-        (*_notes(table, layout, series, step, known, observed), *found.doubts),
+        (*_notes(table, layout, series, step, known, observed), *found.notes, *found.doubts),
         tuple(replace(panel, modalities=()) for panel in found.panels),
         layout.series,
         observed,
@@ -122,12 +117,6 @@ def require_magnitude(rows: MemberRows, founders: int) -> None:
         f"ordinary values of {target!r} are around {about:,g} here, and from {least:,g} to {10 * least:,g} "
         "at the founder; bring them to the same unit, or confirm that they are right"
     )
-
-
-def _proposed_grid(table: Table, layout: Layout, series: Sequence[SeriesRows]) -> Grid:
-    """Return the grid with the commonest step of the series that have a value."""
-    require_a_value(table, layout, series)
-    return Grid(common_step([rows for rows in series if rows.values]), layout.target)
 
 
 def _ordinary(targets: Sequence[Floats]) -> float:
@@ -160,20 +149,21 @@ def _notes(
     table: Table,
     layout: Layout,
     series: Sequence[SeriesRows],
-    step: int,
+    step: Frequency,
     known: Sequence[str],
     observed: Sequence[Observed],
 ) -> tuple[str, ...]:
     others = (*known, *(covariate.column for covariate in observed if covariate.modality == PAST))
     target, used = layout.target, (*layout.columns, *others)
     return (
-        f"{target!r}, one row every {step_in_words(step)}",
+        f"{target!r}, one row every {step}",
         usage(table, layout, others, series, f"not known where {target!r} is still to come"),
         *([f"known ahead: {', '.join(known)}"] if known else []),
         *([f"observed: {', '.join(map(str, observed))}"] if observed else []),
         *(counted(name) for name in known if name in table.of(Kind.TEXT)),
         *_remedies(table, used, target),
         *table.notes,
+        *layout.notes,
         *table.notes_on(used),
     )
 

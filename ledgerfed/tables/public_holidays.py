@@ -14,6 +14,7 @@ from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.series.arrays import Times
 from ledgerfed.series.frequency import DAY, WEEK, Frequency, Rule
 from ledgerfed.series.panel import Modality, Panel
+from ledgerfed.tables.period_bounds import Periods
 
 CALENDAR: Final = "calendar"
 """The modality that no table has: it follows from the member's country."""
@@ -30,22 +31,26 @@ def require_country(country: str) -> None:
     _days(country, 2000, 2000)
 
 
-def with_public_holidays(panel: Panel, country: str) -> Panel:
+def with_public_holidays(panel: Panel, country: str | None) -> Panel:
     """Return the panel with 1 for each day that is a public holiday, or for each week that has one.
 
-    The marks reach as far as any forecast does. A week is the seven days from its row's date on, or, if
-    that is a Saturday or Sunday, up to it. InvalidValueError: there is no such country.
+    The marks reach as far as any forecast does; `tables.period_bounds` says which days a week has. Without a
+    country no day is marked. InvalidValueError: there is no such country.
     """
-    span = max(1, panel.period // DAY)
-    first = panel.times[0].astype("datetime64[D]")
-    rows = (len(panel) + 2 * MOST_HORIZON) * panel.period // (span * DAY) + 2
-    starts = first + span * np.arange(rows)
-    earliest = starts - (span - 1) * (not np.is_busday(first))
-    years = (int(day.astype("datetime64[Y]").astype(int)) + 1970 for day in (earliest[0], starts[-1] + span))
-    days = _days(country, *years)
-    marks = np.searchsorted(days, earliest + span) > np.searchsorted(days, earliest)
-    added = Modality(CALENDAR, PUBLIC_HOLIDAY.channels, starts, marks[:, None] * 1.0, known_ahead=True)
+    added = _calendar(panel.frequency, panel.times[0].astype("datetime64[D]"), len(panel), country)
     return replace(panel, modalities=(*panel.modalities, added))
+
+
+@lru_cache(maxsize=64)
+def _calendar(frequency: Frequency, first: np.datetime64, length: int, country: str | None) -> Modality:
+    """Return the marks for `length` rows from a day on; the series of a table mostly share them."""
+    span = max(1, frequency.period // DAY)
+    starts = first + span * np.arange((length + 2 * MOST_HORIZON) * frequency.period // (span * DAY) + 2)
+    earliest = starts - (span - 1) * Periods.dated(frequency, first).closing
+    years = (int(day.astype("datetime64[Y]").astype(int)) + 1970 for day in (earliest[0], starts[-1] + span))
+    days = _days(country, *years) if country else starts[:0]
+    marks = np.searchsorted(days, earliest + span) > np.searchsorted(days, earliest)
+    return Modality(CALENDAR, PUBLIC_HOLIDAY.channels, starts, marks[:, None] * 1.0, known_ahead=True)
 
 
 @lru_cache(maxsize=64)

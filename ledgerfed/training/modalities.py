@@ -1,9 +1,12 @@
 """Adds modalities with a source of their own to a member's series, as observed covariates.
 
 Rules:
-- a row of a series stands for the step that begins at its time. Its features are made of what is known when
-  that step ends, as its target is; forecasts use them from the next row on;
-- a table without the column of the series' names applies to all series;
+- a row of a series stands for a period of the calendar (`tables.period_bounds`), mostly the step that begins
+  at its time. Its features are made of what is known when that period ends, as its target is; forecasts use
+  them from the next row on. The default window is that period, however long the month or the day is;
+- times with a zone are compared as instants; a table without one is on the series' local clock;
+- a table without the column of the series' names applies to all series; one with some of several key columns
+  to those that agree in these;
 - a row in which nothing new was recorded has no reading, whatever an encoder repeats there;
 - a table without times holds static attributes, which are not used.
 """
@@ -23,16 +26,19 @@ from ledgerfed.exchange.basis import PAST
 from ledgerfed.exchange.observed import Observed, with_readings
 from ledgerfed.modalities.durations import length_text
 from ledgerfed.modalities.encode import encode, settle
-from ledgerfed.modalities.encoder import Cases, Clock, ModalityTable, Work
+from ledgerfed.modalities.encoder import Cases, Clock, Encoded, ModalityTable, Work
 from ledgerfed.modalities.file_table import by_unit
 from ledgerfed.modalities.read import Data, read_modality
 from ledgerfed.modalities.source import open_source
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.series import Panel
-from ledgerfed.series.arrays import Booleans, Floats, Times
-from ledgerfed.series.frequency import DAY
+from ledgerfed.series.arrays import Booleans, Floats, Integers
+from ledgerfed.series.frequency import DAY, Frequency, Rule
+from ledgerfed.series.zones import Zone
 from ledgerfed.tables.dataframe import Columns, of_no_use
+from ledgerfed.tables.keys import named_like, row_names
 from ledgerfed.tables.panels import KNOWN
+from ledgerfed.tables.period_bounds import Periods
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -75,7 +81,7 @@ def read_tables(data: Mapping[str, Data], names: Columns = _USUAL) -> dict[str, 
 
 
 def _read(name: str, data: Data, names: Columns) -> ModalityTable:
-    ids = names.series, _USUAL.series
+    ids = names.series, _USUAL.series, *names.keys
     source = open_source(name, data, ids, names.time)
     dates = [column for column, cells in source.frame.items() if cells.dtype.kind == "M"]
     time = (
@@ -84,6 +90,9 @@ def _read(name: str, data: Data, names: Columns) -> ModalityTable:
     if time != names.time and source.find(time):
         source = open_source(name, data, ids, time)
     series, frame, notes = source.find(ids[0]) or source.find(ids[1]), source.frame, source.notes
+    if any(keys := [source.find(key) for key in names.keys]) and not source.find(ids[0]):
+        units = row_names([frame[key].tolist() if key else None for key in keys])
+        series, frame = ids[0], frame.drop(columns=[key for key in keys if key]).assign(**{ids[0]: units})
     if series is None:
         series, frame = ids[0], frame.assign(**{ids[0]: _EVERY_SERIES})
         notes += (f"{source.origin} has no column {ids[0]!r}, so it applies to all series",)
@@ -126,8 +135,10 @@ def _located(cells: pd.Series, folder: Path) -> pd.Series:
     return cells.replace({cell: str((folder / str(cell)).absolute()) for cell in files})
 
 
-def settle_all(tables: Mapping[str, ModalityTable], chosen: Chosen, step: int) -> tuple[Encoding, ...]:
-    """Return the encoding of each table with times, for forecasts of rows `step` seconds apart.
+def settle_all(
+    tables: Mapping[str, ModalityTable], chosen: Chosen, step: int | Frequency
+) -> tuple[Encoding, ...]:
+    """Return the encoding of each table with times, for forecasts of rows of a frequency, or `step` s apart.
 
     Raises:
         NotFoundError: settings are given for a modality that is not there, or there is no such encoder.
@@ -143,15 +154,18 @@ def settle_all(tables: Mapping[str, ModalityTable], chosen: Chosen, step: int) -
                 f'the settings of {name!r} are such as {{"delay": "1 day"}}, got {settings!r}'
             )
     timed = {name: table for name, table in tables.items() if table.clock is not Clock.NONE}
-    return tuple(_settled(name, table, chosen.get(name, {}), step) for name, table in timed.items())
+    return tuple(
+        _settled(name, table, chosen.get(name, {}), Frequency.of(step)) for name, table in timed.items()
+    )
 
 
-def _settled(name: str, table: ModalityTable, chosen: Mapping[str, Any], step: int) -> Encoding:
-    if table.clock is not Clock.DATES:
-        raise InvalidValueError(
-            f"the times of {table.origin} are numbers; give dates, such as 2026-01-31 14:00"
-        )
-    window = length_text(step, Clock.DATES)
+def _settled(name: str, table: ModalityTable, chosen: Mapping[str, Any], frequency: Frequency) -> Encoding:
+    if table.clock is not _clock(frequency):
+        have, give = "numbers", "dates, such as 2026-01-31 14:00"
+        if frequency.rule is Rule.STEPS:
+            have, give = "dates", "numbers, as the series' rows are counted"
+        raise InvalidValueError(f"the times of {table.origin} are {have}; give {give}")
+    window = length_text(frequency.period, table.clock)
     suited: dict[str, dict[str, Any]] = {
         "window": {"statistics": STATISTICS, "window": window},
         "image": {"width": EMBEDDING},
@@ -180,7 +194,7 @@ def with_modalities(
 ) -> Added:
     """Return the panels with the features of those `encodings` that have a table.
 
-    `zone` is the time zone that the series' times were given in.
+    `zone` names the local clock of series that have none of their own, such as those of dates.
     Raises:
         InvalidValueError: a table's names or times do not go with those of the series, or it cannot be used.
         ConfigurationError: this machine has other weights than an encoding pins.
@@ -201,36 +215,65 @@ def _features(
     panels: Sequence[Panel], encoding: Encoding, table: ModalityTable, work: Work, zone: str | None
 ) -> tuple[list[str], list[Floats], list[str]]:
     """Return the names of a modality's features, their values [T, features] for each panel, and notes."""
-    step = panels[0].period
-    ends = [_ends(panel.times, step, zone) for panel in panels]
-    if set(table.units) == {_EVERY_SERIES}:
-        times, places = np.unique(np.concatenate(ends), return_inverse=True)
-        units = np.full(len(times), _EVERY_SERIES, dtype=object)
-    else:
-        times = np.concatenate(ends)
-        places = np.arange(len(times))
-        units = np.repeat(np.array([panel.name for panel in panels], dtype=object), [len(p) for p in panels])
-    # Of hours in a file it is not known any more whether they had a zone; days have none.
-    cases = Cases(units, times, Clock.DATES, True if zone else False if step >= DAY else None)
-    found = encode(encoding, table, cases, work)
-    values = np.where(_repeats(table, cases, found.values)[:, None], np.nan, found.values)[places]
+    frequency, units = panels[0].frequency, set(table.units)
+    clocks = [panel.zone or (Zone.named(zone) if zone else None) for panel in panels]
+    bounds = [_bounds(p, clock if table.zoned else None) for p, clock in zip(panels, clocks, strict=True)]
+    example = next(iter(units), "")
+    names = [_EVERY_SERIES if units == {_EVERY_SERIES} else named_like(p.name, example) for p in panels]
+    owners = np.repeat(np.unique(names, return_inverse=True)[1], [len(panel) for panel in panels])
+    asked = np.column_stack(
+        [owners, np.concatenate([b[1:] for b in bounds]), np.concatenate([*map(np.diff, bounds)])]
+    )
+    distinct, places = np.unique(asked, axis=0, return_inverse=True)
+    # Hours without a zone may be those of UTC, which needs none; dates have no zone unless one is named.
+    zoned = table.zoned if all(clocks) else False if frequency.period >= DAY else None
+    named = np.unique(names).astype(object)[distinct[:, 0]]
+    cases = Cases(named, distinct[:, 1] - _BEFORE_END, _clock(frequency), zoned)
+    found = _encoded(encoding, table, cases, work, frequency, distinct[:, 2])
+    values = np.where(_repeats(table, cases, found.values)[:, None], np.nan, found.values)[places.ravel()]
     notes = [*found.notes]
     if table.zoned and cases.zoned is None:
         notes.append(f"{table.origin} has a time zone; times of the series without one are taken for UTC")
+    if table.zoned is False and any(panel.zone for panel in panels):
+        notes.append(f"{table.origin} has no time zone; its times are taken for the series' local time")
     split = np.split(values, np.cumsum([len(panel) for panel in panels])[:-1])
     return [feature.name for feature in found.features], split, notes
 
 
-def _ends(times: Times, step: int, zone: str | None) -> Floats:
-    """Return the last instant of each row's step, in seconds; days of a time zone end at its midnight."""
-    import pandas as pd
+def _clock(frequency: Frequency) -> Clock:
+    return Clock.NUMBERS if frequency.rule is Rule.STEPS else Clock.DATES
 
-    ends = times.astype(np.int64) + step
-    if zone and not (ends % DAY).any():
-        local = pd.DatetimeIndex(ends.astype("datetime64[s]"))
-        instants = local.tz_localize(zone, ambiguous=np.ones(len(ends), bool), nonexistent="shift_forward")
-        ends = instants.tz_convert(None).to_numpy("datetime64[s]").astype(np.int64)
-    return np.asarray(ends - _BEFORE_END)
+
+def _bounds(panel: Panel, zone: Zone | None) -> Integers:
+    """Return when each row's period begins, and the last one ends, in seconds [T + 1]; with a zone, in UTC.
+
+    A time that the clock shows twice is the earlier instant, and one that it skips is that of the change.
+    """
+    walls = Periods.dated(panel.frequency, panel.times[0]).starts(np.arange(len(panel) + 1))
+    if zone is None:
+        return walls.astype(np.int64)
+    earlier, later = walls - zone.ahead(walls - DAY), zone.instants(walls)
+    instants = np.where((zone.walls(earlier) == walls) | zone.skips(walls), earlier, later).astype(np.int64)
+    return np.minimum.accumulate(instants[::-1])[::-1]
+
+
+def _encoded(
+    encoding: Encoding,
+    table: ModalityTable,
+    cases: Cases,
+    work: Work,
+    frequency: Frequency,
+    lengths: Integers,
+) -> Encoded:
+    """Return the features of the cases; a window of one step has the `lengths` of their periods."""
+    found = encode(encoding, table, cases, work)
+    if encoding.settings.get("window") != length_text(frequency.period, cases.clock):
+        return found
+    values = found.values.copy()
+    for length in np.setdiff1d(lengths, [0, frequency.period]).tolist():
+        own = replace(encoding, settings={**encoding.settings, "window": length_text(length, cases.clock)})
+        values[lengths == length] = encode(own, table, cases[lengths == length], work).values
+    return replace(found, values=values)
 
 
 def _repeats(table: ModalityTable, cases: Cases, values: Floats) -> Booleans:

@@ -19,6 +19,7 @@ from ledgerfed.tables.dataframe import Columns
 from ledgerfed.tables.member import MemberRows, Source, read_member, values_to_train
 from ledgerfed.tables.profile import Survey, survey
 from ledgerfed.tables.schema import Layout
+from ledgerfed.tables.table import JOIN
 from ledgerfed.training.local import Reading, prepare, until, windows
 from ledgerfed.training.modalities import (
     Chosen,
@@ -47,7 +48,7 @@ def read_rows(
     tables = read_tables(
         {name: places[name] for name in used if name in places}, _names(found.series, found.time)
     )
-    added = with_modalities(found.panels, basis.encodings, tables, work)
+    added = with_modalities(found.panels, basis.encodings, tables, work, source.timezone)
     observed = [str(covariate) for covariate in observed_in(basis) if covariate.modality in tables]
     notes = (
         *([f"observed: {', '.join(observed)}"] if observed else []),
@@ -77,8 +78,8 @@ def survey_with(
 
     def add(panels: Sequence[Panel], layout: Layout) -> Sequence[Panel]:
         tables = read_tables(places, _names(layout.series, layout.time))
-        encodings.extend(settle_all(tables, chosen, panels[0].period))
-        added = with_modalities(panels, encodings, tables, work)
+        encodings.extend(settle_all(tables, chosen, panels[0].frequency))
+        added = with_modalities(panels, encodings, tables, work, source.timezone)
         notes.extend([*static_notes(tables, layout.time), *added.notes])
         return added.panels
 
@@ -89,7 +90,8 @@ def survey_with(
 
 
 def _names(series: str | None, time: str | None) -> Columns:
-    return Columns(series or Columns().series, time or Columns().time)
+    keys = tuple(series.split(JOIN)) if series and JOIN in series else ()
+    return Columns(series or Columns().series, time or Columns().time, keys=keys)
 
 
 def read_table(
