@@ -195,13 +195,16 @@ def _lines(config: FederationConfig) -> list[str]:
 
 
 def _of_forecasts(config: FederationConfig, members: str) -> list[str]:
-    from ledgerfed.exchange.basis import Basis
+    from ledgerfed.exchange.basis import VARIATION, Basis
     from ledgerfed.exchange.observed import observed_in
+    from ledgerfed.membership.settings import VARIATION_IS_TOLD
 
     basis = Basis.from_bytes(config.basis)
     observed = ", ".join(map(str, observed_in(basis)))
     return [
+        f"step         {basis.frequency}",
         f"columns      {config.width}: {', '.join(basis.names)}",
+        *([f"yearly       {VARIATION_IS_TOLD}"] if VARIATION in basis.calendar else []),
         *([f"observed     {observed}"] if observed else []),
         *modality_lines(basis.encodings),
         members,

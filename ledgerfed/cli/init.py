@@ -31,6 +31,11 @@ def init(
     publish_units: Annotated[
         bool, typer.Option("--publish-units", help="Risk: publish the centres and scales of your features.")
     ] = False,
+    freq: options.Freq = None,
+    agg: options.Agg = None,
+    timezone: options.Timezone = None,
+    country: options.Country = None,
+    sheet: options.Sheet = None,
 ) -> None:
     """Profile your table, and write federation.toml.
 
@@ -40,13 +45,15 @@ def init(
 
     Example: ledgerfed init north.csv --target riders --modality weather=weather.csv
 
+    Example: ledgerfed init receipts.csv --freq D --agg sum --country DE
+
     Example: ledgerfed init outcomes.csv --task risk --modality labs=labs.csv --publish-units
     """
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.runtime.init import Wanted, write_task_settings
     from ledgerfed.tables.member import Source
 
-    source = Source(table, target, time, series, query, keep_unusual)
+    source = Source(table, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)
     wanted = Wanted(task, named_places(modality), horizon, publish_units)
     written = write_task_settings(file, source, name, members, wanted, Teller(as_json=False))
     lines = [

@@ -51,6 +51,11 @@ def join(
         str | None, typer.Argument(help="Your series or outcomes: CSV, Excel, Parquet or a database URL.")
     ] = None,
     modality: options.Modalities = None,
+    freq: options.Freq = None,
+    agg: options.Agg = None,
+    timezone: options.Timezone = None,
+    country: options.Country = None,
+    sheet: options.Sheet = None,
 ) -> None:
     """Join a federation with your own table.
 
@@ -69,7 +74,8 @@ def join(
     place = data if table is None else table
     if place is None or None not in (data, table):
         raise ConfigurationError("name your table once: after the invitation, or with --data")
-    asked, source = Invitation.from_text(invitation), Source(place, target, time, series, query, keep_unusual)
+    asked = Invitation.from_text(invitation)
+    source = Source(place, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)
     partner = Partner(
         asked,
         source,

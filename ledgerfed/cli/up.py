@@ -48,6 +48,11 @@ def up(
     anchor_chain: Annotated[
         str | None, typer.Option(help="Partner: the anchors' chain by URL; default: where it was last.")
     ] = None,
+    freq: options.Freq = None,
+    agg: options.Agg = None,
+    timezone: options.Timezone = None,
+    country: options.Country = None,
+    sheet: options.Sheet = None,
 ) -> None:
     """Run this member's node.
 
@@ -56,15 +61,21 @@ def up(
 
     Example: ledgerfed up
     """
+    own = freq, agg, timezone, country, sheet
     if simulate is not None:
         from ledgerfed.cli.up_simulated import run_simulated
         from ledgerfed.tables.member import Source
 
         home = SIMULATED if directory == options.DEFAULT_NODE else directory
-        source = Source(simulate, target, time, series, keep_unusual=keep_unusual)
+        source = Source(simulate, target, time, series, None, keep_unusual, *own)
         raise typer.Exit(run_simulated(source, home, rounds, poll, as_json=as_json))
     if (target, time, series) != (None, None, None):
         raise ConfigurationError(f"--target, --time and --series belong to --simulate; otherwise edit {file}")
+    if any(option is not None for option in own):
+        raise ConfigurationError(
+            f"--freq, --agg, --timezone, --country and --sheet belong to --simulate; otherwise edit {file}, "
+            "or give them to `ledgerfed join`"
+        )
     from ledgerfed.runtime.node import Run
     from ledgerfed.runtime.start import start_node
 

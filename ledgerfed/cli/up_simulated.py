@@ -18,8 +18,10 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
 
+import numpy as np
 import pandas as pd
 
+from ledgerfed.cli.output import say
 from ledgerfed.cli.process import until_told
 from ledgerfed.cli.progress import PLAIN
 from ledgerfed.errors import InvalidValueError, LedgerFedError
@@ -28,20 +30,27 @@ from ledgerfed.membership.first_settings import decide
 from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
+from ledgerfed.membership.table_options import checked_source
 from ledgerfed.runtime.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
 from ledgerfed.runtime.inputs import require_table_spared
+from ledgerfed.runtime.table_extent import SHRUNK
+from ledgerfed.series.zones import Zone
 from ledgerfed.store.directory_version import require_known
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import Survey, survey
-from ledgerfed.tables.read import files_of, read_table
-from ledgerfed.tables.schema import lay_out, series_of
+from ledgerfed.tables.read import files_of, read_dated
+from ledgerfed.tables.schema import lay_out, long_rows
+from ledgerfed.tables.series_rows import LongRows
 
 MOST_PROCESSES: Final = 16
 """Each takes about 150 MB; `ledgerfed simulate` tries as many members as you like within one process."""
 LOOK_SECONDS: Final = 0.5
 END_SECONDS: Final = 20.0
 DECISIONS: Final = "federation.toml"
-_SHOWN: Final = PLAIN | {"founded", "page", "waiting"}
+TIME: Final = "time"
+_PASSED_ON: Final = ("time", "freq", "agg", "timezone")
+"""The options by which every member reads its own table."""
+_SHOWN: Final = PLAIN | {"founded", "page", "waiting", SHRUNK}
 
 
 def _own_table(member: str) -> Path:
@@ -64,18 +73,29 @@ class Tables:
         Raises:
             LedgerFedError: that table cannot be read, perhaps as somebody is writing it.
         """
-        table = read_table(self.source.place, self.source.query)
-        layout = lay_out(table, self.source.target, self.source.time, self.source.series)
-        for rows in series_of(table, layout, [name for name in self.columns if name in table.columns]):
-            if rows.name in self.names:
-                own = {"time": rows.times, layout.target: rows.target, **rows.columns}
-                (self.home / rows.name).mkdir(parents=True, exist_ok=True)
-                write_whole(self.home / _own_table(rows.name), pd.DataFrame(own).to_csv(index=False).encode())
+        source = self.source
+        named = source.target, source.series
+        table = read_dated(source.place, source.query, sheet=source.sheet, time=source.time, named=named)
+        layout = lay_out(table, source.target, source.time, source.series, summed=source.agg is not None)
+        rows = long_rows(table, layout, [name for name in self.columns if name in table.columns])
+        whole = pd.DataFrame({TIME: _times(rows), layout.target: rows.target, **rows.columns})
+        for name in self.names:
+            own = whole[np.asarray(rows.names, object) == name]
+            (self.home / name).mkdir(parents=True, exist_ok=True)
+            write_whole(self.home / _own_table(name), own.to_csv(index=False).encode())
+
+
+def _times(rows: LongRows) -> Any:
+    """Return the times as their table has them: counted, with offsets, or plain."""
+    if rows.offsets is None:
+        return rows.times.astype(np.int64) if rows.counted else rows.times
+    instants, first = np.unique(rows.times, return_index=True)
+    return [time.isoformat() for time in Zone.seen(instants, rows.offsets[first]).datetimes(rows.times)]
 
 
 def run_simulated(source: Source, home: Path, rounds: int | None, poll: float, *, as_json: bool) -> int:
     """Run the federation until it is interrupted, or its rounds are over; return the exit code."""
-    found = survey(source)
+    found = survey(checked_source(source))
     names = found.series
     if len(names) > MOST_PROCESSES:
         raise InvalidValueError(
@@ -110,8 +130,11 @@ def _observed_columns(found: Survey, home: Path) -> list[str]:
 
 def _decide(tables: Tables, found: Survey, home: Path) -> None:
     """Write the founders' decisions as `ledgerfed init` does, for free ports."""
-    own = Source(str(_own_table(tables.names[0])), found.target)
-    decisions = replace(decide(found, None, len(tables.names)), min_series=1)  # nothing leaves this machine
+    source = tables.source
+    own = Source(str(_own_table(tables.names[0])), found.target, TIME)
+    own = replace(own, freq=source.freq, agg=source.agg, timezone=source.timezone)
+    decisions = decide(found, None, len(tables.names), source.country)
+    decisions = replace(decisions, min_series=1)  # nothing leaves this machine
     write_founder(
         home / DECISIONS,
         Founder(decisions, tables.names[0], own, "127.0.0.1", free_ports(FOUNDER_PORTS, home / DECISIONS)),
@@ -124,12 +147,14 @@ def _commands(
     """Return what each member runs: the founder `up`, others `join`, and later `up` too."""
     first = own_signer(home / names[0]).address
     commands = {names[0]: ["up", "--file", str(home / DECISIONS), "--dir", str(home / names[0])]}
+    own = [f"--{option}={value}" for option in _PASSED_ON if (value := getattr(founder.source, option))]
     for name in names[1:]:
         if (home / name / JOINED).exists():
             commands[name] = ["up", "--dir", str(home / name)]
         else:
             text = invited(book, name, founder.url, first).to_text()
             commands[name] = ["join", text, "--data", str(home / _own_table(name)), "--dir", str(home / name)]
+            commands[name] += own
     return commands
 
 
@@ -209,4 +234,4 @@ def _tell(name: str, line: Mapping[str, Any], *, as_json: bool) -> None:
         sys.stdout.flush()
     elif line.get("event") in _SHOWN:
         when = f"round {line['round']}: " if line.get("round") else ""
-        sys.stderr.write(f"{name}  {when}{line.get('detail', '')}\n")
+        say(f"{name}  {when}{line.get('detail', '')}")

@@ -11,17 +11,21 @@ from typing import Any, Final, Self
 
 from ledgerfed.errors import InvalidValueError, shown_url
 from ledgerfed.exchange import Basis
-from ledgerfed.exchange.basis import ANY, HELD, PAST, ChannelTerm
+from ledgerfed.exchange.basis import ANY, HELD, PAST, VARIATION, ChannelTerm
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.observed import Observed
 from ledgerfed.ledger.endpoint import is_endpoint
+from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.membership.defaults import WINDOWS, configuration
 from ledgerfed.network.links import DEGREE, FULL, Links
 from ledgerfed.protocol.configuration import MAX_SERIES, FederationConfig, Windows
 from ledgerfed.protocol.document import Record, field_names, plain
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import require_range
+from ledgerfed.series.frequency import YEAR, Frequency, Rule
 from ledgerfed.tables.dataframe import KNOWN
+from ledgerfed.tables.member import Source
+from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY, has_holidays, require_country
 
 FEWEST_MEMBERS: Final = 4
 """A committee of four tolerates one faulty member; a smaller one tolerates none."""
@@ -36,8 +40,14 @@ DEEPEST_FORK: Final = 256
 """A member that was left out proves it within the fork's depth, and the EVM knows so many blocks' hashes."""
 FEWEST_BLOCKS: Final = 12
 """The shortest window: a transaction may take several blocks."""
-_IF_ANY: Final = ("observed", "encodings")
-"""Keys that are written only if they are not empty: earlier releases refuse them."""
+LONGEST: Final = {"name": 64, "target": 32_767}
+"""In characters; a column's name may fill a cell of Excel."""
+LONGEST_STEP: Final = 100 * YEAR
+VARIATION_IS_TOLD: Final = (
+    "updates also disclose the ratio of a series' spread to its level, but neither the level nor the spread"
+)
+_USUAL: Final = {"observed": [], "encodings": [], "rule": Rule.SECONDS.value, "country": "", "yearly": False}
+"""Keys that are written only if they have another value: earlier releases refuse them."""
 
 
 class Terms(Record):
@@ -58,10 +68,10 @@ class Terms(Record):
 
     def require_terms(self) -> None:
         """Raise InvalidValueError unless these decisions are valid."""
-        for what in ("name", "target"):
+        for what, longest in LONGEST.items():
             value = getattr(self, what)
-            if not isinstance(value, str) or not value.strip() or len(value) > 64:
-                raise InvalidValueError(f"{what} is a text of 1 to 64 characters, got {value!r}")
+            if not isinstance(value, str) or not value.strip() or len(value) > longest:
+                raise InvalidValueError(f"{what} is a text of 1 to {longest} characters, got {value!r:.200}")
         for what in ("closed", "leaves_on_chain"):
             if not isinstance(getattr(self, what), bool):
                 raise InvalidValueError(f"{what} is true or false, got {getattr(self, what)!r}")
@@ -111,6 +121,8 @@ class Decisions(Terms):
 
     The reasons are in ADR 25, ADR 29 (`min_series`), ADR 46 (`anchor_every`) and docs/forecasting.md.
     `encodings` are those of the modalities in `observed`; the founder's node makes them from its files.
+    `rule` is what the rows count, and `step` their mean distance (`series.frequency`). The public holidays
+    of `country` apply to members that name none of their own.
     """
 
     name: str
@@ -136,24 +148,51 @@ class Decisions(Terms):
     leaves_on_chain: bool = False
     observed: tuple[Observed, ...] = ()
     encodings: tuple[Encoding, ...] = ()
+    rule: Rule = Rule.SECONDS
+    country: str = ""
+    yearly: bool = False
 
     def __post_init__(self) -> None:
         self.require_terms()
         if self.magnitude is not None:
             require_range("magnitude", self.magnitude, -30, 30)
-        require_range("step", self.step, 1, 366 * 86_400)
+        require_range("step", self.step, 1, LONGEST_STEP)
         require_range("rows", self.rows, 2, 1 << 20)
-        require_range("horizon", self.horizon, 1, 1000)
-        require_range("every", self.every, 1, 10 * 366 * 86_400)
+        require_range("horizon", self.horizon, 1, MOST_HORIZON)
+        require_range("every", self.every, 1, LONGEST_STEP)
         require_range("min_series", self.min_series, 1, MAX_SERIES)
-        if not isinstance(self.logarithm, bool):
-            raise InvalidValueError(f"logarithm is true or false, got {self.logarithm!r}")
+        for what in ("logarithm", "yearly"):
+            if not isinstance(getattr(self, what), bool):
+                raise InvalidValueError(f"{what} is true or false, got {getattr(self, what)!r}")
+        self._require_calendar()
         for what in ("columns", "flags"):
             if not all(isinstance(name, str) and name for name in getattr(self, what)):
                 raise InvalidValueError(f"{what} is a list of column names, got {getattr(self, what)!r}")
         names = (self.target, *self.columns, *self.flags, *(covariate.name for covariate in self.observed))
         if len(set(names)) < len(names):
             raise InvalidValueError(f"a column is named twice in {', '.join(names)}; name each once")
+
+    def _require_calendar(self) -> None:
+        frequency = self.frequency
+        if not isinstance(self.country, str):
+            raise InvalidValueError(f'country is a code such as "DE" or "DE-BY", got {self.country!r}')
+        if self.country:
+            require_country(self.country)
+        if self.country and not has_holidays(frequency):
+            raise InvalidValueError(
+                f"public holidays need dated rows at most a week apart, and step is {frequency}; "
+                "leave country out"
+            )
+
+    @property
+    def frequency(self) -> Frequency:
+        """The calendar rule of the rows."""
+        return Frequency.of(self.step, self.rule)
+
+    @property
+    def tells_variation(self) -> bool:
+        """Whether `yearly` has an effect on the basis; then VARIATION_IS_TOLD. It needs the `encodings`."""
+        return VARIATION in self.basis().calendar
 
     @property
     def news_rows(self) -> int:
@@ -165,17 +204,26 @@ class Decisions(Terms):
         """The names of the modalities that have a feature among the observed covariates."""
         return tuple(dict.fromkeys(one.modality for one in self.observed if one.modality != PAST))
 
+    def source_of(self, own: Source) -> Source:
+        """Return a member's source with the federation's country, unless it names one."""
+        return replace(own, country=own.country or self.country or None)
+
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
-        return {key: value for key, value in Record.document(self).items() if value or key not in _IF_ANY}
+        found = Record.document(self).items()
+        return {key: value for key, value in found if key not in _USUAL or value != _USUAL[key]}
 
     def basis(self) -> Basis:
         """Return the columns of the shared model."""
         numbers = [ChannelTerm(KNOWN, (name,), 0, HELD) for name in self.columns]
         flags = [ChannelTerm(KNOWN, (name,), 0, ANY) for name in self.flags]
-        given = self.target, self.unit, self.step, self.rows, [*numbers, *flags]
+        known = [*numbers, *flags, *[PUBLIC_HOLIDAY] * bool(self.country)]
         return shared_columns(
-            *given, logarithm=self.logarithm, observed=self.observed, encodings=self.encodings
+            *(self.target, self.unit, self.frequency, self.rows, known),
+            logarithm=self.logarithm,
+            observed=self.observed,
+            encodings=self.encodings,
+            yearly=self.yearly,
         )
 
     def configuration(self, members: int, block_seconds: float) -> FederationConfig:

@@ -9,7 +9,6 @@ data = "north.csv"
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -28,16 +27,15 @@ from ledgerfed.membership.modality_tables import (
     spelled,
 )
 from ledgerfed.membership.risk_settings import FORECAST, RISK, RiskDecisions, RiskPlan, require_task
-from ledgerfed.membership.settings import Decisions
+from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
+from ledgerfed.membership.table_options import OPTIONS, checked_source
 from ledgerfed.network import Links
 from ledgerfed.network.links import contact
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.series.frequency import Frequency, Rule
 from ledgerfed.tables.member import Source
-from ledgerfed.tables.series_rows import step_in_words
 
-_UNITS: Final = {"second": 1, "minute": 60, "hour": 3_600, "day": 86_400, "week": 604_800}
-_DURATION: Final = re.compile(r"(\d+) (second|minute|hour|day|week)s?")
 _PUBLIC: Final = ("public_rpc", "public_anchor_chain")
 _LATER: Final = "; correct the unknown keys, or upgrade ledgerfed if a later release wrote them"
 _FORECAST: Final = """\
@@ -47,9 +45,16 @@ unit = {unit}  # what it counts, such as "riders"; the same for everybody
 step = {step}  # from one row to the next
 columns = {columns}  # further columns, known for the days to come; every member needs them
 flags = {flags}  # the same, for columns of 0 and 1 such as holidays
-{observed}rows = {rows}  # how many rows an ordinary member has
+{calendar}{observed}rows = {rows}  # how many rows an ordinary member has
 horizon = {horizon}  # how many rows ahead members forecast after each round
 every = {every}  # there is a round when so much is new
+"""
+_COUNTRY: Final = """\
+country = {}  # its public holidays are a column; a member may name its own country, or a region as "DE-BY"
+"""
+_YEARLY: Final = f"""\
+# With the next line, {VARIATION_IS_TOLD}.
+yearly = true  # members share their yearly seasonality, so that one with a short history gets it too
 """
 _OBSERVED: Final = """\
 observed = [  # known up to the present, and used so many rows later; a member may lack them
@@ -160,7 +165,7 @@ def write_founder(
     values = {name: spelled(value) for name, value in values.items()}
     of_task, least = _of_task(founder, values, size)
     text = _TEXT.format(**values, of_task=of_task, least=least)
-    optional = {name: getattr(source, name) for name in ("time", "series", "query")}
+    optional = {name: getattr(source, name) for name in OPTIONS}
     optional |= {name: getattr(founder, name) for name in _PUBLIC}
     text += "".join(f"{name} = {spelled(value)}\n" for name, value in optional.items() if value is not None)
     text += "".join(modality_text(encoding, founder.places[encoding.name]) for encoding in encodings)
@@ -181,9 +186,16 @@ def _of_task(founder: Founder, values: Mapping[str, str], size: int | None) -> t
     magnitude = _SIZE.format(told, told) if told is not None else ""
     if told is None and size is not None:
         magnitude = f"# {_SIZE.format(size, size)}"
-    spans = {name: spelled(step_in_words(getattr(decisions, name))) for name in ("step", "every")}
+    spans = {name: spelled(_in_words(getattr(decisions, name), decisions.rule)) for name in ("step", "every")}
+    country = _COUNTRY.format(spelled(decisions.country)) if decisions.country else ""
     optional = {"magnitude": magnitude, "observed": _observed_text(decisions.observed)}
+    optional["calendar"] = country + _YEARLY * decisions.yearly
     return _FORECAST.format_map({**values, **spans, **optional}), _MIN_SERIES.format(**values)
+
+
+def _in_words(seconds: int, rule: Rule) -> str:
+    """Return a span in the units of the `rule`, if it is a whole number of them."""
+    return str(Frequency(seconds) if seconds % Frequency(1, rule).period else Frequency.of(seconds, rule))
 
 
 def _observed_text(observed: Sequence[Observed]) -> str:
@@ -211,9 +223,9 @@ def read_founder(path: Path) -> Founder:
         else:
             decisions = _forecast_decisions(document, modalities)
         host, port = _address(own)
-        names = {name: own.get(name) for name in ("time", "series", "query")}
         member = str(own.get("member") or "founder")
-        source = Source(_data(own, path), decisions.target, **names)
+        source = Source(_data(own, path), decisions.target, **{name: own.get(name) for name in OPTIONS})
+        checked_source(source, of_risk=task == RISK)
         family = str(own.get("family", "ar"))
         rpc, anchors = (public_url(name, own.get(name)) for name in _PUBLIC)
         return Founder(
@@ -227,8 +239,11 @@ def read_founder(path: Path) -> Founder:
 
 
 def _forecast_decisions(document: dict[str, Any], modalities: Mapping[str, ModalitySettings]) -> Decisions:
-    if "encodings" in document:
-        raise InvalidValueError("encodings is no setting: it follows from the modalities; remove it")
+    for name, origin in (("encodings", "the modalities"), ("rule", "step")):
+        if name in document:
+            raise InvalidValueError(f"{name} is no setting: it follows from {origin}; remove it")
+    for name in document.keys() & {*OPTIONS} - {"country"}:
+        raise InvalidValueError(f"{name} concerns your own table; move it below [own]")
     if not isinstance(observed := document.get("observed", []), list):
         raise InvalidValueError(
             f'observed is a list such as ["sensor", {{column = "rain", lags = [1, 2]}}], got {observed!r}'
@@ -236,8 +251,7 @@ def _forecast_decisions(document: dict[str, Any], modalities: Mapping[str, Modal
     for name, one in modalities.items():
         if one.units:
             raise InvalidValueError(f'units in [modalities.{name}] needs task = "{RISK}"; remove it')
-    spans = {name: _seconds(name, document[name]) for name in ("step", "every") if name in document}
-    decisions = Decisions.from_document(document | spans)
+    decisions = Decisions.from_document(document | _spans(document))
     for name in decisions.modalities:
         if name not in modalities:
             raise InvalidValueError(
@@ -264,11 +278,25 @@ def public_url(name: str, url: object) -> str | None:
     )
 
 
-def _seconds(name: str, text: object) -> int:
-    found = _DURATION.fullmatch(text) if isinstance(text, str) else None
-    if found is None or not int(found[1]):
-        raise InvalidValueError(f'{name} is a time such as "1 day" or "15 minutes", got {text!r}')
-    return int(found[1]) * _UNITS[found[2]]
+def _spans(document: Mapping[str, Any]) -> dict[str, object]:
+    """Return `step` and `every` in mean seconds, and the `rule` of the step."""
+    given = {name: _frequency(name, document[name]) for name in ("step", "every") if name in document}
+    if len({span.rule is Rule.STEPS for span in given.values()}) > 1:
+        raise InvalidValueError(
+            f"step is {given['step']}, and every is {given['every']}; give both in steps, or both as times"
+        )
+    rule = {"rule": given["step"].rule.value} if "step" in given else {}
+    return {**{name: span.period for name, span in given.items()}, **rule}
+
+
+def _frequency(name: str, text: object) -> Frequency:
+    found = Frequency.from_words(text) if isinstance(text, str) else None
+    if found is None:
+        raise InvalidValueError(
+            f'{name} is a time such as "1 day", "15 minutes", "1 business day", "1 month", "1 quarter" or '
+            f'"1 year", or "1 step" for counted rows; got {text!r}'
+        )
+    return found
 
 
 def _address(own: Mapping[str, Any]) -> tuple[str, int]:

@@ -49,6 +49,11 @@ def init(
     modalities: Mapping[str, Place] | None = None,
     horizon: str | None = None,
     publish_units: bool = False,
+    freq: str | None = None,
+    agg: str | None = None,
+    timezone: str | None = None,
+    country: str | None = None,
+    sheet: str | None = None,
 ) -> tuple[str, ...]:
     """Write the founder's settings from its table, a file or a database URL; return notes on what was chosen.
 
@@ -58,7 +63,8 @@ def init(
         InvalidValueError: the table holds no series that can be forecast.
         NotFoundError: there is no such table.
     """
-    source = Source(os.fspath(table), target, time, series, query, keep_unusual)
+    own = freq, agg, timezone, country, sheet
+    source = Source(os.fspath(table), target, time, series, query, keep_unusual, *own)
     with _file_errors():
         wanted = Wanted(task, as_places(modalities), None if horizon is None else str(horizon), publish_units)
         written = write_task_settings(Path(file), source, name, members, wanted)
@@ -127,6 +133,11 @@ def join(
     poll: float = 1.0,
     stop: threading.Event | None = None,
     on_event: OnEvent | None = None,
+    freq: str | None = None,
+    agg: str | None = None,
+    timezone: str | None = None,
+    country: str | None = None,
+    sheet: str | None = None,
 ) -> None:
     """Join a federation with a table, and run the node until the round `rounds` is over or `stop` is set.
 
@@ -138,7 +149,8 @@ def join(
         VerificationError: the founder does not know the invitation.
     """
     asked, run = Invitation.from_text(invitation), _run(rounds, poll)
-    source = Source(os.fspath(data), target, time, series, query, keep_unusual)
+    own = freq, agg, timezone, country, sheet
+    source = Source(os.fspath(data), target, time, series, query, keep_unusual, *own)
     partner = Partner(
         asked, source, family, listen, tuple(peers), rpc, anchor_chain, other_size, as_places(modalities)
     )

@@ -33,6 +33,8 @@ EARLIER: Final = "federation.json"
 """Where the first release named the federation of a directory, instead of `FOUNDED`."""
 BASIS, ENCODINGS = "basis.json", "encodings"
 """The basis that a risk federation's founder has made, and the cache of encoded recordings and images."""
+EXTENT: Final = "extent.json"
+"""How large the member's table has been (`runtime.table_extent`)."""
 LOCK: Final = "member.lock"
 SEED_FILE: Final = "seed"
 """Marks the directory of a demonstration, and begins with the seed of its keys."""
@@ -41,7 +43,7 @@ FOUNDER_PORTS: Final = 3
 """A founder's machine listens for partners, for the other nodes, and for who asks its chain."""
 BLOCK_SECONDS: Final = 1.0
 """Between two blocks of the chain inside a founder's node."""
-_LATER: Final = ("modalities", "manifests", "index")
+_LATER: Final = ("modalities", "manifests", "index", "freq", "agg", "timezone", "country", "sheet")
 """Fields that earlier releases refuse; these still open a directory that needs none of them."""
 
 
@@ -77,10 +79,12 @@ class Startup:
 
 
 def startup_of(decisions: Terms, rpc: str, address: str | None, source: Source, links: Links) -> Startup:
-    """Return what a node starts with under these decisions; only forecasts count rows."""
+    """Return what a node starts with under these decisions; only forecasts count rows and holidays."""
     from ledgerfed.membership.settings import Decisions
 
-    rows = (decisions.news_rows, decisions.horizon) if isinstance(decisions, Decisions) else (1, 1)
+    rows = 1, 1
+    if isinstance(decisions, Decisions):
+        rows, source = (decisions.news_rows, decisions.horizon), decisions.source_of(source)
     return Startup(rpc, address, source, *rows, links, decisions.anchor_chain)
 
 
@@ -183,10 +187,12 @@ def is_risk(directory: str | Path) -> bool:
 
 def write_record(path: Path, record: Any) -> None:
     """Write a dataclass as a private JSON file, without the `_LATER` fields that are empty."""
-    found = {
-        name: value for name, value in asdict(record).items() if name not in _LATER or value not in ({}, None)
-    }
+    found = asdict(record, dict_factory=_needed)
     write_whole(path, json.dumps(found, indent=1).encode(), private=True)
+
+
+def _needed(fields: list[tuple[str, Any]]) -> dict[str, Any]:
+    return {name: value for name, value in fields if name not in _LATER or value not in ({}, None)}
 
 
 def remember(home: Path, startup: Startup) -> None:

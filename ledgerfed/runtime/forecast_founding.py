@@ -34,10 +34,11 @@ def with_encodings(founder: Founder, decisions: Decisions) -> Decisions:
     used = {name: one for name, one in founder.modalities.items() if name in named}
     if not used:
         return decisions
-    rows, usual = read_member(founder.source, replace(decisions, observed=()).basis()), Columns()
+    source, usual = decisions.source_of(founder.source), Columns()
+    rows = read_member(source, replace(decisions, observed=()).basis())
     names = Columns(rows.series or usual.series, rows.time or usual.time)
     tables = read_tables({name: one.data for name, one in used.items()}, names)
-    encodings = settle_all(tables, {name: one.chosen for name, one in used.items()}, decisions.step)
+    encodings = settle_all(tables, {name: one.chosen for name, one in used.items()}, decisions.frequency)
     for encoding in encodings:
         used.pop(encoding.name).require_weights(encoding)
     for name in used:
@@ -64,7 +65,8 @@ def told_founder(home: Path, founder: Founder, decisions: Decisions, tell: Repor
         if name not in used:
             tell("table", f"not used: the modality {name!r}. None of its features is among the `observed`")
     founder = replace(founder, decisions=decisions, modalities=used)
-    rows = read_rows(founder.source, decisions.basis(), founder.places, work_in(home, tell))
+    source = decisions.source_of(founder.source)
+    rows = read_rows(source, decisions.basis(), founder.places, work_in(home, tell))
     _require_features(rows, decisions)
     tell_table(tell, rows, decisions.min_series)
     return founder

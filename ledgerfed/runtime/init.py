@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
-from ledgerfed.membership.first_settings import FEWEST_PEOPLE, are_people, decide, own_name
+from ledgerfed.membership.first_settings import FEWEST_PEOPLE, are_people, decide, name_after, own_name
 from ledgerfed.membership.log_transform import in_logarithms
 from ledgerfed.membership.modality_tables import ModalitySettings, Places, resolved_places
 from ledgerfed.membership.risk_settings import FORECAST, RISK, RiskDecisions, RiskPlan, require_task
-from ledgerfed.membership.settings import Decisions
+from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.membership.settings_file import Founder, require_new, write_founder
+from ledgerfed.membership.table_options import checked_source
 from ledgerfed.runtime.directory import FOUNDER_PORTS, free_ports
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.progress import Reporter
@@ -72,8 +73,9 @@ def write_settings(
     """
     places = modalities or {}
     _require_writable(file, source, places)
-    found, encodings = survey_with(source, places, work=work_in(None, tell))
-    decisions = decide(found, name, members)
+    found, encodings = survey_with(checked_source(source), places, work=work_in(None, tell))
+    country, source = source.country, replace(source, country=None)  # it is the federation's
+    decisions = decide(found, name, members, country, encodings)
     own = own_name(source, found.target)
     if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
         source, places = source.resolved(), resolved_places(places)
@@ -84,6 +86,7 @@ def write_settings(
     write_founder(file, founder, found.magnitude, encodings)
     choices = (
         *([in_logarithms(found.target)] if decisions.logarithm else []),
+        *_about_calendar(decisions, country, file),
         *_about_observed(decisions, file),
         *_about_people(found, decisions.min_series, file),
         _known_as(own, file),
@@ -97,7 +100,7 @@ def _write_risk(
     from ledgerfed.runtime.cohort_files import cohort_in_words, own_cohort
     from ledgerfed.runtime.risk_founding import proposed
 
-    places, target = wanted.modalities, source.target or "y"
+    places, target = wanted.modalities, checked_source(source, of_risk=True).target or "y"
     if not places:
         raise ConfigurationError("a risk model needs a modality; add one such as --modality labs=labs.csv")
     _require_writable(file, source, places)
@@ -105,7 +108,7 @@ def _write_risk(
     if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
         source, places = source.resolved(), resolved_places(places)
     founder = Founder(
-        RiskDecisions(name or ("risk" if target == "y" else target), target, members),
+        RiskDecisions(name or ("risk" if target == "y" else name_after(target)), target, members),
         *(own, source, "127.0.0.1", free_ports(FOUNDER_PORTS, file)),
         modalities={modality: ModalitySettings(place) for modality, place in places.items()},
         plan=RiskPlan(horizon=wanted.horizon or "", publish_units=wanted.publish_units),
@@ -131,6 +134,15 @@ def _require_writable(file: Path, source: Source, places: Places) -> None:
     inputs = [path for place in (source.place, *places.values()) for path in files_of(place)]
     require_spared(inputs, [file], "choose another --file")
     require_new(file)
+
+
+def _about_calendar(decisions: Decisions, country: str | None, file: Path) -> Iterator[str]:
+    if decisions.country:
+        yield f"the public holidays of {country} are a column; a partner names others with `join --country`"
+    elif country:
+        yield f"not used: the public holidays of {country}, which need dated rows at most a week apart"
+    if decisions.yearly:
+        yield f"members share their yearly seasonality (`yearly` in {file}); {VARIATION_IS_TOLD}"
 
 
 def _about_observed(decisions: Decisions, file: Path) -> Iterator[str]:

@@ -18,7 +18,8 @@ from ledgerfed.membership.join_client import Welcome
 from ledgerfed.membership.join_server import APPROVED
 from ledgerfed.membership.modality_tables import Places, require_among, resolved_places
 from ledgerfed.membership.risk_settings import RiskDecisions
-from ledgerfed.membership.settings import Decisions
+from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
+from ledgerfed.membership.table_options import checked_source
 from ledgerfed.models import load_family
 from ledgerfed.network import Links, Peer
 from ledgerfed.network.links import contact
@@ -51,7 +52,8 @@ ASK_SECONDS: Final = 1.0
 class Partner:
     """What a partner joins with; the fields are the options of `ledgerfed join`.
 
-    None, or no `peers` or `modalities`, keeps what the directory remembers or the founder names.
+    None, no `peers` or `modalities`, or a source without a country keep what the directory remembers or the
+    founder names.
     """
 
     invitation: Invitation
@@ -75,6 +77,7 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
     """
     if partner.family is not None:
         load_family(partner.family)  # before anybody is asked for anything, say if there is none of that name
+    checked_source(partner.source)
     for url in filter(None, (partner.rpc, partner.anchor_chain)):
         require_endpoint(url)
     require_table_spared(home, partner.source.place, *partner.modalities.values())
@@ -82,12 +85,13 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
         _require_partners(home, partner.invitation)
         startup = remembered(home) or _admitted(home, partner, control)
         contacts = tuple(map(contact, partner.peers)) or startup.links.contacts
+        country = partner.source.country or startup.source.country
         startup = replace(
             startup,
             rpc=partner.rpc or startup.rpc,
             anchor_chain=partner.anchor_chain or startup.anchor_chain,
             address=partner.listen or startup.address,
-            source=partner.source.resolved(),
+            source=replace(partner.source.resolved(), country=country),
             links=replace(startup.links, contacts=contacts),
             family=partner.family or startup.family,
             modalities=resolved_places(partner.modalities) or startup.modalities,
@@ -176,6 +180,7 @@ def _check_files(home: Path, partner: Partner, decisions: Decisions | RiskDecisi
         raise ConfigurationError(
             f"{decisions.name!r} predicts risks; leave out --family, --other-size and --keep-unusual"
         )
+    checked_source(partner.source, of_risk=True)
     basis = decisions.require_basis()
     require_among(partner.modalities, basis.modalities)
     told_files(home, partner.source.resolved(), resolved_places(partner.modalities), basis, tell)
@@ -184,8 +189,10 @@ def _check_files(home: Path, partner: Partner, decisions: Decisions | RiskDecisi
 def _check_table(home: Path, partner: Partner, decisions: Decisions, tell: Reporter) -> None:
     require_among(partner.modalities, decisions.modalities)
     places = resolved_places(partner.modalities)
-    rows = read_rows(partner.source, decisions.basis(), places, work_in(home, tell))
+    rows = read_rows(decisions.source_of(partner.source), decisions.basis(), places, work_in(home, tell))
     tell_table(tell, rows, decisions.min_series)
+    if decisions.tells_variation:
+        tell("note", f"the members of {decisions.name!r} share their yearly seasonality; {VARIATION_IS_TOLD}")
     usable(rows, decisions.basis())  # a node that cannot read its rows would end after the founding
     if decisions.magnitude is not None and not partner.other_size:
         try:
