@@ -9,9 +9,11 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.output import aligned, emit
+from ledgerfed.cli.jobs import default_jobs, pool
+from ledgerfed.cli.output import aligned, emit, shortened
 from ledgerfed.cli.progress import Teller
 from ledgerfed.files import require_spared
+from ledgerfed.limits import checked_horizon
 from ledgerfed.runtime.inputs import node_inputs
 
 if TYPE_CHECKING:
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
 def forecast(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     horizon: Annotated[
-        int | None, typer.Option(min=1, max=1000, help="How many steps ahead; default: the federation's.")
+        int | None, typer.Option(help="How many steps ahead; default: the federation's.")
     ] = None,
     level: Annotated[
         list[float] | None, typer.Option(help="A prediction interval's level in per cent; repeatable.")
@@ -33,6 +35,9 @@ def forecast(
     ] = None,
     as_json: options.AsJson = False,
     modality: options.Modalities = None,
+    jobs: Annotated[
+        int | None, typer.Option(min=1, help="How many processes forecast; default: by series and cores.")
+    ] = None,
 ) -> None:
     """Forecast all series of a member.
 
@@ -50,22 +55,28 @@ def forecast(
     from ledgerfed.tables.read import files_of, written_like
     from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
 
+    steps = None if horizon is None else checked_horizon(horizon)
     places = resolved_places(named_places(modality))
     if output is not None:
         named = [file for place in places.values() for file in files_of(place)]
         require_spared([*node_inputs(directory), *named], [output])
         checked_ending(output)
     member = open_node(directory, Teller(as_json=False))
-    found, rows = member.forecasts(horizon, level or [80], series, places)
+    member.global_model()  # before a large table is read, say if there is none
+    rows, source = member.read(places), member.data.source
+    with pool(jobs or default_jobs(1 if series else len(rows.panels))) as executor:
+        found = member.forecasts_from(rows, steps, level or [80], series, executor)
     beside = "series" if len(found.found) > 1 else None  # columns of the table, each of them a series
     columns = forecast_columns(found.found, rows.series or beside, rows.time or TIME)
     headed = for_people(found.found, rows.series or beside, rows.time or TIME)
-    own = written_like(member.data.source.place, member.data.source.target or member.basis.target)
+    own = written_like(
+        source.place, source.target or member.basis.target, sheet=source.sheet, time=source.time
+    )
     if output is not None:
         write_table(output, headed if output.suffix.lower() in FOR_PEOPLE else columns, own)
         shown = [f"wrote {len(found.found[0].times)} rows for each of {len(found.found)} series to {output}"]
     else:
-        shown = aligned(plain(headed, own), own.decimal)
+        shown = shortened(plain(headed, own), own.decimal)
     basis, data, added = member.basis, member.data, added_models()
     others = ", and a pretrained one" * bool(added.pretrained) + ", and your own" * bool(added.own)
     lines = [
@@ -80,7 +91,7 @@ def forecast(
         "round": data.round,
         "model": data.model,
         "notes": [*rows.notes, *found.notes],
-        "forecast": plain(forecast_columns(found.found)),
+        "forecast": plain(forecast_columns(found.found), own.iso),
     }
     emit(document, as_json=as_json, lines=lines)
 

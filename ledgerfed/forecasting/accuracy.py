@@ -1,12 +1,16 @@
 """Stores a member's forecasts, one CSV file for each certified round, and measures their errors later.
 
-Each row names the round, the model's hash, and the manifest's hash, which leads to the updates behind the
-model.
+Rules:
+- each row names the round, the model's hash, and the manifest's hash, which leads to the updates behind the
+  model;
+- times are stored in UTC if the series has a zone, and the counted row `n` as `n` seconds after 1970;
+- a forecast from a table that had lost its newest rows is not measured: its truth was known.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from csv import QUOTE_MINIMAL, QUOTE_NONNUMERIC
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -18,6 +22,9 @@ from ledgerfed.forecasting.frame import MODEL, SERIES, TIME, band, forecast_colu
 from ledgerfed.forecasting.result import Forecast
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.series import Panel
+from ledgerfed.series.arrays import Booleans, Integers, Times
+from ledgerfed.series.frequency import Rule
 from ledgerfed.store.directory_version import require_known
 from ledgerfed.tables.member import MemberRows
 
@@ -45,6 +52,7 @@ def keep(directory: Path, manifest: Manifest, found: Sequence[Forecast]) -> None
     import pandas as pd
 
     table = pd.DataFrame(forecast_columns(found))
+    table[TIME] = np.concatenate([forecast.times for forecast in found])
     table[ALONE] = np.concatenate([forecast.alone for forecast in found])
     table[NAIVE] = np.concatenate([forecast.naive for forecast in found])
     table["cutoff"] = np.concatenate([np.full(len(f.times), f.after) for f in found])
@@ -58,9 +66,10 @@ def keep(directory: Path, manifest: Manifest, found: Sequence[Forecast]) -> None
         made = [SERIES, "cutoff"]
         again = pd.MultiIndex.from_frame(before[made]).isin(pd.MultiIndex.from_frame(table[made]))
         table = pd.concat([before[~again], table], ignore_index=True)
+    quoting = QUOTE_NONNUMERIC if table[SERIES].str.contains("\r").any() else QUOTE_MINIMAL
     try:
         path.parent.mkdir(exist_ok=True)
-        write_whole(path, table.to_csv(index=False, float_format="%.7g").encode())
+        write_whole(path, table.to_csv(index=False, float_format="%.7g", quoting=quoting).encode())
     except OSError as error:
         raise ConfigurationError(f"cannot write {path}: {error.strerror}") from error
 
@@ -176,15 +185,32 @@ def _met(forecasts: pd.DataFrame, rows: MemberRows) -> pd.DataFrame:
     """
     import pandas as pd
 
-    parts = []
-    for panel in rows.panels:
-        own = forecasts[forecasts[SERIES] == panel.name]
-        own = own[own["round"] == own.groupby("cutoff")["round"].transform("max")]
-        ahead = (own[TIME] - own["cutoff"]) // pd.Timedelta(seconds=panel.period)
-        known = rows.table[panel.name]
-        truth = pd.Series(known.target, known.times).reindex(own[TIME])
-        parts.append(own.assign(ahead=ahead, truth=truth.array).sort_values("cutoff"))
-    return pd.concat(parts).dropna(subset="truth")
+    times, cutoffs = (forecasts[name].to_numpy("datetime64[s]") for name in (TIME, "cutoff"))
+    ahead, truth = np.zeros(len(forecasts), np.int64), np.full(len(forecasts), np.nan)
+    places, known_before = forecasts.groupby(SERIES).indices, np.zeros(len(forecasts), bool)
+    for panel in (panel for panel in rows.panels if panel.name in places):
+        own, known = places[panel.name], rows.table[panel.name]
+        known_rows = panel.frequency.rows(panel.times[0], known.times)
+        made_at, at = _rows(panel, cutoffs[own]), _rows(panel, times[own])
+        truth[own] = pd.Series(known.target, known_rows).groupby(level=0).last().reindex(at).to_numpy()
+        ahead[own] = at - made_at
+        known_before[own] = _with_hindsight(made_at, known_rows[known.last])
+    met = forecasts.assign(ahead=ahead, truth=truth)[~known_before]
+    met = met[met["round"] == met.groupby([SERIES, "cutoff"])["round"].transform("max")]
+    return met.dropna(subset="truth").sort_values("cutoff", kind="stable")
+
+
+def _rows(panel: Panel, instants: Times) -> Integers:
+    """Return the nearest row of each instant: a clock may have changed, which the forecast did not know."""
+    return panel.rows_at(instants + (panel.period // 2 if panel.rule is Rule.SECONDS else 0))
+
+
+def _with_hindsight(cutoffs: Integers, last: int) -> Booleans:
+    """Return which forecasts, in the order in which they were made, begin before an earlier one.
+
+    A cutoff beyond the table's `last` row may be a mistyped date, and does not count.
+    """
+    return cutoffs < np.maximum.accumulate(np.where(cutoffs <= last, cutoffs, cutoffs.min()))
 
 
 def _path(directory: Path, number: int) -> Path:

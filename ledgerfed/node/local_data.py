@@ -29,7 +29,7 @@ from ledgerfed.training.local import LocalModel, PreparedSeries, Reading, fit_lo
 SEEN: Final = "seen"
 _BEFORE_ALL: Final = -(1 << 62)
 Newest = dict[str, int]
-"""Maps each series' name to the time of its newest training row, in seconds since 1970."""
+"""Maps each series' name to the time of its newest training row, in seconds since 1970 on its own clock."""
 
 
 class OwnRows:

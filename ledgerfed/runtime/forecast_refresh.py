@@ -20,7 +20,8 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.runtime.inputs import file_stamp
 from ledgerfed.runtime.member import Member, MemberData, remembered
-from ledgerfed.runtime.progress import round_in_words
+from ledgerfed.runtime.progress import Reporter, round_in_words
+from ledgerfed.runtime.table_extent import watch_table
 
 SETTLED_SECONDS: Final = 5.0
 """After the first change of a table: a program may still be writing it."""
@@ -30,12 +31,16 @@ REST: Final = 20
 
 @dataclass(eq=False)
 class Renewing:
-    """Renews the forecasts in a node's directory, and tells about them; each note is told once."""
+    """Renews the forecasts in a node's directory, and tells about them; each note is told once.
+
+    The `_reporter` hears of long work, and of a table that has shrunk.
+    """
 
     _directory: Path
     _data: MemberData
     _names: Callable[[], Mapping[int, str]]
     _tell: Callable[[Progress], None]
+    _reporter: Reporter | None = None
     _told: set[str] = field(default_factory=set)
     _due: float | None = None
     _rested: float = 0.0
@@ -74,12 +79,15 @@ class Renewing:
             data.write(self._directory)
             if is_kept(self._directory, manifest) and not again:
                 return
-            found, _ = Member(self._directory, data).forecasts(level=LEVELS)
+            member = Member(self._directory, data, self._reporter)
+            rows = member.read()
+            shrunk = watch_table(self._directory, data.source, rows, self._reporter)
+            found = member.forecasts_from(rows, level=LEVELS)
             keep(self._directory, manifest, found.found)
         except LedgerFedError as error:
             self._say(manifest, "no forecast", str(error))
             return
-        notes = [note for note in found.notes if note not in self._told]
+        notes = [note for note in found.notes if note not in self._told and note != shrunk]
         self._told.update(notes)
         self._say(manifest, "forecast", f"{found.in_words()}; `ledgerfed forecast` has more")
         for note in notes:

@@ -7,31 +7,39 @@ import os
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import UTC, timedelta, timezone
 from functools import cached_property
+from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
+
+import numpy as np
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.accuracy import accuracy, kept
-from ledgerfed.forecasting.frame import forecast_columns
+from ledgerfed.forecasting.frame import TIME, forecast_columns
 from ledgerfed.forecasting.plugins import added_models
 from ledgerfed.forecasting.predict import forecast_all
-from ledgerfed.forecasting.result import Forecasts
+from ledgerfed.forecasting.result import Forecast, Forecasts
+from ledgerfed.limits import checked_horizon
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.model import adopt_model
+from ledgerfed.protocol.model import GlobalModel, adopt_model
 from ledgerfed.runtime.directory import is_risk, write_record
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.table_extent import shrunk_note
 from ledgerfed.store import BlobStore
 from ledgerfed.store.directory_version import from_fields, require_known
 from ledgerfed.tables.member import MemberRows, Source, read_member
 from ledgerfed.training.reading import read_rows
 
 if TYPE_CHECKING:
+    from concurrent.futures import Executor
+
     import pandas as pd
 
 FILE: Final = "member.json"
@@ -135,6 +143,18 @@ def _only(rows: MemberRows, series: str | None) -> MemberRows:
     return replace(rows, panels=found)
 
 
+def _on_one_clock(found: Sequence[Forecast]) -> dict[str, pd.DatetimeIndex]:
+    """Return the column of times if there are zones: in that of all series, or else in UTC."""
+    import pandas as pd
+
+    zones = {forecast.zone for forecast in found}
+    if None in zones:
+        return {}
+    instants = np.concatenate([forecast.times for forecast in found]).astype("datetime64[us]")
+    clocks = {zone.name or timezone(timedelta(seconds=zone.offsets[-1])) for zone in zones if zone}
+    return {TIME: pd.DatetimeIndex(instants, tz=UTC).tz_convert(clocks.pop() if len(clocks) == 1 else UTC)}
+
+
 @dataclass(frozen=True)
 class Member:
     """A member's forecasts, their errors and the rounds behind them; made by `ledgerfed.open`.
@@ -159,13 +179,19 @@ class Member:
     @property
     def notes(self) -> tuple[str, ...]:
         """Messages on what of the member's table and modalities is used, and what is not."""
-        return self._encoded().notes
+        rows = self.read()
+        return *rows.notes, *self.warnings(rows)
+
+    def warnings(self, rows: MemberRows) -> tuple[str, ...]:
+        """Return a note if the rows of all series are fewer than the node has seen."""
+        note = shrunk_note(self.directory, self.data.source, rows)
+        return () if note is None else (note,)
 
     def rows(self, series: str | None = None) -> MemberRows:
         """Read the rows of the member's table, of one series or of all; NotFoundError: no such series."""
         return _only(read_member(self.data.source, self.basis), series)
 
-    def _encoded(self, modalities: Files | None = None) -> MemberRows:
+    def read(self, modalities: Files | None = None) -> MemberRows:
         """Read the rows with the features of the member's modalities; `modalities` names other files."""
         named = resolved_places(modalities)
         require_among(named, [encoding.name for encoding in self.basis.encodings])
@@ -178,24 +204,55 @@ class Member:
         level: Iterable[float] = (),
         series: str | None = None,
         modalities: Files | None = None,
+        executor: Executor | None = None,
     ) -> tuple[Forecasts, MemberRows]:
         """Return forecasts of the next `h` rows with notes on missing data, and the rows they are made from.
 
         By default `h` is the federation's horizon. A file in `modalities` replaces the member's own of that
-        name.
+        name. The series are spread over the `executor`.
         Raises:
             ConfigurationError: the federation has no such modality.
             NotFoundError: no round has been certified yet, or the member has no such series.
             InvalidValueError: a level is no percentage, or no series can be forecast.
         """
+        checked_horizon(h or self.data.horizon)
+        self.global_model()  # before a large table is read
+        rows = self.read(modalities)
+        return self.forecasts_from(rows, h, level, series, executor), _only(rows, series)
+
+    def forecasts_from(
+        self,
+        rows: MemberRows,
+        h: int | None = None,
+        level: Iterable[float] = (),
+        series: str | None = None,
+        executor: Executor | None = None,
+    ) -> Forecasts:
+        """Return the `forecasts` from rows that were `read` before."""
+        panels, work, done = _only(rows, series).panels, work_in(None, self.tell), count(1)
+        found = forecast_all(
+            *(
+                panels,
+                self.basis,
+                self.global_model(),
+                h or self.data.horizon,
+                level,
+                rows.newest,
+                added_models(),
+            ),
+            executor=executor,
+            on_progress=lambda _: work.on_progress("forecasting series", next(done), len(panels)),
+        )
+        return replace(found, notes=(*self.warnings(rows), *found.notes))
+
+    def global_model(self) -> GlobalModel:
+        """Return the last certified model; NotFoundError: there is none yet."""
         if self.data.model is None:
             raise NotFoundError(
                 "no round has been certified yet; the first forecasts come with the first model"
             )
-        digest, rows = from_hex("model", self.data.model, 32), _only(self._encoded(modalities), series)
-        model = adopt_model(BlobStore(self.directory / "blobs").get(digest), digest)
-        steps, added = h or self.data.horizon, added_models()
-        return forecast_all(rows.panels, self.basis, model, steps, level, rows.newest, added), rows
+        digest = from_hex("model", self.data.model, 32)
+        return adopt_model(BlobStore(self.directory / "blobs").get(digest), digest)
 
     def forecast(
         self,
@@ -203,17 +260,20 @@ class Member:
         level: Iterable[float] | None = None,
         series: str | None = None,
         modalities: Files | None = None,
+        executor: Executor | None = None,
     ) -> pd.DataFrame:
         """Return a table of the next `h` rows: unique_id, ds, ledgerfed, and a band for each level.
 
+        Times are on the member's clock if its table has one, and counted rows are numbers.
         Warns of each series that cannot be forecast; raises what `forecasts` raises.
         """
         import pandas as pd
 
-        found, _ = open_node(self.directory, self.tell).forecasts(h, level or (), series, modalities)
+        member = open_node(self.directory, self.tell)
+        found, _ = member.forecasts(h, level or (), series, modalities, executor)
         for note in found.notes:
             warnings.warn(note, stacklevel=2)
-        return pd.DataFrame(forecast_columns(found.found))
+        return pd.DataFrame(forecast_columns(found.found) | _on_one_clock(found.found))
 
     def accuracy(self, series: str | None = None) -> pd.DataFrame:
         """Return the errors of earlier forecasts, by series and rows ahead (`kept_forecasts.accuracy`)."""

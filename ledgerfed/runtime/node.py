@@ -43,11 +43,12 @@ from ledgerfed.runtime.forecast_refresh import Renewing
 from ledgerfed.runtime.member import MemberData, continued, signed_statement
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.risk_record import RiskRecord
+from ledgerfed.runtime.table_extent import watch_table
 from ledgerfed.store import open_store
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
 from ledgerfed.training.local import Reading
-from ledgerfed.training.reading import read_table
+from ledgerfed.training.reading import read_rows, usable
 
 LINGER_SECONDS = 5.0
 """A node whose rounds are over answers peers so much longer: they may still need documents."""
@@ -99,11 +100,18 @@ class Equipment:
         """Return what the node of a directory that `up` or `join` has made runs with."""
         file, family = read_federation_file(home / FOUNDED), load_family(startup.family)
         source, places = startup.source, startup.modalities
+
+        def read() -> Reading:
+            basis = Basis.from_bytes(file.config.basis)
+            rows = read_rows(source, basis, places, work_in(home, tell))
+            watch_table(home, source, rows, tell)
+            return usable(rows, basis)
+
         return cls(
             home / FOUNDED,
             file,
             own_signer(home),
-            lambda: read_table(source, Basis.from_bytes(file.config.basis), places, work_in(home, tell)),
+            read,
             family,
             startup.rpc,
             startup.url,
@@ -190,7 +198,7 @@ def run_node(
             if transport.trouble is not None:
                 stop.set()
 
-        renewing = _keeper(home, own, index, names, tell)
+        renewing = _keeper(home, own, index, names, tell, say)
         service = NodeService(agent, transport.wait, stop, run.poll, book.look, on_look=look)
         where = "dialling others" if transport.url is None else f"listening on {transport.url}"
         said = f"node {index} of {len(file.members)} in the federation {to_hex(contract)}, {where}"
@@ -249,12 +257,13 @@ def _keeper(
     index: int,
     names: Callable[[], dict[int, str]],
     tell: Callable[[Progress], None],
+    say: Reporter,
 ) -> Renewing | RiskRecord | None:
     """Return what keeps the results of rounds in the directory; None for a node that keeps none."""
     if own.data is None:
         return None
     if own.file.config.risk is None:
-        return Renewing(home, continued(home, own.data), names, tell)
+        return Renewing(home, continued(home, own.data), names, tell, say)
     return RiskRecord(home, continued(home, replace(own.data, index=index)), names, tell)
 
 
