@@ -14,7 +14,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.demo_text import program, proof, refusals
 from ledgerfed.cli.demo_workspace import OWN, PICTURE, RISK, claim
-from ledgerfed.cli.output import aligned, emit
+from ledgerfed.cli.output import aligned, emit, say
 from ledgerfed.errors import ConfigurationError, VerificationError
 from ledgerfed.runtime.directory import SEED_FILE, founded
 from ledgerfed.runtime.progress import round_in_words
@@ -175,7 +175,7 @@ def _federation(
             forward(f"round {progress.round}: {names[progress.index]}, {progress.step}")
         elif progress.step in ("sit out", "refuse", "reverted"):
             what = f"{names[progress.index]}, {progress.step}: {progress.detail}"
-            sys.stderr.write(f"round {progress.round}: {what}\n")
+            say(f"round {progress.round}: {what}")
 
     config = _configuration(directory, url, names) or demo_config(len(members), scenario)
     about = (directory, url, config, members, scenario.basis, scenario.windows)
@@ -186,7 +186,7 @@ def _federation(
                 for manifest in federation.agents[0].manifests()[-1:]:
                     if manifest.round == number:  # neither aborted nor of a run before this one's
                         for line in round_in_words(manifest, dict(enumerate(names))):
-                            sys.stderr.write(f"round {number}: {line}\n")
+                            say(f"round {number}: {line}")
         yield federation
 
 

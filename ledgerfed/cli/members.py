@@ -10,7 +10,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.config import announce
-from ledgerfed.cli.output import aligned, emit
+from ledgerfed.cli.output import aligned, emit, say
 from ledgerfed.errors import ConfigurationError, ConflictError
 from ledgerfed.files import require_spared
 from ledgerfed.runtime.directory import founded, require_home
@@ -36,7 +36,7 @@ def invite(
     guests = GuestBook(directory).read()
     for name in names:
         if guests[name].approved:
-            sys.stderr.write(f"{name} has joined already; another partner needs a name of its own.\n")
+            say(f"{name} has joined already; another partner needs a name of its own.")
     if not as_json:
         sys.stderr.write(
             "Send each partner its line; the partner adds its own table, and --modality for each further "
@@ -102,7 +102,7 @@ def remove(
 
 
 def _tell_waiting(name: str) -> None:
-    sys.stderr.write(f"waiting until {name} runs the line that you sent; Ctrl-C ends this\n")
+    say(f"waiting until {name} runs the line that you sent; Ctrl-C ends this")
 
 
 def _compare(name: str, shown: str) -> None:

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.cli.output import aligned
+from ledgerfed.display.numbers import needs_exponent
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -110,4 +111,6 @@ def basis_lines(basis: RiskBasis) -> Iterator[str]:
 
 
 def _cell(value: object) -> str:
-    return "-" if value is None else f"{value:.3f}" if isinstance(value, float) else str(value)
+    if isinstance(value, float):
+        return format(value, ".3e" if needs_exponent(value) else ".3f")
+    return "-" if value is None else str(value)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import select
 import signal
 import socket
-import sys
 import threading
 import webbrowser
 from collections.abc import Callable, Iterator
@@ -19,7 +18,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.audit import report_for_page
-from ledgerfed.cli.output import emit
+from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import Teller, log_as_json
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
 from ledgerfed.files import write_whole
@@ -171,7 +170,7 @@ def _server(settings: Settings, rpc: str | None, finality: str) -> Iterator[Serv
             with store.database.read() as connection:
                 if find_federation(connection, file.federation) is None:  # nothing was ever indexed
                     raise
-            sys.stderr.write(f"serving what is known so far: {error}\n")
+            say(f"serving what is known so far: {error}")
         else:
             _keep_in_step(stack, store, file, url, Finality.from_text(finality), app.state.bell.ring)
             asked = JsonRpc(url, attempts=1, timeout=ASK_SECONDS)

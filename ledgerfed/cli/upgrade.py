@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -10,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.output import emit
+from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.process import private_files
 from ledgerfed.protocol.hashing import to_hex
 
@@ -80,7 +79,7 @@ def _payer(directory: Path, keystore: Path | None, password_file: Path | None) -
 
 
 def _tell(text: str) -> None:
-    sys.stderr.write(f"{text}\n")
+    say(text)
 
 
 def _document(new: FederationFile) -> dict[str, Any]:

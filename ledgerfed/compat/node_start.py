@@ -14,9 +14,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-import typer
-
-from ledgerfed.cli.output import emit
+from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.process import private_files, run_in_terminal
 from ledgerfed.cli.progress import Teller
 from ledgerfed.errors import ConfigurationError, InvalidValueError
@@ -149,4 +147,4 @@ class _StartOnStdout(Teller):
 def _show(progress: Progress) -> None:
     gas = f"  {progress.gas:,} gas" if progress.gas else ""
     line = f"round {progress.round:>4}  {progress.step:<12} {progress.detail}{gas}"
-    typer.secho(line, fg=_COLOURS.get(progress.step), err=True)
+    say(line, _COLOURS.get(progress.step))
