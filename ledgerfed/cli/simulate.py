@@ -173,10 +173,8 @@ def _forecast(
     asked: _Asked, levels: list[float], output: Path | None, picture: Path | None, *, as_json: bool
 ) -> None:
     from ledgerfed.forecasting.frame import for_people, forecast_columns
-    from ledgerfed.forecasting.predict import checked_levels
     from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
 
-    checked_levels(levels)
     _require_spared(asked.files, output, picture, asked.settings["modalities"])
     if output is not None:
         checked_ending(output)
@@ -288,6 +286,8 @@ def _require_spared(
     files: Sequence[Path], output: Path | None, picture: Path | None, modalities: Mapping[str, str]
 ) -> None:
     """Raise ConfigurationError if an output is one of the tables, a model's file, or the other output."""
+    if output is None and picture is None:
+        return
     from ledgerfed.forecasting.plugins import model_files
     from ledgerfed.tables.read import files_of
 
@@ -307,23 +307,25 @@ def _trained(
 
     Its processes run until the context ends; by default there are enough for `cost` times the usual work.
     """
-    from ledgerfed.simulation import simulated
-    from ledgerfed.simulation.example import example
+    from ledgerfed.simulation.members import grouped
     from ledgerfed.tables.simulation_files import read_files
     from ledgerfed.tables.timing import Timing
-    from ledgerfed.tables.write import EXCEL_ROWS
 
-    how: dict[str, Any] = {"sheet": asked.sheet, "timing": Timing(**asked.timing).checked()}
-    found = (
-        read_files(asked.files, *asked.columns, member=asked.member_col, **how) if asked.files else example()
-    )
-    names, member = found.names, found.member or asked.member_col
-    keys = [*(names.keys or [names.series])]
-    series = len(found.frame[[name for name in found.frame if name in (*keys, member)]].drop_duplicates())
-    if output is not None and output.suffix.lower() == ".xlsx":
-        require_at_most(
-            f"{output} would have {{}} rows", series * asked.horizon, EXCEL_ROWS, "write CSV or Parquet"
+    timing = Timing(**asked.timing).checked()
+    if asked.files:
+        found = read_files(
+            asked.files, *asked.columns, sheet=asked.sheet, timing=timing, member=asked.member_col
         )
+    else:
+        from ledgerfed.simulation.example import example
+
+        found = example()
+    names, member = found.names, found.member or asked.member_col
+    grouping, keys = grouped(found.frame, names.keys or names.series, member, asked.settings["n_members"])
+    series = grouping.require_few_enough(found.frame, keys, asked.horizon)
+    _require_room(output, series * asked.horizon)
+    from ledgerfed.simulation import simulated  # only now, so that a refusal comes at once
+
     with pool(asked.jobs or default_jobs(cost * series)) as executor:
         federation = simulated.simulate(
             found.frame,
@@ -337,6 +339,13 @@ def _trained(
             **asked.settings,
         )
         yield found, found.writing, federation
+
+
+def _require_room(output: Path | None, rows: int) -> None:
+    from ledgerfed.tables.write import EXCEL_ROWS
+
+    if output is not None and output.suffix.lower() == ".xlsx":
+        require_at_most(f"{output} would have {{}} rows", rows, EXCEL_ROWS, "write CSV or Parquet")
 
 
 def _keyed(federation: Simulation, rows: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import narwhals as nw
 
@@ -21,12 +21,15 @@ from ledgerfed.limits import (
     MOST_MEMBERS,
     MOST_SERIES,
     checked_count,
+    checked_horizon,
     require_at_most,
     some_of,
 )
-from ledgerfed.simulation.frames import Frames
-from ledgerfed.tables.frame_columns import Columns, names_in, opened
-from ledgerfed.tables.timing import Timing
+from ledgerfed.tables.frame_columns import Columns, opened
+
+if TYPE_CHECKING:
+    from ledgerfed.simulation.frames import Frames
+    from ledgerfed.tables.timing import Timing
 
 DEALT: Final = "member"
 """The heading, and the first word of the names, of members that no column names."""
@@ -70,14 +73,27 @@ class Grouping:
             return {name: name for name in series}
         return {name: f"{DEALT} {1 + place % self.dealt}" for place, name in enumerate(series)}
 
-    def require_few_enough(self, frames: Frames, series: Sequence[str], *, ledger: bool) -> None:
-        """Raise InvalidValueError if there are more series or members than the limits allow."""
-        require_at_most("the table has {} series", len(series), MOST_SERIES, "split it, or sum some of them")
-        members = len(set(self.owners(frames, series).values()))
+    def require_few_enough(self, df: Any, keys: str | Sequence[str], h: int, *, ledger: bool = False) -> int:
+        """Return how many series the `keys` tell apart in a user's frame, without reading its times.
+
+        InvalidValueError: there are more series, members or forecasts than the limits allow.
+        """
+        wanted = _listed(keys)
+        table = _opened(df, wanted)
+        if not wanted or not set(wanted) <= set(table.columns):
+            return 1
+        distinct = table.select(wanted).unique()
+        series = len(distinct)
+        require_at_most("the table has {} series", series, MOST_SERIES, "split it, or sum some of them")
+        members = (
+            min(series, self.dealt or series) if self.column is None else distinct[self.column].n_unique()
+        )
         what = "there are {} members" if self.groups else "the table has {} series, each of which is a member"
         remedy = "make fewer and larger ones" if self.groups else _GROUP
         require_at_most(what, members, MOST_MEMBERS, remedy)
         require_at_most(f"{what} on a ledger", members * ledger, MOST_FOUNDERS, remedy)
+        checked_horizon(h, series)
+        return series
 
     def by_series(self, timing: Timing, frames: Frames, series: Sequence[str]) -> Timing:
         """Return the timing with the country of each series, if it has that of each member.
@@ -129,7 +145,7 @@ def grouped(
         return Grouping(dealt=None if n_members is None else checked_count("n_members", n_members)), id_col
     if n_members is not None:
         raise InvalidValueError("give member_col (--member-col) or n_members (--members), not both")
-    given = [str(key) for key in id_col] if isinstance(id_col, list | tuple) else [str(id_col)]
+    given = _listed(id_col)
     table, column = _opened(df, {*given, member_col}), str(member_col)
     _require_members(table, column)
     keys = [key for key in given if key != Columns().series or key in table.columns]
@@ -137,15 +153,16 @@ def grouped(
     return Grouping(column, keys.index(column)), keys if len(keys) > 1 else column
 
 
-def series_in(rows: Any, frames: Frames) -> list[str]:
-    """Return the names of the series in a frame that `Frames.long` made, in order."""
-    return sorted(set(names_in(opened(rows), frames.names.series).tolist()))
+def _listed(keys: str | Sequence[str]) -> list[str]:
+    return [*dict.fromkeys(map(str, keys if isinstance(keys, list | tuple) else [keys]))]
 
 
 def _opened(df: Any, keys: Collection[str]) -> nw.DataFrame[Any]:
     """Return a frame in which the `keys` are columns, also if pandas holds them in its index."""
     levels = [level for level in getattr(getattr(df, "index", None), "names", ()) if level in keys]
-    return opened(df.reset_index() if levels else df)
+    rows = df.to_frame("") if getattr(df, "ndim", None) == 1 and hasattr(df, "index") else df  # a Series
+    levels = [level for level in levels if level not in rows.columns]
+    return opened(rows.reset_index(levels) if levels else rows)
 
 
 def _require_members(table: nw.DataFrame[Any], column: str) -> None:

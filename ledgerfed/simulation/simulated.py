@@ -42,7 +42,7 @@ from ledgerfed.simulation.covariates import Modalities, chosen_basis, usage
 from ledgerfed.simulation.frames import Frames
 from ledgerfed.simulation.gains import ENOUGH_HORIZONS as ENOUGH_HORIZONS
 from ledgerfed.simulation.gains import Errors, by_member, gains, refusals, setbacks, with_gain
-from ledgerfed.simulation.members import UNGROUPED, Grouping, grouped, series_in
+from ledgerfed.simulation.members import UNGROUPED, Grouping, grouped
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.rounds import Played, play, steps_of
 from ledgerfed.tables.dataframe import Columns, SeriesTable, read_series
@@ -125,11 +125,10 @@ def simulate(
         raise InvalidValueError("only the ledger needs a directory; give ledger=True, too")
     timing = Timing(freq, agg, timezone, country).checked()
     grouping, keys = grouped(df, id_col, member_col, n_members)
+    grouping.require_few_enough(df, keys, h, ledger=ledger)
     frames = Frames.of(df, keys, time_col, target_col, timing)
     names, rows = frames.names, frames.long(df) if X_df is None else frames.joined(df, X_df)
-    series = series_in(rows, frames)
-    grouping.require_few_enough(frames, series, ledger=ledger)
-    checked_horizon(h, len(series))
+    series = frames.known
     ignored, timing_of_each = _ignored(ignore, frames, df, X_df), grouping.by_series(timing, frames, series)
     with progress_bar(None) as tell:
         tell(f"reading {len(series):,} series")
@@ -458,8 +457,9 @@ class Simulation:
             return self._table
         frames, known = self._frames, self._table.known
         rows = frames.joined(self._rows, df, X_df)
-        series = series_in(rows, frames)
-        checked_horizon(steps, len(series))
+        asked = set() if df is None else {str(name) for name in frames.series(df)}
+        series = [*{*frames.known, *asked}]
+        checked_horizon(steps, len(asked or series))
         with progress_bar(None) as tell:
             tell(f"reading {len(series):,} series")
             table = read_series(
@@ -473,7 +473,6 @@ class Simulation:
         table, _ = used.followed_by(newer).added_to(table)
         if df is None:
             return table
-        asked = {str(name) for name in self._frames.series(df)}
         panels = tuple(panel for panel in table.panels if panel.name in asked)
         return replace(table, panels=panels, newest=newest(panels))
 
