@@ -9,6 +9,7 @@ import numpy as np
 
 from ledgerfed.exchange.basis import Basis
 from ledgerfed.series.arrays import Times
+from ledgerfed.series.frequency import DAY, Frequency, Rule
 from ledgerfed.series.panel import Modality, Panel
 
 
@@ -31,14 +32,14 @@ def completed(modality: Modality, ahead: Times) -> Modality:
 
 
 def shortfalls(panel: Panel, basis: Basis, ahead: Times) -> Iterator[str]:
-    """Yield a message for each column of the basis without values for some of the times `ahead`."""
+    """Yield a message for each column of the basis without values for some wall times `ahead`."""
     used = {(term.modality, name) for term in basis.channels if not term.lag for name in term.channels}
     for modality in panel.modalities:
         for channel, name in enumerate(modality.channels):
             missing = _lacking(modality, channel, ahead)
             if (modality.name, name) not in used or not missing.size:
                 continue
-            first = str(missing[0]).removesuffix("T00:00:00")
+            first = panel.frequency.label(missing[0])
             yield (
                 f"{name!r} is not known for {missing.size} of {len(ahead)} rows ahead, the first is {first}; "
                 "its usual value stands in. Fill it in, in rows with an empty target"
@@ -46,14 +47,15 @@ def shortfalls(panel: Panel, basis: Basis, ahead: Times) -> Iterator[str]:
 
 
 def never_met(panel: Panel, ahead: Times) -> Iterator[str]:
-    """Yield a message for each column that marks some of the times `ahead` and none that is known."""
+    """Yield a message for each column that marks some of the wall times `ahead` and none that is known."""
     last = panel.times[~np.isnan(panel.target)][-1]
     for modality in panel.modalities:
         for name, values in zip(modality.channels, modality.values.T, strict=True):
             marked = modality.times[values == 1]
             soon = np.intersect1d(marked, ahead)
             if modality.known_ahead and soon.size and marked[0] > last and np.isin(values, (0, 1)).all():
-                days = ", ".join(str(time).removesuffix("T00:00:00") for time in soon)
+                whole = np.unique(soon.astype("datetime64[D]")) if panel.frequency.within_day else soon
+                days = ", ".join(map(panel.frequency.label, whole))
                 yield (
                     f"{name!r} marks {days}, and no row before, so nothing says what such days are like: add "
                     "earlier ones, with 0 or an empty value where you were closed"
@@ -68,9 +70,18 @@ def _lacking(modality: Modality, channel: int, ahead: Times) -> Times:
     read = modality.times[~np.isnan(modality.values[:, channel])]
     if len(read) < 2:
         return ahead[:0]
-    valid_for = np.median(np.diff(read).astype(np.int64)).astype("timedelta64[s]")
     latest = np.searchsorted(read, ahead, side="right") - 1
-    return np.asarray(ahead[(latest < 0) | (ahead - read[latest] >= valid_for)])
+    return np.asarray(ahead[(latest < 0) | (ahead >= _next_due(read)[latest])])
+
+
+def _next_due(read: Times) -> Times:
+    """Return when the reading after each is due; monthly ones follow the calendar."""
+    usual, monthly = int(np.median(np.diff(read).astype(np.int64))), Frequency(1, Rule.MONTHS)
+    if usual >= 28 * DAY:
+        months = monthly.rows(read[0], read)
+        if (monthly.grid(read, months) == read).all():
+            return monthly.grid(read, months + int(np.median(np.diff(months))))
+    return np.asarray(read + np.timedelta64(usual, "s"))
 
 
 def _usual(modality: Modality, channel: int) -> float:

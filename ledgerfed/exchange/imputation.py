@@ -1,16 +1,117 @@
-"""Fills missing values: with the value one season earlier, or the last open day's."""
+"""Fills missing values where they are lags, so that a gap costs a series only the rows that it lacks.
+
+Rules:
+- a missing value is the mean of its time in the last seasons, plus the recent distance from such means. Which
+  season, if any, and how recent, is decided by what predicts the series' own values best;
+- closed days and hours have the stand-ins of `series.closed_days`;
+- a stand-in uses only earlier values, and is never a row's target;
+- a basis without `hold`, or whose `hold` spans all its lags, has its own rule for gaps, such as those between
+  patients' stays. Rows that this rule leaves out are forecast, but not trained on.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
+from typing import Final
 
 import numpy as np
 
 from ledgerfed.exchange.basis import Basis
-from ledgerfed.series.arrays import Floats, Integers
-from ledgerfed.series.closed_days import closed_days
-from ledgerfed.series.frequency import DAY
-from ledgerfed.series.panel import Panel
+from ledgerfed.exchange.design import Design, design, standardised_target
+from ledgerfed.series.arrays import Booleans, Floats, Integers
+from ledgerfed.series.closed_days import last_open, still_closed
+from ledgerfed.series.frequency import Frequency
+from ledgerfed.series.panel import Panel, align
+from ledgerfed.series.standardise import Standardisation
+
+_SEASONS: Final = 6
+"""The number of earlier values in the mean of a time of the season."""
+_RECENT: Final = (1, 3, 12)
+"""The numbers of values in the recent distance that are tried."""
+
+
+def bridged_design(panel: Panel, basis: Basis, scale: Standardisation) -> Design:
+    """Return a panel's regression rows, with stand-ins for the lags that it lacks; raises as `design`."""
+    aligned = align(panel)
+    plain, known = design(aligned, basis, scale), np.flatnonzero(~np.isnan(panel.target))
+    if not known.size or known.size == known[-1] - known[0] + 1:
+        return plain
+    if basis.ahead:
+        target = without_empty_days(panel.target, basis.ahead)
+    else:
+        target = filled(panel.target, panel.frequency, still_closed(panel))
+    rows = design(replace(aligned, target=target), basis, scale)
+    if basis.ahead or 0 < basis.hold < max(basis.lags, default=0):
+        return replace(rows, y=plain.y, rows=rows.rows & ~np.isnan(plain.y))
+    return replace(plain, X=np.where(np.isnan(plain.X), rows.X, plain.X))
+
+
+def with_targets(rows: Design, panel: Panel, scale: Standardisation) -> Design:
+    """Return the regression rows with the values of a panel that has stand-ins on closed days as targets."""
+    y = standardised_target(panel, rows.basis, scale)
+    added = np.isnan(rows.y) & ~np.isnan(y) & ~np.isnan(rows.X).any(axis=1)
+    return replace(rows, y=y, rows=rows.rows | added)
+
+
+def filled(values: Floats, frequency: Frequency, closed: Booleans | None = None) -> Floats:
+    """Return values [T] with a stand-in for each that is missing between the first and the last."""
+    known = np.flatnonzero(~np.isnan(values))
+    inside = slice(known[0], known[-1] + 1)
+    found, gaps = values.copy(), np.isnan(values) if closed is None else np.isnan(values) & ~closed
+    if gaps[inside].any():
+        found[inside] = np.where(gaps[inside], _expected(values[inside], frequency), values[inside])
+    if closed is not None:
+        found[inside] = found[inside][last_open(closed[inside], frequency)]
+    return found
+
+
+def without_empty_days(values: Floats, cycle: int) -> Floats:
+    """Return values [T] in which gaps of `cycle` rows, a day, or more repeat the last value of each hour.
+
+    The columns of `exchange.direct` bridge shorter gaps themselves.
+    """
+    known = np.flatnonzero(~np.isnan(values))
+    long = np.flatnonzero(np.diff(known) > cycle)
+    found, before = values.copy(), seasonal_mean(values, cycle, 1) if long.size else values
+    for first, stop in zip(known[long] + 1, known[long + 1], strict=True):
+        found[first:stop] = before[first:stop]
+    return found
+
+
+def _expected(values: Floats, frequency: Frequency) -> Floats:
+    """Return the best of the `_guesses` of each row; where it has none, the next best."""
+    guesses = np.array(list(_guesses(values, frequency)))
+    missed = np.abs(guesses - values)
+    tried = ~np.isnan(missed)
+    errors = np.where(tried, missed, 0.0).sum(axis=1)
+    naive = np.where(tried, missed[0], 0.0).sum(axis=1)  # the guesses begin at different rows
+    found = np.full(len(values), np.nan)
+    for guess in guesses[np.argsort(np.where(naive > 0, errors, 1.0) / np.where(naive > 0, naive, 1.0))]:
+        found = np.where(np.isnan(found), guess, found)
+    return np.asarray(np.clip(found, np.nanmin(values), np.nanmax(values)))
+
+
+def _guesses(values: Floats, frequency: Frequency) -> Iterator[Floats]:
+    """Yield forecasts of each row from the values before it, float64 [T] each; first the last value."""
+    cycles = [c for c in frequency.cycles or (round(frequency.year),) if 1 < c < len(values) // 2]
+    for usual in (np.zeros(len(values)), *(seasonal_mean(values, cycle, _SEASONS) for cycle in cycles)):
+        for recent in _RECENT:
+            yield usual + seasonal_mean(values - usual, 1, recent)
+
+
+def seasonal_mean(values: Floats, cycle: int, most: int) -> Floats:
+    """Return the mean of the last `most` values a multiple of `cycle` rows before each; NaN if none is."""
+    by_phase = np.argsort(np.arange(len(values)) % cycle, kind="stable")
+    ordered, phase = values[by_phase], by_phase % cycle
+    present = ~np.isnan(ordered)
+    stop = np.cumsum(present) - present
+    start = np.maximum(stop - most, stop[np.searchsorted(phase, phase)])
+    centre = ordered[present][:1].sum()  # sums of small numbers keep more digits
+    sums = np.concatenate([[0.0], np.cumsum(ordered[present] - centre)])
+    found = np.empty(len(values))
+    found[by_phase] = centre + (sums[stop] - sums[start]) / np.where(stop > start, stop - start, np.nan)
+    return found
 
 
 def missing_rows(panel: Panel, basis: Basis) -> Integers:
@@ -22,10 +123,10 @@ def missing_rows(panel: Panel, basis: Basis) -> Integers:
 
 def bridged(panel: Panel, basis: Basis) -> Panel:
     """Return the panel with its `missing_rows` filled in, for forecasting only: nobody trains on them."""
-    target, closed = panel.target.copy(), closed_days(panel).rows(panel)
-    for row in missing_rows(panel, basis):
-        lag = max(1, DAY // panel.period) if closed[row] else panel.frequency.season
-        target[row] = _before(panel, row, lag)
+    rows, target = missing_rows(panel, basis), panel.target.copy()
+    if rows.size:
+        stand_ins = filled(panel.target, panel.frequency, still_closed(panel))[rows]
+        target[rows] = np.where(np.isnan(stand_ins), np.nanmean(panel.target), stand_ins)
     return replace(panel, target=target)
 
 

@@ -12,11 +12,11 @@ from ledgerfed.exchange.future_covariates import never_met, shortfalls
 from ledgerfed.exchange.imputation import missing_rows
 from ledgerfed.exchange.observed import observed_in
 from ledgerfed.forecasting.narrowing import MOST_LATE, lateness
-from ledgerfed.forecasting.result import Forecast, in_words
+from ledgerfed.forecasting.result import Forecast
 from ledgerfed.series import Panel, align
-from ledgerfed.series.arrays import Times
+from ledgerfed.series.arrays import Floats, Times
 from ledgerfed.series.closed_days import ClosedDays, closed_days
-from ledgerfed.series.frequency import DAY
+from ledgerfed.series.frequency import DAY, YEAR, Frequency, Rule
 from ledgerfed.training.local import until
 
 RARELY: Final = 0.02
@@ -39,21 +39,33 @@ def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Ite
     closed, late = closed_days(panel), rows_late(panel, found.after)
     if closed != ClosedDays():
         yield f"never has values on {closed}; they are left out"
-    known = until(panel, late)
-    rows = np.array([*missing_rows(panel, basis), *range(len(known) - late, len(known))], int)
-    missing = known.times[rows[~closed.rows(known)[rows]]]
-    if missing.size:
-        first = in_words(missing[0])
+    ahead = panel.grid(panel.rows_at(found.times))
+    if len(found.times) + len(found.closed) > steps:
+        opening = panel.frequency.label(ahead[0])
+        yield f"is closed in all rows that were asked for; they are counted from {opening} on instead"
+    if (missing := _missing(panel, basis, closed, late)).size:
+        first = panel.frequency.label(missing[0])
         yield f"{missing.size} of the newest values are missing, from {first} on; older ones stand in"
-    yield from shortfalls(panel, basis, found.times)
+    yield from shortfalls(panel, basis, ahead)
     yield from _late_readings(panel, basis)
-    yield from never_met(panel, found.times)
-    yield from _closed_last_year(panel, found.times)
+    yield from never_met(panel, ahead)
+    yield from _closed_last_year(panel, ahead)
     if found.bands and found.measured < steps:
         yield (
             f"too few rows to measure errors more than {found.measured} rows ahead; from there on the bands "
             "keep their width, which may be too little"
         )
+
+
+def _missing(panel: Panel, basis: Basis, closed: ClosedDays, late: int) -> Times:
+    """Return the wall times of the newest rows that should have a value and have none."""
+    rows = missing_rows(panel, basis)
+    if not rows.size and not late:
+        return panel.times[:0]
+    known = until(panel, late)
+    rows = np.concatenate([rows, np.arange(len(known) - late, len(known))])
+    times = known.times[rows[~closed.rows(known)[rows]]]
+    return times if panel.zone is None else times[~panel.zone.skips(times)]
 
 
 def _late_readings(panel: Panel, basis: Basis) -> Iterator[str]:
@@ -77,9 +89,10 @@ def moved(panel: Panel) -> str:
 
     The newest two seasons, such as two weeks of days, are held against the eight before. The change counts
     only if it exceeds by half every earlier one in the table: of daily series that nothing had happened to,
-    0 to 4 % got such a note.
+    0 to 4 % got such a note. A change that also came a year before is the yearly season.
     """
-    values = panel.target[~np.isnan(panel.target)]
+    known = ~np.isnan(panel.target)
+    values = panel.target[known]
     newest, before = (seasons * panel.frequency.season for seasons in (_NEWEST, _BEFORE))
     if len(values) < 2 * (newest + before):
         return ""
@@ -90,6 +103,8 @@ def moved(panel: Panel) -> str:
     least = max(_MORE * np.abs(changes[:-newest]).max(), _LEAST * abs(usual[-1]))
     if abs(changes[-1]) <= least:
         return ""
+    if panel.rule is not Rule.STEPS and _as_last_year(panel.times[known], values, newest, before):
+        return ""
     size = f"{abs(changes[-1] / usual[-1]):.0%} " if usual[-1] > 0 else ""
     return (
         f"the newest {newest} values are {size}{'higher' if changes[-1] > 0 else 'lower'} than the {before} "
@@ -97,10 +112,27 @@ def moved(panel: Panel) -> str:
     )
 
 
+def _as_last_year(times: Times, values: Floats, newest: int, before: int) -> bool:
+    """Return whether the `newest` values changed about a year ago, too, by half as large a share or more."""
+
+    def change(stop: int) -> float:
+        earlier = values[max(0, stop - newest - before) : stop - newest]
+        usual = (earlier if earlier.size else values[-newest - before : -newest]).mean()
+        return float((values[max(0, stop - newest) : stop].mean() - usual) / (abs(usual) or 1.0))
+
+    then = int(np.searchsorted(times, times[-1] - np.timedelta64(YEAR - DAY, "s"), "right"))
+    if not then or then > len(values) - newest:
+        return False
+    stops = range(max(1, then - newest), min(then + newest, len(values) - newest) + 1, 1 + newest // 16)
+    now = change(len(values))
+    return any(2 * change(stop) / now >= 1 for stop in stops)
+
+
 def _closed_last_year(panel: Panel, times: Times) -> Iterator[str]:
     """Yield a note if a value a year before was 0, and zeros are rare: the day may be closed every year."""
     zeros = panel.target == 0
-    if panel.period != DAY or zeros.sum() > RARELY * (~np.isnan(panel.target)).sum():
+    daily = panel.frequency in (Frequency(DAY), Frequency(1, Rule.BUSINESS_DAYS))
+    if not daily or not 0 < zeros.sum() <= RARELY * (~np.isnan(panel.target)).sum():
         return
     shut = {str(time)[:10] for time in panel.times[zeros]}
     again = [day for day in (str(time)[:10] for time in times) if f"{int(day[:4]) - 1}{day[4:]}" in shut]

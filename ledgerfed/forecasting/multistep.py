@@ -7,14 +7,18 @@ forecasts of those rows. On the columns of `exchange.direct`, it forecasts every
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import pairwise
 from typing import Final
 
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 
 from ledgerfed.exchange.basis import Basis
 from ledgerfed.exchange.design import Design, back
 from ledgerfed.exchange.direct import LOOKS_BACK, columns_ahead
+from ledgerfed.exchange.imputation import without_empty_days
 from ledgerfed.series.arrays import Booleans, Floats
+from ledgerfed.series.closed_days import like_yesterday
 
 MOST_ROWS: Final = 2_000
 """The most rows that are forecast directly, the newest; older ones say little about future errors."""
@@ -27,37 +31,57 @@ def paths(
 
     In the standardised units of the design; NaN where the past is too short. A channel that is not known
     ahead is taken at its mean, 0, from its first unknown row on. `closed` bool [T] marks rows that never get
-    a value; the target's newest lag is their forecast. `expected` float64 [steps, T, k] stands in for the k
-    columns of observed covariates (`forecasting.readings`).
+    a value; their forecast is their stand-in (`series.closed_days`). `expected` float64 [steps, T, k] stands
+    in for the k columns of observed covariates (`forecasting.readings`).
     """
-    basis, found = design.basis, list[Floats]()
+    basis, rows = design.basis, len(design.y)
     if basis.ahead:
         return _directly(design, theta, steps, expected)
-    lags = [*basis.lags, *(term.lag for term in basis.channels)]
-    for ahead in range(1, steps + 1):
-        X = design.X.copy()
-        for column, lag in enumerate(lags):
-            if 0 < lag < ahead:
-                forecast = found[ahead - 1 - lag]
-                X[:, column] = back(forecast if column < basis.past else 0 * forecast, lag)
-        if expected is not None:
-            X[:, list(basis.observed)] = expected[ahead - 1]
-        found.append(X @ theta)
-        if closed is not None:
-            found[-1][closed] = X[closed, lags.index(min(basis.lags))]
-    return np.array(found)
+    given = [] if expected is None else list(basis.observed)
+    lags = np.zeros(basis.width, np.int64)
+    lags[: basis.past + len(basis.channels)] = [*basis.lags, *(term.lag for term in basis.channels)]
+    lags[given] = 0
+    weights = np.where(np.arange(basis.width) < basis.past, theta, 0.0)
+    # `earlier[step, margin - lag]` are the forecasts of `found[step]`, each `lag` rows later
+    margin = min(steps, int(lags.max()))
+    padded = np.full((steps, margin + rows), np.nan)
+    found, earlier = padded[:, margin:], sliding_window_view(padded, rows, axis=1)
+    repeats = [] if closed is None else _repeats(design, closed)
+    for first, stop in pairwise(sorted({0, steps, *lags[lags < steps].tolist()})):
+        forecast = (lags > 0) & (lags <= first)  # the columns that are not known in these steps
+        known = ~forecast
+        known[given] = False
+        fixed, unknown, shares = design.X[:, known] @ theta[known], lags[forecast], weights[forecast]
+        for step in range(first, stop):
+            np.add(fixed, shares @ earlier[step - unknown, margin - unknown], out=found[step])
+            if expected is not None:
+                found[step] += expected[step] @ theta[given]
+            for lag, marked, values in repeats:
+                np.copyto(
+                    found[step], earlier[step - lag, margin - lag] if lag <= step else values, where=marked
+                )
+    return found
+
+
+def _repeats(design: Design, closed: Booleans) -> list[tuple[int, Booleans, Floats]]:
+    """Return the lags that `closed` rows repeat, each with its rows, bool [T], and the target at that lag."""
+    lags, frequency = design.basis.lags, design.basis.frequency
+    daily = like_yesterday(closed, frequency) & (frequency.season in lags)
+    kinds = (min(lags), closed & ~daily), (frequency.season, daily)
+    return [(lag, rows, design.X[:, lags.index(lag)]) for lag, rows in kinds if rows.any()]
 
 
 def _directly(design: Design, theta: Floats, steps: int, expected: Floats | None) -> Floats:
     """Return `paths` for a basis with `ahead`; NaN before the newest `MOST_ROWS`."""
     rows, cycle, past = len(design.y), design.basis.ahead, design.basis.past
+    values = without_empty_days(design.y, cycle)
     known = design.X[:, past:] @ theta[past:]
     first = max(0, rows - MOST_ROWS)
     start = max(0, first - LOOKS_BACK * cycle - steps)
     found = np.full((steps, rows), np.nan)
     for step in range(1, steps + 1):
         ahead = np.full(rows - start, step)
-        columns = columns_ahead(design.y[start:], ahead, cycle)[first - start :]
+        columns = columns_ahead(values[start:], ahead, cycle)[first - start :]
         found[step - 1, first:] = columns @ theta[:past] + known[first:]
     if expected is not None:
         observed = list(design.basis.observed)
@@ -84,7 +108,7 @@ def observed_effect(rows: Design, theta: Floats, expected: Floats) -> tuple[Floa
 def response(basis: Basis, theta: Floats, steps: int) -> Floats:
     """Return what 1 more in the target's equation, on every row, changes 1, 2, ... rows ahead; [steps]."""
     found: list[float] = []
-    for ahead in range(1, steps + 1):
-        lags = [(column, lag) for column, lag in enumerate(basis.lags) if lag < ahead]
-        found.append(1 + sum(float(theta[column]) * found[ahead - 1 - lag] for column, lag in lags))
+    terms = list(zip(basis.lags, theta.tolist(), strict=False))
+    for step in range(steps):
+        found.append(1 + sum(share * found[step - lag] for lag, share in terms if lag <= step))
     return np.array(found)

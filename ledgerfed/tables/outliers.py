@@ -1,25 +1,33 @@
-"""Finds what looks like a typing error: 36252 instead of 362,52, or a date in another year.
+"""Leaves out values that look wrong: codes for missing, typing errors, and an incomplete last period.
 
 Rules:
-- one or two rows at the beginning or the end of a series look like that if they are `FAR` steps or more from
-  all others;
-- a value does if it is `TIMES` times as large as usual around it, and `ALONE` times as large as any other of
-  the series. If three or more values are as large, they are taken as right;
+- `tables.missing_codes`, `tables.far_dates` and `tables.last_period` say which codes, dates and last values;
+- a value looks mistyped, as 36252 for 362,52, if it is `TIMES` times as large as usual around it, and `ALONE`
+  times as large as any other of the series. If three or more values are as large, they are taken as right;
 - `SLIPPED` times are enough if no other value reaches even a third of that (`CALM`): the error may be a
   decimal sign one place off;
-- such values are not used for training or for measuring errors until their owner has confirmed them; a note
-  names each.
+- a peak is right if demand is intermittent, if the sizes around it vary enough to explain it (lumpy demand),
+  or if there is one like it a year before or after;
+- such values are not used for training or for measuring errors until their owner has confirmed them. One note
+  names all codes, and one each of the other values.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
 import numpy as np
 
-from ledgerfed.series.arrays import Floats, Integers, usual_size
+from ledgerfed.limits import MOST_NAMED
+from ledgerfed.series.arrays import Floats, Integers, Times, usual_size
+from ledgerfed.series.frequency import DAY, WEEK, YEAR, Frequency, Rule
+from ledgerfed.tables.far_dates import FAR as FAR
+from ledgerfed.tables.far_dates import far_away as far_away
+from ledgerfed.tables.far_dates import usual_step
+from ledgerfed.tables.last_period import incomplete
+from ledgerfed.tables.missing_codes import coded
 from ledgerfed.tables.series_rows import SeriesRows
 
 TIMES: Final = 30.0
@@ -31,48 +39,118 @@ AROUND: Final = 30
 """The number of values on either side from which the usual size is computed."""
 _LIVELY: Final = 20
 """The number of largest other values from which the series' variability is computed."""
-FAR: Final = 60
 FEWEST: Final = 14
-"""With fewer values, nothing is reported as unusual."""
+"""With fewer values, no value is reported as mistyped."""
+_TAIL: Final = 4.0
+"""Sizes explain a peak up to their ratio of upper decile and median to this power: for log-normal sizes, five
+standard deviations."""
+_INTERMITTENT: Final = 0.15
+"""The share of an intermittent series' demands that had none a season before."""
+_MOVABLE: Final = 5 * WEEK
+"""How far from its date a yearly peak may come back, as Easter does."""
+_CONFIRM: Final = "It is left out until you correct it, or confirm it with --keep-unusual"
 
 
-def without_unusual(series: Sequence[SeriesRows]) -> tuple[tuple[SeriesRows, ...], tuple[str, ...]]:
-    """Return the series without values that look like typing errors, and a sentence on each of these."""
-    kept, notes = [], []
+def without_unusual(
+    series: Sequence[SeriesRows], frequency: Frequency | None = None
+) -> tuple[tuple[SeriesRows, ...], tuple[str, ...]]:
+    """Return the series without values that look wrong, and sentences on these.
+
+    Without a `frequency`, each series has that of its usual step.
+    """
+    plain, notes = _without_codes(series, frequency)
+    found = [_without_doubts(rows, frequency or _frequency_of(rows.times)) for rows in plain]
+    return tuple(rows for rows, _ in found), (*notes, *(note for _, said in found for note in said))
+
+
+def _without_doubts(rows: SeriesRows, frequency: Frequency) -> tuple[SeriesRows, list[str]]:
+    notes = []
+    for find in (_mistyped_dates, _mistyped_values, _last_period):
+        if found := dict(find(rows, frequency)):
+            notes += [f"{rows.name}, {frequency.label(rows.times[n])}: {why}" for n, why in found.items()]
+            rows = replace(rows, target=_without(rows.target, list(found)))
+    return rows, notes
+
+
+def _without(values: Floats, places: Sequence[int] | Integers) -> Floats:
+    found = values.copy()
+    found[places] = np.nan
+    return found
+
+
+def _frequency_of(times: Times) -> Frequency:
+    step, month = usual_step(times), Frequency(1, Rule.MONTHS).period
+    return Frequency(round(step / month), Rule.MONTHS) if step > 4 * WEEK else Frequency(step)
+
+
+def _without_codes(
+    series: Sequence[SeriesRows], frequency: Frequency | None
+) -> tuple[list[SeriesRows], list[str]]:
+    """Return the series without codes for missing, in target and covariates, and a note if it has any."""
+    kept, codes, places = [], set[str](), list[tuple[str, Times]]()
+
+    def cleaned(values: Floats, times: Times, name: str) -> Floats:
+        found = np.flatnonzero(coded(values))
+        if not found.size:
+            return values
+        codes.update(f"{code:.7g}" if code % 1 else f"{code:.10g}" for code in np.unique(values[found]))
+        places.append((name, times[found]))
+        return _without(values, found)
+
     for rows in series:
-        target = rows.target.copy()
-        for place, steps in far_away(rows):
-            day = str(rows.times[place]).removesuffix("T00:00:00")
-            notes.append(
-                f"{rows.name}, {day}: all other rows are {steps} steps away or more; is the date right? It "
-                "is left out until you correct it, or confirm it with --keep-unusual"
-            )
-            target[place] = np.nan
-        for place, times in unusual(target.copy()):
-            day, size = str(rows.times[place]).removesuffix("T00:00:00"), f"{target[place]:,.10g}"
-            notes.append(
-                f"{rows.name}, {day}: {size} is {times:.0f} times its usual value; is that right? It is left "
-                "out until you correct it, or confirm it with --keep-unusual"
-            )
-            target[place] = np.nan
-        kept.append(replace(rows, target=target))
-    return tuple(kept), tuple(notes)
+        target = cleaned(rows.target, rows.times, rows.name)
+        columns = {c: cleaned(v, rows.times, f"{c!r} of {rows.name}") for c, v in rows.columns.items()}
+        kept.append(replace(rows, target=target, columns=columns))
+    return kept, [_on_codes(sorted(codes), places, frequency or Frequency(1))] if places else []
 
 
-def far_away(rows: SeriesRows) -> list[tuple[int, int]]:
-    """Return the positions of rows whose date looks like a typing error, with their distance in steps."""
-    present = np.flatnonzero(~np.isnan(rows.target))
-    if len(present) < FEWEST:
-        return []
-    gaps = np.diff(rows.times[present]).astype(np.int64)
-    steps = gaps // int(np.median(gaps))
-    found = []
-    for few in (1, 2):
-        if steps[few - 1] >= FAR:
-            found += [(int(place), int(steps[few - 1])) for place in present[:few]]
-        if steps[-few] >= FAR:
-            found += [(int(place), int(steps[-few])) for place in present[-few:]]
-    return sorted(set(found))
+def _on_codes(codes: Sequence[str], places: Sequence[tuple[str, Times]], frequency: Frequency) -> str:
+    most = max(1, MOST_NAMED // len(places))
+    where = [
+        f"{name}: {', '.join(map(frequency.label, times[:most]))}{', …' * (len(times) > most)}"
+        for name, times in places[:MOST_NAMED]
+    ]
+    count = sum(len(times) for _, times in places)
+    return (
+        f"{' or '.join(codes)} seems to stand for a missing value, and is left out {count:,} "
+        f"time{'s' * (count > 1)} ({'; '.join(where)}{'; …' * (len(places) > MOST_NAMED)}). If it is a real "
+        "value, confirm it with --keep-unusual"
+    )
+
+
+def _mistyped_dates(rows: SeriesRows, _: Frequency) -> Iterator[tuple[int, str]]:
+    for place, steps in far_away(rows):
+        yield place, f"all other rows are {steps} steps away or more; is the date right? {_CONFIRM}"
+
+
+def _mistyped_values(rows: SeriesRows, frequency: Frequency) -> Iterator[tuple[int, str]]:
+    found = unusual(rows.target)
+    for place, times in [] if found and _intermittent(rows, frequency) else found:
+        if frequency.rule is Rule.STEPS or not _comes_back(rows, place, frequency):
+            size = f"{rows.target[place]:,.10g}"
+            yield place, f"{size} is {times:.0f} times its usual value; is that right? {_CONFIRM}"
+
+
+def _last_period(rows: SeriesRows, frequency: Frequency) -> Iterator[tuple[int, str]]:
+    if expected := incomplete(rows, frequency):
+        sizes = f"{rows.target[rows.last]:,.10g}, where about {float(f'{expected:.3g}'):,.10g} is usual"
+        yield rows.last, f"the last value is {sizes}; is that period incomplete? {_CONFIRM}"
+
+
+def _intermittent(rows: SeriesRows, frequency: Frequency) -> bool:
+    """Return whether a series has zeros at irregular times, unlike one that is closed on some days."""
+    places = frequency.rows(rows.times[0], rows.times)
+    zeros, demands = places[rows.target == 0], places[np.abs(rows.target) > 0]
+    lag = max(frequency.cycles, default=1)
+    return bool(len(demands) < FEWEST or np.isin(demands - lag, zeros).mean() >= _INTERMITTENT)
+
+
+def _comes_back(rows: SeriesRows, place: int, frequency: Frequency) -> bool:
+    """Return whether a peak has one like it about a year, or several, before or after it."""
+    distance = np.abs(rows.times - rows.times[place]).astype(np.int64)
+    then = (distance > YEAR // 2) & (np.abs((distance + YEAR // 2) % YEAR - YEAR // 2) <= _MOVABLE + DAY)
+    alike = np.abs(rows.target[then]) >= abs(rows.target[place]) / (2 * ALONE)
+    return frequency.period < YEAR and bool(alike.any())
 
 
 def unusual(values: Floats) -> list[tuple[int, float]]:
@@ -81,18 +159,30 @@ def unusual(values: Floats) -> list[tuple[int, float]]:
     if len(present) < FEWEST:
         return []
     sizes = np.abs(values[present])
-    largest = np.argsort(-sizes, kind="stable")[:REPEATED]
-    alone = [n for n in range(1, REPEATED) if sizes[largest[n - 1]] > ALONE * sizes[largest[n]]]
-    suspects = sorted(largest[: max(alone, default=0)].tolist())
-    times = {place: _times(sizes, place, largest) for place in suspects}
-    others = np.setdiff1d(np.arange(len(sizes)), suspects)
-    liveliest = max(_times(sizes, place, largest) for place in others[np.argsort(-sizes[others])][:_LIVELY])
-    enough = min(TIMES, max(SLIPPED, CALM * liveliest))
-    return [(int(present[place]), size) for place, size in times.items() if size >= enough]
+    top = np.sort(np.partition(sizes, -REPEATED)[-REPEATED:])[::-1]
+    alone = [n for n in range(1, REPEATED) if top[n - 1] > ALONE * top[n]]
+    if not alone:
+        return []
+    order = np.argsort(-sizes, kind="stable")
+    plain, count = _without(sizes, order[:REPEATED]), max(alone)
+    times = {place: _times(sizes, place, plain) for place in sorted(order[:count].tolist())}
+    times = {place: size for place, size in times.items() if size >= max(SLIPPED, _explained(plain, place))}
+    if not times:
+        return []
+    liveliest = max(_times(sizes, place, plain) for place in order[count : count + _LIVELY].tolist())
+    return [
+        (int(present[place]), size) for place, size in times.items() if size >= min(TIMES, CALM * liveliest)
+    ]
 
 
-def _times(sizes: Floats, place: int, but: Integers) -> float:
-    """Return the ratio of a value to the usual size around it; 0 if there is no usual size."""
-    near = np.setdiff1d(np.arange(max(0, place - AROUND), min(len(sizes), place + AROUND + 1)), but)
-    usual = usual_size(sizes[near])
+def _times(sizes: Floats, place: int, plain: Floats) -> float:
+    """Return the ratio of a value to the usual one of the `plain` sizes around it; 0 if there is none."""
+    usual = usual_size(plain[max(0, place - AROUND) : place + AROUND + 1])
     return float(sizes[place] / usual) if usual else 0.0
+
+
+def _explained(plain: Floats, place: int) -> float:
+    """Return up to which multiple of their median the sizes around a place explain a peak."""
+    near = plain[max(0, place - AROUND) : place + AROUND + 1]
+    sizes = np.sort(near[near > 0])
+    return float(sizes[9 * len(sizes) // 10] / sizes[len(sizes) // 2]) ** _TAIL if sizes.size else 0.0

@@ -8,8 +8,9 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.exchange import Basis, Design, design
+from ledgerfed.exchange import Basis, Design
 from ledgerfed.exchange.future_covariates import completed
+from ledgerfed.exchange.imputation import bridged_design, with_targets
 from ledgerfed.models import Family, Fitted
 from ledgerfed.models.ar import AR, ARX
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
@@ -27,7 +28,7 @@ BLIND: Final = 1.5
 class PreparedSeries:
     """One series of a member as regression rows: everything that its private data is used for.
 
-    `train` are the rows to fit on, including filled-in closed days (`series.closed_days`), `holdout` those to
+    `train` are the rows to fit on, with filled-in closed times (`series.closed_days`), `holdout` those to
     score other members' updates on, `whole` all rows. With `only_informed`, rows that lack an observed
     covariate count in none of them.
     """
@@ -79,11 +80,14 @@ def until(panel: Panel, steps: int) -> Panel:
 def windows(panel: Panel, basis: Basis, ahead: int) -> Split:
     """Return the row windows for holdout, training and test; the last `ahead` rows are the test.
 
-    The oldest fifth of the rows with a complete past, 60 at most, is held out; the newer ones are trained on.
+    The oldest fifth of the values with a full past, 60 at most, is held out; the newer ones are trained on.
     InvalidValueError: there are too few rows.
     """
-    seen, first = len(panel) - ahead, basis.reach
-    held_out = first + min(MOST_HELD_OUT, (seen - first) // 5)
+    seen = len(panel) - ahead
+    known = np.flatnonzero(~np.isnan(panel.target[: max(seen, 0)]))
+    usable = known[known >= known[:1] + basis.reach]
+    count = min(MOST_HELD_OUT, len(usable) // 5)
+    held_out = int(usable[count - 1]) + 1 if count else basis.reach
     return Split(Window(0, held_out), Window(held_out, seen), Window(seen, len(panel)))
 
 
@@ -95,11 +99,10 @@ def prepare(
     These follow from the training rows, unless a `scale` is given.
     InvalidValueError: the panel does not fit the basis, or a window holds no complete row.
     """
-    aligned = align(panel)
-    scale = scale or standardisation(aligned, windows.train, logarithm=basis.logarithm)
-    whole = design(aligned, basis, scale)
-    lived = without_breaks(panel, windows.train.stop)
-    rows = whole if lived is panel else _repeating(design(align(lived), basis, scale), whole)
+    scale = scale or standardisation(align(panel), windows.train, logarithm=basis.logarithm)
+    whole = bridged_design(panel, basis, scale)
+    lived = panel if basis.ahead else without_breaks(panel, windows.train.stop)
+    rows = whole if lived is panel else _repeating(with_targets(whole, lived, scale), whole)
     train, holdout = rows.within(windows.train), whole.within(windows.holdout)
     if not _blind_rows_spoil(train):
         return PreparedSeries(whole, train, holdout, scale, panel.name)
