@@ -15,9 +15,10 @@ import numpy as np
 
 from ledgerfed.consensus.stability import stabilise
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.exchange import Basis, design, information
+from ledgerfed.exchange import Basis, information
 from ledgerfed.exchange.design import Design, back, forecast_in_unit, target_in_unit
 from ledgerfed.exchange.features import lagged_columns
+from ledgerfed.exchange.imputation import bridged_design
 from ledgerfed.forecasting.damping import ERROR_FADES, damped, faded
 from ledgerfed.forecasting.ensemble import Model, average_built_in
 from ledgerfed.forecasting.multistep import observed_effect, paths, response
@@ -31,7 +32,7 @@ from ledgerfed.models.least_squares import Linear, Staying, stay
 from ledgerfed.models.smoothing import Smoothing, fit_smoothing
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.series import Panel, align
+from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Booleans, Floats
 from ledgerfed.series.closed_days import still_closed
 from ledgerfed.training.local import LocalModel, PreparedSeries, own_family, prepare_and_fit, windows
@@ -241,8 +242,8 @@ def on_lags(panel: Panel, prepared: PreparedSeries, ahead: int) -> tuple[Design,
     For a federation whose shared model uses other columns than lags; both use the same standardised units.
     """
     train = windows(panel, prepared.whole.basis, ahead).train
-    basis = lagged_columns(prepared.whole.basis, train.stop - train.start)
-    rows = design(align(panel), basis, prepared.scale)
+    basis = lagged_columns(prepared.whole.basis, int((~np.isnan(panel.target[train.rows])).sum()))
+    rows = bridged_design(panel, basis, prepared.scale)
     rows = rows.where_standing(basis.observed) if prepared.only_informed else rows
     try:
         return rows, own_family(basis).fit(rows.within(train))

@@ -2,14 +2,14 @@
 
 Rules:
 - a series without a value as far back as the shared model looks has ended: it gets no forecast;
-- days and hours at which a series never has a value are left out (`series.closed_days`);
+- days and hours at which a series never has a value are left out (`series.closed_days`). If all that are
+  asked for are such, the rows are counted from the next opening;
 - Chronos-2 takes part if it is installed (`forecasting.ensemble`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
 from functools import partial
 from statistics import NormalDist
 from typing import Final
@@ -17,9 +17,9 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.exchange import Basis, design
-from ledgerfed.exchange.design import forecast_in_unit, target_in_unit
-from ledgerfed.exchange.imputation import bridged, last_season, missing_rows
+from ledgerfed.exchange import Basis
+from ledgerfed.exchange.design import forecast_in_unit
+from ledgerfed.exchange.imputation import last_season
 from ledgerfed.forecasting.cold_start import FEWEST_VALUES, Outlook, fewest_values, outlook
 from ledgerfed.forecasting.diagnostics import rows_late
 from ledgerfed.forecasting.ensemble import Ensemble, Model, add
@@ -29,11 +29,12 @@ from ledgerfed.forecasting.narrowing import narrowed
 from ledgerfed.forecasting.result import Forecast
 from ledgerfed.forecasting.yearly import adjusted
 from ledgerfed.forecasting.zero_shot import pretrained_forecast
+from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.models.chronos import Chronos
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.series import Panel, align
-from ledgerfed.series.arrays import Floats, Times
-from ledgerfed.series.closed_days import closed_days
+from ledgerfed.series import Panel
+from ledgerfed.series.arrays import Booleans, Floats, Times
+from ledgerfed.series.closed_days import ClosedDays, closed_days
 from ledgerfed.series.frequency import HOUR
 from ledgerfed.training.local import until
 
@@ -63,18 +64,21 @@ def forecast(
             the requested days.
     """
     late = 0 if after is None else rows_late(panel, after)
-    known = len(until(panel, 0))
-    if late > max(basis.reach, 1):
+    known, closed = len(until(panel, 0)), closed_days(panel)
+    if late - _closed_ahead(panel, closed, min(late, MOST_HORIZON)).sum() > max(basis.reach, 1):
         last = panel.frequency.label(panel.times[known - 1])
         raise InvalidValueError(f"{panel.name!r} has no value since {last}, and others have; has it ended?")
     start, times = _next_times(panel, known + late - 1, steps, after)
     every = panel.rows_at(times) - known
     steps = int(max(every.max(), 0)) + 1
-    asked, closed = until(panel, steps), closed_days(panel)
+    asked = until(panel, steps)
     shut = closed.rows(asked)[known + every]
     rows = np.maximum(every[~shut], 0)  # the next hour stands in for one that the clock repeats
     if not rows.size:
-        raise InvalidValueError(f"{panel.name!r} never has values on {closed}; ask for more rows")
+        opening = int(np.argmin(_closed_ahead(panel, closed, late + MOST_HORIZON)[late:]))
+        if not opening:
+            raise InvalidValueError(f"{panel.name!r} never has values on {closed}; ask when it is open")
+        return forecast(panel, basis, model, opening + len(times), levels, after, pretrained)
     made = partial(
         Forecast, panel.name, start, times[~shut], closed=times[shut], zone=panel.zone, rule=panel.rule
     )
@@ -86,10 +90,10 @@ def forecast(
     narrow = narrowed(asked, basis, model, steps)
     together, alone = adjusted(asked, *narrow, steps)
     try:
-        found = _by_own_model(trained_on(together, alone, steps), asked, steps)
+        found = _by_own_model(trained_on(together, alone, steps), steps)
     except InvalidValueError:
         found = outlook(asked, *narrow, steps)
-    if np.isnan(found.mean).any():
+    if np.isnan(found.mean[rows]).any():
         raise InvalidValueError(
             f"{panel.name!r} lacks readings of a column that the shared model needs, in its newest rows"
         )
@@ -117,6 +121,11 @@ def forecast(
     )
 
 
+def _closed_ahead(panel: Panel, closed: ClosedDays, rows: int) -> Booleans:
+    """Return which of so many rows after a panel's last value are closed, bool [rows]."""
+    return closed.rows(until(panel, rows))[-rows:] if rows else np.zeros(0, bool)
+
+
 def _next_times(
     panel: Panel, row: int, steps: int, after: np.datetime64 | None
 ) -> tuple[np.datetime64, Times]:
@@ -138,17 +147,15 @@ def _next_times(
     return start, shown[shown > start][:steps]
 
 
-def _by_own_model(fitted: Forecaster, panel: Panel, steps: int) -> Outlook:
+def _by_own_model(member: Forecaster, steps: int) -> Outlook:
     """Return the average forecast of the shared model and the member's own models.
 
     Its past errors are those on the training rows, enlarged to the size expected on new rows.
     """
-    member, prepared = _without_gaps(fitted, panel), fitted.prepared
     together, alone = member.standard_paths(steps)
-    known = together if member is fitted else fitted.standard_paths(steps)[0]
-    missed = as_if_unseen(fitted.errors(known[: fitted.trained]), fitted.fitted)
+    missed = as_if_unseen(member.errors(together[: member.trained]), member.fitted)
     mean, own = member.after_training(together), member.after_training(alone)
-    return Outlook(mean, own, missed, prepared.scale, effect=member.observed_effect(steps))
+    return Outlook(mean, own, missed, member.prepared.scale, effect=member.observed_effect(steps))
 
 
 def _often_enough(missed: Floats) -> Floats:
@@ -162,17 +169,3 @@ def _half_widths(missed: Floats, doubt: Floats, level: float) -> Floats:
     """Return a band's half widths [steps] from past errors and a normal error [steps] that they lack."""
     widths = np.pad(half_widths(missed, level), (0, len(doubt) - len(missed)), mode="edge")
     return np.hypot(widths, NormalDist().inv_cdf((1 + level) / 2) * doubt)
-
-
-def _without_gaps(member: Forecaster, panel: Panel) -> Forecaster:
-    """Return the member's models with the missing newest values filled in, so that they can forecast."""
-    basis, prepared, lags = member.prepared.whole.basis, member.prepared, member.lagged.basis
-    if not missing_rows(panel, lags).size:
-        return member
-    if member.by_itself is not None:
-        member = replace(member, by_itself=_without_gaps(member.by_itself, panel))
-    if np.any(member.profile):
-        panel = replace(panel, target=target_in_unit(prepared.whole.y, basis, prepared.scale))
-    aligned = align(bridged(panel, lags))
-    whole, lagged = (design(aligned, columns, prepared.scale) for columns in (basis, lags))
-    return replace(member, prepared=replace(prepared, whole=whole), lagged=lagged)

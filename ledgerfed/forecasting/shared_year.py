@@ -15,7 +15,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.exchange import Basis, model_to_precision, model_to_theta
-from ledgerfed.exchange.basis import MAX_HARMONIC, VARIATION, WEEKDAYS
+from ledgerfed.exchange.basis import VARIATION, WEEKDAYS
 from ledgerfed.exchange.design import calendar_column, variation
 from ledgerfed.forecasting.own_year import autocorrelation
 from ledgerfed.protocol.model import GlobalModel
@@ -29,8 +29,9 @@ _UNLIKE: Final = 0.5
 """The standard deviation of a series' amplitude, as a share of the expected one."""
 _MISFIT: Final = 0.25
 """How far a series' true profile is from the shared one for weeks on end, in the latter's deviations."""
-_STRETCHES: Final = 12
-"""The number of stretches in a year that test the amplitude."""
+_FEWEST_STRETCHES: Final = 6
+"""The amplitude is tested on the means of stretches, as many a year as there are harmonics, so that the
+ripples from missing harmonics cancel."""
 
 
 def shared_profile(
@@ -44,8 +45,13 @@ def shared_profile(
         return shape
     known = ~np.isnan(values)
     expected = _expected_amplitude(shape[known], size, _mean_variation(basis, model), scale)
-    stretch = np.flatnonzero(known) // max(1, round(basis.frequency.year / _STRETCHES))
+    stretches = max(_FEWEST_STRETCHES, _harmonics(basis))
+    stretch = np.flatnonzero(known) // max(1, round(basis.frequency.year / stretches))
     return _amplitude(values[known], shape[known], stretch, expected, _MISFIT * size) * shape
+
+
+def _harmonics(basis: Basis) -> int:
+    return sum(term.startswith("cos") for term in basis.yearly.values())
 
 
 def _steady_state(times: Times, basis: Basis, model: GlobalModel) -> tuple[Floats, float]:
@@ -53,13 +59,14 @@ def _steady_state(times: Times, basis: Basis, model: GlobalModel) -> tuple[Float
     theta, covariance = model_to_theta(model), np.linalg.pinv(model_to_precision(model), hermitian=True)
     places = {term: column for column, term in basis.yearly.items()}
     found, variance, year = np.zeros(len(times)), 0.0, basis.frequency.year
-    for k in range(1, 1 + sum(term.startswith("cos") for term in places)):
+    harmonics = _harmonics(basis)
+    for k in range(1, harmonics + 1):
         waves = [f"cos:year:{k}", f"sin:year:{k}"]
         columns = [places[wave] for wave in waves if wave in places]
         driving = theta[columns]
         sure = float(driving @ np.linalg.pinv(covariance[np.ix_(columns, columns)]) @ driving)
         share = max(0.0, 1 - _SURE * len(columns) / sure) if sure > 0 else 0.0
-        share *= 1 - (k / (MAX_HARMONIC + 1)) ** 4 * (year > 2 * MAX_HARMONIC)
+        share *= 1 - (k / (harmonics + 1)) ** 4 * (year > 2 * harmonics)
         lagged = theta[: basis.past] @ np.exp(-2j * np.pi * k / year * np.array(basis.lags))
         wave = share * (driving @ np.array([1, -1j])[: len(columns)]) / (1 - lagged)
         cosine, sine = (calendar_column(times, term, basis.frequency) for term in waves)

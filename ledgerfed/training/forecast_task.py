@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ledgerfed.consensus import RoundInput
+from ledgerfed.exchange import model_to_theta
 from ledgerfed.exchange.random_effects import add_up
 from ledgerfed.protocol.payload import Update
 from ledgerfed.training.local import LocalModel, PreparedSeries
@@ -29,7 +30,8 @@ class ForecastTask:
 
     def update(self, start: RoundStart) -> Update:
         """Return the sum of the series' updates."""
-        return add_up([self.make_update(context) for context in self.contexts(start)])
+        theta = model_to_theta(start.base) if self.make_update is honest_update else None
+        return add_up([self.make_update(context) for context in self.contexts(start)], theta)
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         """Return how much each update improves the base model on the member's hold-out rows."""

@@ -17,6 +17,7 @@ from ledgerfed.exchange import (
     noise_about,
     quantise,
 )
+from ledgerfed.exchange.own_error import apart_from_base, with_own_error
 from ledgerfed.exchange.random_effects import age_weights, claimed
 from ledgerfed.models.state_space import restarts
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
@@ -91,7 +92,7 @@ def make_update(
     fit its integers.
     """
     whole, theta = inform(prepared, local, base, forgets=forgets), model_to_theta(base)
-    sent = claimed(whole, theta)
+    sent = apart_from_base(with_own_error(claimed(whole, theta), prepared.train), theta)
     if prepared.train.basis.observed:
         seed = keccak(base.hash() + prepared.train.sample()[1].astype("<f2").tobytes())
         sent = discounted(sent, whole.n, theta, last_fits(history), np.random.default_rng(list(seed)))
