@@ -61,7 +61,7 @@ def dated_table(body: Body, name: str, said: Said, separator: str = "", word: st
     taken = {find_name(columns, given) for given in (said.target, *said.others) if given}
     axis = find_axis(body.rows.place, columns, where, said.time, set(filter(None, taken)))
     kept = _with_time(body, axis, columns, where, rows)
-    lost = np.setdiff1d(rows[np.isnat(axis.column.values)], rows[kept])
+    lost = np.flatnonzero(np.bincount(rows[kept], minlength=len(body.rows)) == 0)
     body = body.without(lost.tolist())
     body.require_widths(short=True)
     typed = _typed(columns, axis, kept, Places(word, where.numbers[kept]), separator, labels)

@@ -15,17 +15,17 @@ import csv
 import io
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import islice
-from typing import Final
+from itertools import chain, islice, repeat
+from typing import Final, TextIO
 
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tables.headers import body_of
 from ledgerfed.tables.periods import period_of
-from ledgerfed.tables.sheets import HEAD, Row, Sheet, require_shape, sheet_of
+from ledgerfed.tables.sheets import HEAD, Block, Row, Sheet, blocks_of, require_shape, sheet_of
 from ledgerfed.tables.table import Places
 from ledgerfed.tables.times import is_time
 from ledgerfed.tables.totals import without_totals
@@ -42,7 +42,12 @@ _NOT_WESTERN: Final = re.compile(rb"[\xc2-\xf4][\x80-\xbf]|[\x80-\xff]{3}")
 letter."""
 _SEPARATORS: Final = ";\t|,"
 """The comma comes last: where decimal commas look like separators, the other sign is the one."""
-_LINE: Final = re.compile(r"[^\r\n]*")
+_LINE: Final = re.compile(r"[^\r\n]+")
+_QUOTED: Final = re.compile(r'"[^"]*"?')
+_AT_ONCE: Final = 1 << 16
+"""So many letters are split at a time."""
+_REMEMBERED: Final = 100_000
+"""With more different cells than this they are measurements, which seldom come again."""
 _BEGINNING: Final = 1 << 20
 """So many letters show the separator."""
 
@@ -99,13 +104,13 @@ def split_text(place: str, data: bytes, *, series: bool = False) -> tuple[Sheet,
     require_shape(place, lines - 1, 1, series=series)
     text, encoding, notes = _decoded(place, data)
     separator, declared = _separator(text[:_BEGINNING])
-    first = _LINE.match(text)
-    if first and '"' not in first[0]:
-        require_shape(place, lines - 1, first[0].count(separator) + 1, series=series)
+    require_shape(place, lines - 1, _width(text, separator), series=series)
     del text
     file = io.TextIOWrapper(io.BytesIO(data), encoding, "replace", newline="")
-    rows = _rows(place, file, separator, skipped=int(declared))
-    return sheet_of(place, rows, series=series), Dialect(separator, encoding, notes)
+    if declared:
+        file.readline()
+    blocks = _shared(_blocks(place, file, separator, int(declared)))
+    return sheet_of(place, blocks, series=series), Dialect(separator, encoding, notes)
 
 
 def _decoded(place: str, data: bytes) -> tuple[str, str, tuple[str, ...]]:
@@ -148,11 +153,37 @@ def _separator(text: str) -> tuple[str, bool]:
         return ",", False  # `_rows` names the line
 
 
-def _rows(place: str, file: Iterator[str], separator: str, skipped: int) -> Iterator[Row]:
-    """Yield the rows after those `skipped`, each with the number of its last line."""
-    reader = csv.reader(file, delimiter=separator, skipinitialspace=separator != "\t", strict=True)
+def _width(text: str, separator: str) -> int:
+    """Return the most cells in one of the first lines, without splitting them."""
+    lines = islice(_LINE.finditer(text), 10)
+    return max((_QUOTED.sub("", line[0]).count(separator) + 1 for line in lines), default=1)
+
+
+def _blocks(place: str, file: TextIO, separator: str, done: int) -> Iterator[Block]:
+    """Yield the rows after the line `done`; up to the first quote, lines are split without `csv`."""
+    while lines := file.readlines(_AT_ONCE):
+        text = separator.join(lines)
+        if '"' in text or len(max(lines, key=len)) > _BEGINNING:
+            yield from blocks_of(_rows(place, chain(lines, file), separator, done))
+            return
+        widths = np.fromiter(map(str.count, lines, repeat(separator)), np.int64, len(lines)) + 1
+        yield Block(done + 1 + np.arange(len(lines)), widths, text.split(separator))
+        done += len(lines)
+
+
+def _rows(place: str, lines: Iterable[str], separator: str, done: int) -> Iterator[Row]:
+    """Yield the rows, each with the number of its last line; `done` lines came before."""
+    reader = csv.reader(lines, delimiter=separator, skipinitialspace=separator != "\t", strict=True)
     try:
-        for row in islice(reader, skipped, None):
-            yield reader.line_num, row
+        for row in reader:
+            yield done + reader.line_num, row
     except csv.Error as error:
-        raise InvalidValueError(f"{place}, line {reader.line_num}: {error}") from error
+        raise InvalidValueError(f"{place}, line {done + reader.line_num}: {error}") from error
+
+
+def _shared(blocks: Iterable[Block]) -> Iterator[Block]:
+    """Yield cells without the spaces around them, equal ones as one object to save memory."""
+    seen: dict[str, str] = {}
+    for block in blocks:
+        seen, cells = seen if len(seen) < _REMEMBERED else {}, list(map(str.strip, block.cells))
+        yield block._replace(cells=list(map(seen.setdefault, cells, cells)))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import unicodedata
+from collections import Counter
 from functools import lru_cache
 from typing import Final
 
@@ -29,18 +30,20 @@ _LANGUAGES: Final = (
     "ianuarie februarie martie aprilie mai iunie iulie august septembrie octombrie noiembrie decembrie",
     "januar februar marcius aprilis majus junius julius augusztus szeptember oktober november december",
 )
-_MONTHS: Final = {name: at for names in _LANGUAGES for at, name in enumerate(names.split(), start=1)}
-_MONTHS_IN_ENGLISH: Final = {name[:3]: at for at, name in enumerate(_LANGUAGES[0].split(), start=1)}
+_NAMES: Final = [(name, at) for names in _LANGUAGES for at, name in enumerate(names.split(), start=1)]
+_BEGINNINGS: Final = {(name[:end], at) for name, at in _NAMES for end in range(3, len(name))}
+_MEANINGS: Final = Counter(beginning for beginning, _ in _BEGINNINGS)
+_MONTHS: Final = {word: at for word, at in _BEGINNINGS if _MEANINGS[word] == 1} | dict(_NAMES)
+_MONTHS.update((name[:3], at) for name, at in _NAMES[:12])
 
 
 @lru_cache(maxsize=1024)
 def month_named(word: str) -> int:
-    """Return the month, 1 to 12, whose name is `word` or begins with its three or more letters; else 0."""
-    letters = unaccented(word).removesuffix(".")
-    if known := _MONTHS.get(letters) or _MONTHS_IN_ENGLISH.get(letters):
-        return known
-    months = {month for name, month in _MONTHS.items() if name.startswith(letters)}
-    return months.pop() if len(months) == 1 and len(letters) >= 3 else 0
+    """Return the month, 1 to 12, that `word` names in full or by three or more letters; else 0.
+
+    Where languages disagree on an abbreviation, English counts.
+    """
+    return _MONTHS.get(unaccented(word).removesuffix("."), 0)
 
 
 def unaccented(text: str) -> str:

@@ -12,13 +12,14 @@ import re
 import unicodedata
 from collections.abc import Mapping, Sequence
 from decimal import Decimal
+from itertools import repeat
 from math import isclose
 from typing import Any, Final
 
 import numpy as np
 
 from ledgerfed.series.arrays import Floats
-from ledgerfed.tables.table import Column, Kind, coded
+from ledgerfed.tables.table import Column, Kind
 
 MISSING: Final = frozenset({"", "na", "n/a", "nan", "null", "none", "<na>", "#n/a", "#na"})
 """What people and programs write, in any letter case, where they have no number."""
@@ -75,7 +76,8 @@ def cells_of(values: np.ndarray[Any, Any] | Sequence[object]) -> list[str]:
         different, codes = np.unique(values, return_inverse=True)
         return list(np.array([cell_of(value) for value in different.tolist()], dtype=object)[codes])
     objects = list(values)
-    keys = [value if type(value) in (str, int, datetime.date) else (id(value),) for value in objects]
+    by_value = set(map(type, objects)) <= {str, int, float, datetime.date, type(None)}
+    keys = objects if by_value else list(map(id, objects))  # equal times may differ in their offsets
     cells = {key: cell_of(value) for key, value in dict(zip(keys, objects, strict=True)).items()}
     return list(map(cells.__getitem__, keys))
 
@@ -132,8 +134,9 @@ class _Cells:
         ticked = "-" in every or "x" in every or "X" in every
         if ticked and all(cell.lower() in missing or cell.lower() in ("1", *_WORDS) for cell in every):
             missing = MISSING  # such a column marks days
-        self.marks = [cell for cell in every if cell.lower() in missing]
-        different = [cell for cell in every if cell not in self.marks]
+        marked = not missing.isdisjoint(map(str.lower, every))
+        self.marks = [cell for cell in every if cell.lower() in missing] if marked else []
+        different = [cell for cell in every if cell not in self.marks] if marked else list(every)
         self.plain, different = _examples(different)
         self.read = {cell: (_value(cell, "."), _value(cell, ",")) for cell in different}
         self.proven = {"." for point, comma in self.read.values() if point is not None and comma is None}
@@ -145,13 +148,13 @@ class _Cells:
 
     def values(self, decimal: str) -> Floats:
         """Return the numbers with this decimal sign, NaN for other cells."""
-        texts, codes = coded(self.cells)
         if self.plain is None:
-            read = [self.read.get(text, (None, None))[decimal == ","] for text in texts]
-        else:
-            lines = "\n".join(["nan" if text in self.marks else text for text in texts])
-            read = list(map(float, lines.replace(self.plain, "." * (self.plain == decimal)).splitlines()))
-        return np.array(read, dtype=np.float64)[codes]
+            values = {cell: read[decimal == ","] for cell, read in self.read.items()}
+            return np.array(list(map(values.get, self.cells)), dtype=np.float64)
+        texts = map(dict.fromkeys(self.marks, "nan").get, self.cells, self.cells)
+        if (self.plain, decimal) != (".", "."):
+            texts = map(str.replace, texts, repeat(self.plain), repeat("." * (self.plain == decimal)))
+        return np.fromiter(map(float, texts), np.float64, len(self.cells))
 
     def decimal_sign(self, elsewhere: set[str], *, year_first: bool) -> str | None:
         """Return the decimal sign, None if it is ambiguous; `elsewhere` is that of the other columns."""
@@ -178,9 +181,10 @@ def _examples(different: list[str]) -> tuple[str | None, list[str]]:
     ):
         return None, different
     exact = [next(cell for cell in different if isinstance(cell, Exact))] if Exact in kinds else []
-    return sign, list(
-        dict.fromkeys([*exact, *(found[0] for case in _CASES if (found := case.search(lines)))])
-    )
+    cases = (found[0] for case in _CASES if (found := case.search(lines)))
+    first = next(cases, "")
+    proves = sign in first and not re.fullmatch(_EITHER, first)
+    return sign, list(dict.fromkeys(filter(None, [*exact, first, *(() if proves else cases)])))
 
 
 def _column(cells: _Cells, elsewhere: set[str], where: Sequence[str], *, year_first: bool) -> Column:

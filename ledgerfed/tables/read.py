@@ -36,6 +36,8 @@ PARQUET: Final = (".parquet", ".pq")
 EXCEL: Final = (".xlsx", ".xlsm")
 _DAY_WITH_DOTS: Final = re.compile(r"\d{1,2}\.\d{1,2}\.\d{2}")
 _SWISS: Final = re.compile(r"-?\d{1,3}(['’]\d{3})+")
+_ENOUGH: Final = 100_000
+"""So many numbers show how many decimals a table has."""
 _SETTLED, _PATIENCE = 0.5, 3.0
 """A file that ends within a line must be unchanged for so many seconds; how long to wait for that."""
 _BLOCK: Final = 4096
@@ -120,7 +122,8 @@ def writing_of(table: Table, target: str | None = None) -> Writing:
     numbers = {target: numbers[target]} if target in numbers else numbers
     signs = [column.decimal for column in numbers.values() if column.decimal is not None]
     decimal = signs[0] if signs else _likely_decimal(table)
-    written = (cell for column in numbers.values() for cell in set(column.cells) if cell[-1:] != ".")
+    size = _ENOUGH // max(len(numbers), 1) + 1
+    written = {cell for column in numbers.values() for cell in sample(column.cells, size) if cell[-1] != "."}
     places = max((len(cell.partition(decimal)[2]) for cell in written), default=None)
     cells = {name: column.cells for name, column in table.columns.items()}
     return Writing(table.separator, decimal, cells, table.encoding, places, spelling)

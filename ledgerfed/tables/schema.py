@@ -21,6 +21,7 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Floats, Integers
 from ledgerfed.tables.holidays import is_flag, marks, tells_of_holidays
+from ledgerfed.tables.keys import key_name
 from ledgerfed.tables.series_keys import Keys, find_keys, groups_of, repeats_within
 from ledgerfed.tables.series_rows import LongRows, SeriesRows, by_series
 from ledgerfed.tables.spellings import Spelling
@@ -158,12 +159,21 @@ def long_rows(table: Table, layout: Layout, columns: Sequence[str], *, zoned: bo
     offsets = offsets_of(table, layout.time, zoned=zoned)
     counted = table.columns[layout.time].spelling is Spelling.COUNT
     if layout.keys:
-        return LongRows(table.names(*layout.keys), times, targets, others, offsets, counted)
+        return LongRows(_series_names(table, layout.keys), times, targets, others, offsets, counted)
     series = layout.targets if layout.each_column else [table.name]
     names = np.repeat(np.array(series, dtype=object), len(table)).tolist()
     others = {name: np.tile(values, len(series)) for name, values in others.items()}
     offsets = None if offsets is None else np.tile(offsets, len(series))
     return LongRows(names, np.tile(times, len(series)), targets, others, offsets, counted)
+
+
+def _series_names(table: Table, keys: Keys) -> Sequence[str]:
+    """Return the name of each row's series; one of several keys may be empty, as a country's province is."""
+    if len(keys) == 1:
+        return table.names(keys[0])
+    columns = [table.names(key, required=False) for key in keys]
+    names = {parts: key_name(parts) for parts in set(zip(*columns, strict=True))}
+    return list(map(names.__getitem__, zip(*columns, strict=True)))
 
 
 def _keys(table: Table, time: str, free: Sequence[str], member: str | None, *, valued: bool) -> Keys | None:
@@ -196,11 +206,13 @@ def _same_cells(cells: Sequence[str]) -> bool:
 
 
 def _is_position(name: str, values: Floats) -> bool:
-    """Return whether a column holds a part of the date, or numbers the rows."""
+    """Return whether a column holds the date again or a part of it, or numbers the rows."""
     role = role_of(name)
     if role in PARTS:
         return bool((values == np.round(values)).all())
-    numbered = role in (Role.COUNTER, Role.TIME) or name.lower() in ("id", "_id", "no", "nr", "#", "instant")
+    if role is Role.TIME:
+        return len(values) > 2 and bool((np.diff(values) > 0).all())
+    numbered = role is Role.COUNTER or name.lower() in ("id", "_id", "no", "nr", "#", "instant")
     return numbered and len(values) > 2 and bool((np.diff(values) == 1).all())
 
 

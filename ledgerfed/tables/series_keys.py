@@ -83,7 +83,7 @@ class _Rows:
 
     def __init__(self, table: Table, time: str) -> None:
         self.table = table
-        times = rows = np.unique(table.values(time, Kind.TIME), return_inverse=True)[1]
+        times = rows = np.unique(table.values(time, Kind.TIME).view(np.int64), return_inverse=True)[1]
         for name in table.columns:
             if _count(rows) == len(table):
                 break

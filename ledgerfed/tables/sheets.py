@@ -1,8 +1,7 @@
 """Holds the cells of a text file or a worksheet before it is known which are names and which are values.
 
 Rules:
-- rows without any value are left out, and cells lose the spaces around them;
-- equal cells are one object, so that millions of rows fit into memory;
+- rows without any value are left out;
 - reading stops as soon as the rows, the columns or the size pass their limits (`ledgerfed.limits`).
 """
 
@@ -11,25 +10,32 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain, islice
-from typing import Any, Final
+from typing import Any, Final, NamedTuple, cast
 
 import numpy as np
 
 from ledgerfed import limits
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Booleans, Integers
-from ledgerfed.tables.numbers import Exact
 
 HEAD: Final = 200
 """The number of rows from which separator and column names are detected."""
-_AT_ONCE: Final = 50_000
-"""So many cells are taken from a file at a time."""
+_AT_ONCE: Final = 1_000
+"""So many cells are taken from a file at a time; more would keep the garbage collector busy."""
 _WIDE: Final = 200
 """A table of series with more columns than this has a series, or a time, in each."""
 _POINTER: Final = 8
 
 Row = tuple[int, Sequence[str]]
 """A line's number, and its cells."""
+
+
+class Block(NamedTuple):
+    """Some rows: the number of each one's line, how many cells it has, and all `cells` one after another."""
+
+    lines: Integers
+    widths: Integers
+    cells: list[str]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -57,7 +63,7 @@ class Sheet:
 
     def column(self, at: int) -> list[str]:
         """Return the cells of a column."""
-        return list(self.cells[:, at].tolist())
+        return cast("list[str]", self.cells[:, at].tolist())
 
     def rows(self, which: Integers | Booleans | slice) -> Sheet:
         """Return some of the rows."""
@@ -69,13 +75,13 @@ class Sheet:
         return repr(text if len(text) <= 80 else f"{text[:80]}…")
 
 
-def sheet_of(place: str, rows: Iterable[Row], *, series: bool = False) -> Sheet:
+def sheet_of(place: str, blocks: Iterable[Block], *, series: bool) -> Sheet:
     """Return the rows that are not empty; `series` says that they are a table of series.
 
     Raises:
         InvalidValueError: there are none, or too many.
     """
-    parts = [part for part in _parts(place, iter(rows), series) if len(part)]
+    parts = [part for part in _parts(place, blocks, series) if len(part)]
     if not parts:
         raise InvalidValueError(f"{place} is empty")
     lines = np.concatenate([part.lines for part in parts])
@@ -102,27 +108,25 @@ def require_size(place: str, size: int) -> None:
     limits.require_at_most(f"{place} takes {{}} bytes unpacked", size, limits.MOST_BYTES, remedy)
 
 
-class _Stripped(dict[str, str]):
-    """Each cell without the spaces around it."""
-
-    def __missing__(self, cell: str) -> str:
-        if isinstance(cell, Exact):
-            return cell
-        if len(self) > 4 * _AT_ONCE:  # measurements, which seldom come again
-            self.clear()
-        self[cell] = stripped = cell.strip()
-        return stripped
+def blocks_of(rows: Iterator[Row]) -> Iterator[Block]:
+    """Yield rows, some at a time."""
+    size = 1
+    while chunk := list(islice(rows, size)):
+        lines, cells = zip(*chunk, strict=True)
+        widths = np.fromiter(map(len, cells), np.int64, len(cells))
+        yield Block(np.array(lines), widths, list(chain.from_iterable(cells)))
+        size = min(2 * size, _AT_ONCE // (int(widths.max()) + 1) + 1)
 
 
-def _parts(place: str, rows: Iterator[Row], series: bool) -> Iterator[Sheet]:
-    stripped, count, widest = _Stripped(), 0, 1
-    while chunk := list(islice(rows, min(count, _AT_ONCE // widest) + 1)):
-        lines, found = zip(*chunk, strict=True)
-        widths = np.fromiter(map(len, found), np.int64, len(found))
+def _parts(place: str, blocks: Iterable[Block], series: bool) -> Iterator[Sheet]:
+    count, widest = 0, 1
+    for lines, widths, flat in blocks:
         width = int(widths.max())
-        count, widest = count + len(chunk), max(widest, width)
+        count, widest = count + len(lines), max(widest, width)
         require_shape(place, count - 1, widest, series=series)
-        cells = np.full((len(found), width), "", dtype=object)
-        flat = np.fromiter(map(stripped.__getitem__, chain.from_iterable(found)), object, int(widths.sum()))
-        cells[np.arange(width) < widths[:, None]] = flat
-        yield Sheet(place, cells, np.array(lines), widths).rows((cells != "").any(axis=1))
+        cells = np.fromiter(flat, object, len(flat))
+        if len(flat) < len(lines) * width:
+            given, cells = cells, np.full((len(lines), width), "", dtype=object)
+            cells[np.arange(width) < widths[:, None]] = given
+        part = Sheet(place, cells.reshape(len(lines), width), lines, widths)
+        yield part if widths.all() and all(flat) else part.rows((part.cells != "").any(axis=1))

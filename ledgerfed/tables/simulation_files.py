@@ -4,6 +4,7 @@ Rules:
 - `tables.read` reads a file and `tables.schema` finds which column is which;
 - several files are one series each, named as the file, or as its folder where files have the same name;
 - a single file of numbers with one row a time, and without a named target, holds one series in each column;
+- several key columns stay in the frame as text, and `Found.names.keys` has their names;
 - the frame has times as datetime64, as whole numbers if rows are counted, and as ISO 8601 text with offsets;
 - `Found.notes` says in sentences what was understood.
 """
@@ -19,8 +20,8 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Integers, Times
-from ledgerfed.tables.dataframe import Columns
 from ledgerfed.tables.dialect import PLAIN, Writing
+from ledgerfed.tables.frame_columns import Columns
 from ledgerfed.tables.holidays import is_flag
 from ledgerfed.tables.read import read_dated, writing_of
 from ledgerfed.tables.schema import EACH_COLUMN, Layout, lay_out, measures, offsets_of, time_column
@@ -106,7 +107,8 @@ def _from_one(
         names = Columns(free_name("series", (*layout.columns, member or "")), time, layout.target)
         return Found(_named(frame, names.series, table.name), names, notes, member=member)
     what = f"{table.place}: {layout.target!r} by {time!r} for each {layout.series!r}"
-    return Found(frame, Columns(layout.series, time, layout.target), (what, *notes), member=member)
+    names = Columns(layout.series, time, layout.target, layout.keys if len(layout.keys) > 1 else ())
+    return Found(frame, names, (what, *notes), member=member)
 
 
 def _from_each(tables: Sequence[Table], target: str | None, timing: Timing, member: str | None) -> Found:
@@ -149,10 +151,7 @@ def _frame(table: Table, layout: Layout, timing: Timing, member: str | None) -> 
     columns: dict[str, Any] = {n: c.cells if c.doubt else c.values for n, c in table.columns.items()}
     columns |= {name: table.values(name, Kind.NUMBER) for name in layout.targets}
     columns[layout.time] = _times(table, layout.time, timing)
-    if layout.series is not None:
-        keys = () if len(layout.keys) == 1 else layout.keys
-        columns = {name: values for name, values in columns.items() if name not in keys}
-        columns[layout.series] = table.names(*layout.keys)
+    columns |= {key: table.names(key, required=len(layout.keys) == 1) for key in layout.keys}
     if member is not None:
         columns[member] = table.names(table.require(member))
     return pd.DataFrame(columns)

@@ -132,16 +132,12 @@ class Table:
             raise InvalidValueError(f"{self.place}, {name!r}, {column.doubt}")
         return column.values
 
-    def names(self, *keys: str) -> Sequence[str]:
-        """Return the name of each row's series: its keys, joined; InvalidValueError: a row has none."""
-        rows = list(zip(*(self.columns[key].cells for key in keys), strict=True)) if keys[1:] else ()
-        joined = {cells: JOIN.join(filter(None, cells)) for cells in set(rows)}
-        cells = list(map(joined.__getitem__, rows)) or self.columns[keys[0]].cells
+    def names(self, column: str, *, required: bool = True) -> Sequence[str]:
+        """Return the name of each row's series; InvalidValueError: a row has none, and it is `required`."""
+        cells = self.columns[column].cells
         spelled = {cell: " ".join(unicodedata.normalize("NFC", cell).split()) for cell in set(cells)}
-        if not all(spelled.values()):
-            raise InvalidValueError(
-                f"{self.place} has a row without a name in {JOIN.join(keys)!r}; complete it"
-            )
+        if required and not all(spelled.values()):
+            raise InvalidValueError(f"{self.place} has a row without a name in {column!r}; complete it")
         return list(map(spelled.__getitem__, cells))
 
     def notes_on(self, columns: Iterable[str]) -> tuple[str, ...]:

@@ -24,7 +24,7 @@ from ledgerfed.tables.table import UNNAMED, Column, columns_named, free_name
 from ledgerfed.tables.time_columns import read_time_column
 from ledgerfed.tables.time_names import PARTS, Role, role_of
 from ledgerfed.tables.time_parts import clock_of, from_parts, with_clock
-from ledgerfed.tables.times import REGULAR, is_clock, read_dates, regularity, sample
+from ledgerfed.tables.times import REGULAR, different_times, is_clock, read_dates, regularity, sample
 
 Cells = Mapping[str, Sequence[str]]
 
@@ -40,7 +40,7 @@ class Axis:
     @property
     def count(self) -> int:
         """The number of different times."""
-        return len(np.unique(self.column.values[~np.isnat(self.column.values)]))
+        return len(different_times(self.column.values))
 
 
 def find_axis(
@@ -88,7 +88,7 @@ def _of_several(place: str, columns: Cells, where: Sequence[str]) -> Axis:
 def _found(place: str, columns: Cells, where: Sequence[str]) -> Axis:
     dates = [Axis(n, found, (n,)) for n, cells in columns.items() if (found := _dates(n, cells, where))]
     full = [axis for axis in dates if 2 * np.isnat(axis.column.values).sum() < len(where)]
-    full = [axis for axis in full if _with_hours(axis, columns, where).count > 1]
+    full = [axis for axis in full if axis.count > 1 or _with_hours(axis, columns, where).count > 1]
     full = [axis for axis in full if not "".join(sample(axis.column.cells, 3)).isdecimal()] or full
     if not full:
         others = sorted(_without_dates(columns), key=lambda axis: (-_merit(axis), -axis.count))
@@ -196,6 +196,7 @@ def _is_clock(cells: Sequence[str]) -> bool:
 
 def _no_times(place: str, columns: Cells) -> str:
     likely = [name for name in columns if role_of(name) and any(columns[name])]
+    likely.sort(key=lambda name: role_of(name) is Role.COUNTER)
     if likely:
         example = next(filter(None, columns[likely[0]]))
         found = f"{likely[0]!r} holds {example[:60]!r}"

@@ -104,6 +104,7 @@ def _numbers(cells: Sequence[str]) -> Integers:
 
 def _spelled(times: Times, spelling: Spelling) -> list[str]:
     """Return days or periods as cells, which are empty for NaT."""
-    different, codes = np.unique(times.astype("datetime64[s]"), return_inverse=True)
-    texts = [spelling.of(time).removesuffix("T00:00:00") if time else "" for time in different.tolist()]
+    different, codes = np.unique(times.astype("datetime64[s]").view(np.int64), return_inverse=True)
+    days = different.view("datetime64[s]").tolist()
+    texts = [spelling.of(time).removesuffix("T00:00:00") if time else "" for time in days]
     return list(np.array(texts, dtype=object)[codes].tolist())

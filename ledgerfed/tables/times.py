@@ -51,6 +51,7 @@ _FORMS: Final = tuple(
 )
 _DIGITS: Final = _FORMS[-1]
 _ISO: Final = re.compile(r"\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d)?)?", re.ASCII)
+_DECIMAL: Final = re.compile(r"-?\d*[.,]\d*")
 _GLANCE, _SAMPLE = 13, 1000
 """So many cells show whether a column may hold times; so many, in which format."""
 NO_TIME: Final = np.datetime64("NaT", "s")
@@ -112,15 +113,21 @@ def read_dates(cells: Sequence[str], where: Sequence[str], *, expected: bool = F
 
 def regularity(times: Times) -> float:
     """Return how regular times are, from 0 to 1; 1 means the same seconds or months between all rows."""
-    different = np.unique(times[~np.isnat(times)])
+    different = different_times(times)
     months = different.astype("datetime64[M]")
-    monthly = len(np.unique(different - months)) == 1 or len(np.unique(months + 1 - different)) == 1
+    monthly = any((days == days[:1]).all() for days in (different - months, months + 1 - different))
     gaps = np.diff(months if monthly else different).astype(np.int64)
     if not len(gaps):
         return 1.0
     steps, counts = np.unique(gaps, return_counts=True)
     step = steps[np.argmax(counts)]
     return min(1.0, float(len(gaps) * step / gaps.sum())) * float(np.mean(gaps % step == 0))
+
+
+def different_times(times: Times) -> Times:
+    """Return each time once, in order, without NaT."""
+    seconds = np.sort(times[~np.isnat(times)].astype("datetime64[s]").view(np.int64))
+    return seconds[np.diff(seconds, prepend=seconds[:1] - 1) > 0].view("datetime64[s]")
 
 
 def no_time(cell: str, where: str) -> str:
@@ -158,6 +165,9 @@ def filled_down(values: np.ndarray, known: np.ndarray) -> np.ndarray:
 
 def sample(cells: Sequence[str], size: int = _SAMPLE) -> list[str]:
     """Return at most `size` of the cells that are not empty, from all over the column."""
+    some = cells[:: len(cells) // size + 1]
+    if all(some):
+        return list(some)
     filled = list(filter(None, cells))
     return filled[:: len(filled) // size + 1]
 
@@ -168,7 +178,9 @@ def _match(form: re.Pattern[str], cell: str) -> re.Match[str] | None:
 
 
 def _form_of(cell: str) -> re.Pattern[str] | None:
-    return next((form for form in _FORMS if _match(form, cell)), None) if len(cell) > 5 else None
+    if len(cell) < 6 or _DECIMAL.fullmatch(cell):
+        return None
+    return next((form for form in _FORMS if _match(form, cell)), None)
 
 
 def _form(cells: Sequence[str]) -> re.Pattern[str] | None:
@@ -210,7 +222,9 @@ def _reading(readings: Mapping[str, Times], cell: str, where: str) -> tuple[Time
     regular = {how: regularity(times) for how, times in readings.items()}
     fewest = [how for how in readings if wrong[how] == min(wrong.values())]
     chaotic = max(regular[how] for how in fewest) < 0.1
-    mistyped = [how for how in readings if chaotic and wrong[how] == 1 and regular[how] > 0.9]
+    mistyped = [
+        how for how in readings if chaotic and wrong[how] == wrong[fewest[0]] + 1 and regular[how] > 0.9
+    ]
     how, *others = sorted(mistyped or fewest, key=lambda how: -regular[how])
     others = [other for other in others if not np.array_equal(readings[other], readings[how], equal_nan=True)]
     if not others:

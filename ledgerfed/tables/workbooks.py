@@ -22,7 +22,7 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
 from ledgerfed.tables.headers import has_times
 from ledgerfed.tables.numbers import cell_of
-from ledgerfed.tables.sheets import HEAD, Row, Sheet, require_size, sheet_of
+from ledgerfed.tables.sheets import HEAD, Row, Sheet, blocks_of, require_size, sheet_of
 
 _LAST_ROW: Final = 1 << 20
 """Excel has no more."""
@@ -47,7 +47,7 @@ def read_sheet(path: Path, name: str | None, *, series: bool) -> tuple[Sheet, tu
             sheets = book.worksheets
             chosen, notes = _best(path, sheets, series) if name is None else (_named(path, sheets, name), ())
             place = str(path) if chosen is sheets[0] else f"{path} (sheet {chosen.title!r})"
-            sheet = sheet_of(place, _rows(chosen), series=series)
+            sheet = sheet_of(place, blocks_of(_rows(chosen)), series=series)
     except LedgerFedError:
         raise
     except Exception as error:
