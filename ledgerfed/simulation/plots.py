@@ -137,7 +137,9 @@ def draw_worth(found: Sequence[Worth], title: str) -> Figure:
     fonts = fonts_for([title, *(worth.series for worth in named)])
     labels = [f"{_label(worth.series, fonts)} ({worth.own})" for worth in named]
     chart.set_yticks(rows[: len(named)], labels, fontsize=8, **_as_written(fonts))
-    chart.set_xlabel(f"error beside that of the {OWN} model, in per cent; further left is better")
+    chart.set_xlabel(
+        f"error beside that of the {OWN} model, in per cent; further left is better", loc="right"
+    )
     figure.suptitle(fill(fonts.drawn(title), 110), fontsize=10, x=0.01, ha="left", **_as_written(fonts))
     chart.spines[["top", "right"]].set_visible(False)
     chart.grid(axis="x", linewidth=0.4)
