@@ -25,7 +25,7 @@ COMPILE = $(UV) pip compile --quiet --upgrade $(SYSTEMS) --generate-hashes --cus
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo check test test-all test-timm test-installed test-lowest test-newest update lint analyse
-.PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links screenshots clean
+.PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -86,6 +86,10 @@ bench-decide: $(VENV)/installed-test
 # ARGS="ring --members 32" for other cases.
 bench-links: $(VENV)/installed-test
 	@PYTHONPATH=tests $(BIN)/python benchmarks/links.py $(ARGS)
+
+# statsforecast takes most of an hour; ARGS="--rival-series 200" gives it a sample.
+bench-series: $(VENV)/installed-test
+	@$(BIN)/python benchmarks/many_series.py $(ARGS)
 
 gas: $(VENV)/installed-test
 	@PYTHONPATH=tests $(BIN)/python tests/contracts/gas.py $(ARGS)

@@ -182,11 +182,12 @@ def _forecast(
         forecasts = federation.forecasts(level=levels)
         names, written = federation.columns, []
         columns, headed = (
-            federation.with_keys(table(forecasts.found, names.series, names.time))
-            for table in (forecast_columns, for_people)
+            table(forecasts.found, names.series, names.time) for table in (forecast_columns, for_people)
         )
         if output is not None:
-            write_table(output, headed if output.suffix.lower() in FOR_PEOPLE else columns, own)
+            write_table(
+                output, federation.with_keys(headed if output.suffix.lower() in FOR_PEOPLE else columns), own
+            )
             written.append(f"wrote the forecasts to {output}")
         if picture is not None:
             picture.parent.mkdir(parents=True, exist_ok=True)
@@ -196,7 +197,7 @@ def _forecast(
     notes = [*found.notes, *federation.notes, *forecasts.notes]
     document = {
         "notes": notes,
-        "forecasts": plain(columns, own.iso) if as_json else {},
+        "forecasts": plain(federation.with_keys(columns), own.iso) if as_json else {},
         "errors": _keyed(federation, errors),
         "refused": federation.refused.to_dict("list"),
     }
@@ -256,7 +257,9 @@ def compare(
     asked = _Asked(files or (), (target, time, series), sheet, member_col, horizon, jobs, timing, settings)
     with _trained(asked, None, cost=_RIVALS_COST) as (read, own, federation):
         found = federation.worth()
-    rows = _keyed(federation, federation.worth_rows(found))
+    if not found:
+        raise InvalidValueError("too few rows to compare models on; give longer histories")
+    rows = federation.worth_rows(found)
     together = federation.trained_together
     said = [verdict(found), *details(found)] if together else [verdict_alone(found)]
     if picture is not None:
@@ -279,7 +282,9 @@ def compare(
         "",
         *said,
     ]
-    emit({"notes": notes, "errors": rows, "verdict": said[0]}, as_json=as_json, lines=lines)
+    emit(
+        {"notes": notes, "errors": _keyed(federation, rows), "verdict": said[0]}, as_json=as_json, lines=lines
+    )
 
 
 def _require_spared(
@@ -374,7 +379,7 @@ def _comparison(federation: Simulation, decimal: str) -> list[str]:
     from ledgerfed.forecasting.zero_shot import installed
     from ledgerfed.simulation.gains import last_season, span
 
-    rows, worth = _keyed(federation, federation.compare_rows()), federation.summary()
+    rows, worth = federation.compare_rows(), federation.summary()
     if not rows:
         return ["too few rows to say how far off forecasts are", *worth[1:]]
     tested = span(federation.tested_rows, federation.frequency)

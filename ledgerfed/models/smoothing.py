@@ -20,6 +20,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Floats
 
 MOST_ROWS: Final = 2_000
@@ -148,9 +149,13 @@ def fit_smoothing(values: Floats, cycles: Sequence[int] = ()) -> Smoothing:
         values: the series, ending with the newest value that may be known.
         cycles: after how many rows its patterns repeat, the shortest first, two at most. A cycle that the
             series does not cover twice is left out.
+    Raises:
+        InvalidValueError: none of the newest MOST_ROWS has a value.
     """
     first = max(0, len(values) - MOST_ROWS)
     known = values[first:]
+    if np.isnan(known).all():
+        raise InvalidValueError(f"none of the newest {len(known):,} rows has a value to smooth")
     cycles = [cycle for cycle in cycles if 2 * cycle <= len(known)]
     patterns, numbers = _patterns(known, cycles)
     plain = known - sum((_repeated(pattern, len(known)) for pattern in patterns), np.zeros(len(known)))

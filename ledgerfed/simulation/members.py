@@ -26,6 +26,7 @@ from ledgerfed.limits import (
     some_of,
 )
 from ledgerfed.tables.frame_columns import Columns, opened
+from ledgerfed.tables.table import JOIN
 
 if TYPE_CHECKING:
     from ledgerfed.simulation.frames import Frames
@@ -120,7 +121,7 @@ class Grouping:
         having: dict[str, list[str]] = {}
         for name, member in owners.items() if self.column is not None else ():
             parts = frames.parts(name)
-            having.setdefault("/".join(parts[: self.place] + parts[self.place + 1 :]), []).append(member)
+            having.setdefault(JOIN.join(parts[: self.place] + parts[self.place + 1 :]), []).append(member)
         if shared := [name for name, members in having.items() if name and len(members) > 1]:
             others = f"; likewise {some_of(shared[1:])}" * (len(shared) > 1)
             yield (

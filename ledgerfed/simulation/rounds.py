@@ -79,7 +79,7 @@ class _Task(ForecastTask):
             with suppress(InvalidValueError, ArithmeticError, np.linalg.LinAlgError):
                 updates.append(self.make_update(context))
         self.on_sent()
-        return add_up(updates, model_to_theta(start.base))
+        return add_up(updates, model_to_theta(start.base) if self.make_update is honest_update else None)
 
 
 def play(

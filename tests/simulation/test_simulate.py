@@ -203,8 +203,8 @@ def test_the_picture_is_written(attacked, tmp_path):
             "needs 4 members, the table has 2 (east, far)",
         ),
         (lambda df: df.rename(columns={"y": "riders"}), {}, "no column 'y', only unique_id, ds, riders"),
-        (lambda df: df.assign(ds=range(len(df))), {}, "holds numbers; give dates"),
-        (lambda df: pd.concat([df, df.head(1)]), {}, "'east' has two rows for 2025-01-01"),
+        (lambda df: df.assign(ds="soon"), {}, "'soon' is no time"),
+        (lambda df: pd.concat([df, df.assign(y=df.y + 1)]), {}, "'east' has two rows for 2025-01-01"),
         (
             lambda df: df.groupby("unique_id").head(6),
             {},

@@ -1,0 +1,13 @@
+"""Long work is reported also where there is no terminal."""
+
+from ledgerfed.simulation import progress
+
+
+def test_without_a_terminal_only_work_of_many_steps_gets_lines(monkeypatch, capsys):
+    monkeypatch.setattr(progress, "SECONDS_BETWEEN_LINES", 0.0)
+    for total in (4, 1000):
+        with progress.progress_bar(total) as tell:
+            for step in range(total // 2):
+                tell(f"fitting s{step}")
+    lines = capsys.readouterr().err.splitlines()
+    assert (len(lines), lines[-1]) == (500, "50 %: fitting s499")
