@@ -3,8 +3,8 @@
     shop   2026-01  2026-02        year  Jan  Feb  ...  Dec
     north  41       44             2026  41   44        50
 
-The other columns name the series, or the year. Those of numbers after the first time, such as a total, are
-left out.
+The other columns name the series, or the year. Totals after the first time and measures such as a latitude are
+left out. Names such as 2001 or Q1 may be those of series: they are times only if the rows have no others.
 """
 
 from __future__ import annotations
@@ -17,29 +17,36 @@ import numpy as np
 
 from ledgerfed.tables.month_names import month_named
 from ledgerfed.tables.numbers import is_number
-from ledgerfed.tables.periods import period_of
+from ledgerfed.tables.periods import is_period, period_of
 from ledgerfed.tables.spellings import Spelling
-from ledgerfed.tables.table import free_name
+from ledgerfed.tables.table import UNNAMED, free_name
+from ledgerfed.tables.time_names import Role, role_of
 from ledgerfed.tables.times import is_time, sample
 
-_LEAST: Final = 3
+YEAR: Final = re.compile(r"[12]\d{3}")
+_FRACTION: Final = re.compile(r"-?\d*[.,]\d*[1-9]\d*")
+_LEAST, _LOOKED_AT = 3, 25
 _QUARTER: Final = re.compile(r"(?:Q|Qtr|T|Quarter) ?[1-4]", re.IGNORECASE)
 _MONTH_IN_DIGITS: Final = re.compile(r"(?:19|20)\d\d(?:0[1-9]|1[0-2])")
 _WORDS: Final = {Spelling.ISO_WEEK: "week", Spelling.QUARTER: "quarter", Spelling.YEAR: "year"}
 
 
-def times_across(names: Sequence[str]) -> list[int]:
-    """Return the places of the names that are times or the parts of a year; none unless they are a series."""
-    for count, looks in ((12, month_named), (4, _QUARTER.fullmatch)):
-        places = [at for at, name in enumerate(names) if looks(name)]
-        if len(places) == count:
-            return places
-    places = [at for at, name in enumerate(names) if _is_time(name)]
-    if len(places) < _LEAST or 2 * len(places) <= places[-1] - places[0] + 1:
+def times_across(names: Sequence[str], rows: Sequence[Sequence[str]]) -> list[int]:
+    """Return the places of the names that are the times of the first `rows`, or the parts of their years."""
+    places = _parts_of_year(names) or _times(names)
+    below = [row[at] for row in rows for at in places[:_LOOKED_AT] if at < len(row)]
+    if not places or not rows or any(map(is_time, below)) or any(map(is_period, below)):
         return []
-    plain = [int(names[at]) for at in places if names[at].isdecimal() and len(names[at]) == 4]
-    steps = np.diff(plain)
-    return places if (steps > 0).all() or (steps < 0).all() else []
+    if _is_time(names[places[0]]) and not _is_weak(names[places[0]]):
+        return places
+    labels = range(min(places[0], _LOOKED_AT, len(rows[0])))
+    roles = {role_of(names[at]) for at in labels} - {None}
+    if any(is_time(rows[0][at]) or is_period(rows[0][at]) for at in labels):
+        return []
+    if _is_time(names[places[0]]):
+        return [] if roles else places
+    years = any(YEAR.fullmatch(rows[0][at]) for at in labels)
+    return places if years and roles <= {Role.YEAR, Role.TIME} else []
 
 
 def turned(
@@ -52,15 +59,53 @@ def turned(
     names, across = list(columns), set(times)
     later = [name for name in names[names.index(times[0]) :] if name not in across]
     unused = [name for name in later if any(map(is_number, sample(columns[name], 20)))]
-    labels = {name: cells for name, cells in columns.items() if name not in across and name not in unused}
+    labels = [name for name in names if name not in across and name not in unused]
+    measured = [name for name in labels if any(_FRACTION.fullmatch(cell) for cell in columns[name])]
+    unused += measured if len(measured) < len(labels) else []
     long = {
-        name: np.repeat(np.array(cells, dtype=object), len(times)).tolist() for name, cells in labels.items()
+        name.replace(UNNAMED, "label") if name.startswith(UNNAMED) else name: _each(columns[name], times)
+        for name in labels
+        if name not in unused
     }
     values = np.array([columns[name] for name in times], dtype=object).T
-    parts = not _is_time(times[0])
+    parts = is_part_of_year(times[0])
     long[free_name(_word(times[0]) if parts or not time else time, long)] = list(times) * len(values)
     long[free_name(target or "value", long)] = values.ravel().tolist()
     return long, unused
+
+
+def is_part_of_year(name: str) -> bool:
+    """Return whether the name of a column that is turned is a month or a quarter without its year."""
+    return not _is_time(name)
+
+
+def _each(cells: Sequence[str], times: Sequence[str]) -> list[str]:
+    return list(np.repeat(np.array(cells, dtype=object), len(times)).tolist())
+
+
+def _parts_of_year(names: Sequence[str]) -> list[int]:
+    for count, looks in ((12, month_named), (4, _QUARTER.fullmatch)):
+        places = [at for at, name in enumerate(names) if looks(name)]
+        if len(places) == count:
+            return places
+    return []
+
+
+def _times(names: Sequence[str]) -> list[int]:
+    """Return the places of three or more times that stand close together; years must be in order."""
+    found = [at for at, name in enumerate(names) if _is_time(name)]
+    weak = [at for at in found if _is_weak(names[at])]
+    places = weak if 2 * len(weak) > len(found) else sorted(set(found) - set(weak))
+    if len(places) < _LEAST or 2 * len(places) <= places[-1] - places[0] + 1:
+        return []
+    years = [names[at] for at in weak]
+    return places if places is not weak or sorted(set(years)) in (years, years[::-1]) else []
+
+
+def _is_weak(name: str) -> bool:
+    """Return whether a time could as well be a value or the name of a series, as 2001 or X2001 can."""
+    period = period_of(name)
+    return name.isdecimal() or (period is not None and period.spelling is Spelling.YEAR)
 
 
 def _is_time(name: str) -> bool:

@@ -18,18 +18,16 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Integers
-from ledgerfed.tables.across import times_across, turned
+from ledgerfed.tables.across import YEAR, is_part_of_year, times_across, turned
 from ledgerfed.tables.headers import Body
 from ledgerfed.tables.numbers import NOT_AVAILABLE, is_number, read_numbers
 from ledgerfed.tables.periods import is_longer, is_period
 from ledgerfed.tables.table import Column, Places, Table, find_name, text_column
 from ledgerfed.tables.time_axis import Axis, find_axis
 from ledgerfed.tables.time_columns import too_many
-from ledgerfed.tables.time_names import Role, role_of
 from ledgerfed.tables.times import is_time, read_times
 from ledgerfed.tables.totals import TOTAL, without_totals
 
-_YEAR: Final = re.compile(r"[12]\d{3}")
 _WHOLE_YEAR: Final = re.compile(r"annual|year|jahr|M13|Q05", re.IGNORECASE)
 
 
@@ -78,16 +76,9 @@ def _without_footer(body: Body) -> Body:
 
 
 def _across(body: Body, said: Said) -> list[int]:
-    """Return the columns whose names are times, unless one of them is the target or the rows have dates."""
-    across = times_across(body.names)
-    if not across or not len(body.rows) or said.target in (body.names[at] for at in across):
-        return []
-    first = body.rows.row(0)
-    labels = range(min(len(first), across[0]))
-    if not body.names[across[0]].isdecimal():
-        return across
-    dated = any(is_time(first[at]) or is_period(first[at]) or role_of(body.names[at]) for at in labels)
-    return [] if dated else across
+    """Return the columns whose names are times, unless one of them is the target."""
+    across = times_across(body.names, body.rows.rows(slice(5)).head())
+    return [] if said.target in {body.names[at] for at in across} else across
 
 
 def _without_empty(body: Body, across: Sequence[int]) -> Body:
@@ -105,12 +96,9 @@ def _long(
     *labels, time, target = long
     notes = [f"{place}: the times run across the columns, from {times[0]} to {times[-1]}"]
     notes += [f"{place}: not used beside them: {', '.join(unused)}"] if unused else []
-    if any(character.isdigit() for character in times[0][:-1]):
+    if not is_part_of_year(times[0]):
         return long, replace(said, time=time, target=target), notes
-    years = [n for n in labels if role_of(n) is Role.YEAR or all(map(_YEAR.fullmatch, set(long[n])))]
-    if not years:
-        raise InvalidValueError(f"{place} has a column for each {time}, but none of years; add one")
-    year = find_name(labels, said.time or "") or years[0]
+    year = next(name for name in labels if YEAR.fullmatch(long[name][0]))
     return long, replace(said, time=f"{year},{time}", target=target), notes
 
 

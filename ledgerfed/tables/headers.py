@@ -108,7 +108,7 @@ def series_body(sheet: Sheet) -> Body:
     if across is not None:
         return _below(sheet, head, across + 1, lambda cells: cells is head[across])
     first, time = _times_down(head) or _numbers_down(head) or (_first_full(head) + 1, 0)
-    return _below(sheet, head, first, lambda cells: role_of("".join(cells[time : time + 1])) is not None)
+    return _below(sheet, head, first, lambda cells: _names_time(cells, time))
 
 
 def has_times(head: Head) -> bool:
@@ -140,17 +140,21 @@ def _across(head: Head) -> int | None:
     """Return the row whose cells are the times of the values below them."""
     start = _first_full(head)
     for at in range(start, min(start + 3, len(head) - 1)):
-        columns = times_across(head[at])
-        below = [cells[c] for cells in head[at + 1 : at + 21] for c in columns[:_EDGE] if c < len(cells)]
-        if not columns or any(map(is_time, below)):
-            continue
-        if not head[at][columns[0]].isdecimal():
-            return at
-        dated = _times_down(head[at:])  # numbers such as 2001 may be values, or the names of series
-        labels = [role_of(cell) for cells in head[start : at + 1] for cell in cells[: columns[0]]]
-        if dated is None and not any(labels):
+        columns = times_across(head[at], head[at + 1 : at + 6])
+        if columns and not _has_more_names(head, at, columns):
             return at
     return None
+
+
+def _has_more_names(head: Head, at: int, columns: Sequence[int]) -> bool:
+    """Return whether the row above names each of the columns, so that numbers in them are values."""
+    above = head[at - 1] if at else ()
+    return is_number(head[at][columns[0]]) and all(c < len(above) and above[c] for c in columns)
+
+
+def _names_time(cells: Sequence[str], time: int) -> bool:
+    """Return whether a row has a name for times in their column, and no date, as a title may have."""
+    return any(map(role_of, cells[time : time + 1])) and not any(map(is_time, cells[:_EDGE]))
 
 
 def _is_dated(cell: str) -> bool:
@@ -170,7 +174,7 @@ def _times_down(head: Head) -> tuple[int, int] | None:
             rows = [at for at, cells in enumerate(head) if any(map(looks, cells[found[1] : found[1] + 1]))]
             rows = [at for at in rows if at >= start]
             if 3 * len(rows) > len(head) - rows[0]:
-                named = [at for at in rows[:3] if at and any(map(role_of, head[at - 1][found[1] :][:1]))]
+                named = [at for at in rows[:3] if at and _names_time(head[at - 1], found[1])]
                 return (*named, rows[0])[0], found[1]
     return None
 

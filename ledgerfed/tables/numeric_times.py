@@ -100,7 +100,7 @@ def _unix(numbers: Floats, _: Role | None) -> Column | None:
         seconds = np.round(numbers / size, 5)
         if not _UNIX[0] <= np.median(seconds) <= _UNIX[1]:
             continue
-        good = np.abs(seconds) <= _UNIX[1]
+        good = (np.abs(seconds) <= _UNIX[1]) & (seconds != 0)  # a clock that was not set
         times = np.where(good, _after_1970(np.where(good, seconds, 0)), NO_TIME)
         if found := _found(times, f"Unix times in {unit}, in UTC"):
             return replace(found, utc=True, finer=bool((seconds % 1).any()))

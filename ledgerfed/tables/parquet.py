@@ -71,4 +71,4 @@ def _by_polars(path: Path, series: bool) -> dict[str, list[Any]]:
     )
     table = found.collect()
     require_size(str(path), int(table.estimated_size()))
-    return table.to_dict(as_series=False)
+    return dict(table.to_dict(as_series=False))

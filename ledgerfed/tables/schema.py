@@ -22,6 +22,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Floats, Integers
 from ledgerfed.tables.holidays import is_flag, marks, tells_of_holidays
 from ledgerfed.tables.keys import key_name
+from ledgerfed.tables.numbers import NOT_AVAILABLE, is_number
 from ledgerfed.tables.series_keys import Keys, find_keys, groups_of, repeats_within
 from ledgerfed.tables.series_rows import LongRows, SeriesRows, by_series
 from ledgerfed.tables.spellings import Spelling
@@ -223,8 +224,11 @@ def _target(table: Table, free: Sequence[str], expected: str | None) -> str:
     if len(numbers) == 1:
         return numbers[0]
     if not numbers:
-        example = next((cell for name in free for cell in table.columns[name].cells if cell), None)
+        cells = (cell for name in free for cell in table.columns[name].cells)
+        example = next((c for c in cells if c.lower() not in NOT_AVAILABLE and not is_number(c)), None)
         remedy = f", but {example!r}; write only the number" if example else ""
+        empty = [name for name in free if table.columns[name].empty]
+        remedy = remedy or (f": {empty[0]!r} is empty" if empty else "")
         raise InvalidValueError(f"{table.place} has no column of numbers to forecast{remedy}")
     asked = "which column is to be forecast" if expected is None else f"no column {expected!r}; which is it"
     which = " or ".join(numbers[:20]) + " or …" * (len(numbers) > 20)

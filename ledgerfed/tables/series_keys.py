@@ -55,7 +55,7 @@ def find_keys(table: Table, time: str, free: Sequence[str], *, valued: bool) -> 
     if rows.per_time < _SOME:
         return ()
     texts = [n for n in table.of(Kind.TEXT) if n in free and not is_clock(table.columns[n].cells[0])]
-    numbers = [n for n in table.of(Kind.NUMBER) if n in free and not table.columns[n].empty]
+    numbers = [n for n in table.of(Kind.NUMBER) if n in free]
     whole = [n for n in numbers if role_of(n) not in PARTS and _is_whole(table.columns[n])]
     several = rows.per_time >= _SEVERAL
     usable = {

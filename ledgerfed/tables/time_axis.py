@@ -181,7 +181,7 @@ def _with_hours(
 
 def _clock(columns: Cells, roles: Mapping[str, Role]) -> tuple[Sequence[str], list[str]]:
     """Return each row's time of day, and the columns that give it; none if no column does, or several."""
-    clocks = [name for name, cells in columns.items() if _is_clock(cells)]
+    clocks = [name for name, cells in columns.items() if _is_clock(name, cells)]
     if len(clocks) == 1:
         return columns[clocks[0]], clocks
     names = {role: name for name, role in roles.items() if name in columns}
@@ -189,8 +189,10 @@ def _clock(columns: Cells, roles: Mapping[str, Role]) -> tuple[Sequence[str], li
     return clock, [names[role] for role in used]
 
 
-def _is_clock(cells: Sequence[str]) -> bool:
+def _is_clock(name: str, cells: Sequence[str]) -> bool:
+    """Return whether nearly all cells are times of day; under such a name they may be written 14.00.00."""
     some = cells[:: len(cells) // 20 + 1]
+    some = [cell.replace(".", ":", 2 * (":" not in cell)) for cell in some] if role_of(name) else some
     return 10 * sum(map(is_clock, some)) > 8 * len(some)
 
 

@@ -45,13 +45,13 @@ _FILLERS: Final = frozenset(
 def role_of(name: str) -> Role | None:
     """Return what a name says: `Year` and `day_of_month` are parts, `year_month` and `created_at` times.
 
-    A name such as `sales per day` or `lead time` says nothing.
+    A name such as `sales per day`, `lead time` or `T1` says nothing.
     """
     words = _WORD.findall(unaccented(_HUMP.sub(" ", name)))
     if {"date", "timestamp", "datetime", "epoch", "unix"} & set(words) or words[1:][-1:] == ["at"]:
         return Role.TIME
     roles = [_ROLES.get(word) for word in words if word not in _FILLERS]
-    if not roles or None in roles:
+    if not roles or None in roles or any(map(str.isdigit, name)):
         return None
     if len(roles) == 1 or "of" in words:
         return roles[0]

@@ -50,7 +50,7 @@ def from_parts(parts: Parts) -> tuple[Column, list[Role]] | None:
 
 def clock_of(parts: Parts) -> tuple[list[str], list[Role]] | None:
     """Return the times of day that hours, minutes and seconds give, and the parts used; or None."""
-    seconds, used = np.zeros(len(parts.get(Role.HOUR, ())), np.int64), []
+    seconds, used = np.zeros(len(parts.get(Role.HOUR, ())), np.int64), list[Role]()
     for role, (length, most) in _SECONDS.items():
         numbers = _numbers(parts.get(role, ()))
         good = (numbers >= 0) & (numbers <= most)

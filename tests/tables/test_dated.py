@@ -59,6 +59,8 @@ def said(found):
         ("year,doy,sales", "%Y,%j", DAYS, Spelling.DATE),
         ("day,month,year,hour,sales", "%d,%m,%y,%H", HOURS, Spelling.DATE),
         ("date,hour,sales", "%d/%m/%Y,%H", HOURS, Spelling.DATE),
+        ("Date,Time,sales", "%d/%m/%Y,%H.%M.%S", HOURS, Spelling.DATE),
+        ("when,sales", "%Y-%m-%dT%H:%M", HOURS, Spelling.DATE),
         ("date,month,year,sales", "%Y-%m-%d,%m,%Y", DAYS, Spelling.DATE),
         ("updated,year,month,sales", "2026-01-31,%Y,%m", MONTHS, Spelling.MONTH),
         ("YYYY,MM,DD,hh,minute,wind", "%Y,%m,%d,%H,%M", HOURS + pd.Timedelta("10min"), Spelling.DATE),
@@ -159,7 +161,7 @@ def test_titles_and_footers_are_named_and_left_out(read, footer):
 
 def test_titles_may_stand_above_years(read):
     years = pd.date_range("1980", periods=20, freq="YS")
-    assert holds(read(["Unit,tonnes", "Released,2026-01-31", *rows_of("Year,Catch", years, "%Y")]), years)
+    assert holds(read(["Unit,tonnes", "Release date,2026-01-31", *rows_of("Year,Catch", years, "%Y")]), years)
 
 
 def test_the_totals_of_years_between_their_months_are_left_out(read):
@@ -220,6 +222,12 @@ def test_dates_across_the_columns_give_a_series_in_each_row(read, form, times):
     assert found.frame[found.names.series].tolist() == [shop for shop in "ab" for _ in times]
     assert holds(found, [*times, *times], [*range(100, 100 + len(times))] * 2)
     assert "not used beside them: Total" in said(found)
+
+
+def test_rows_of_dates_across_are_named_by_their_labels_not_by_their_latitude(read):
+    header = ",".join(["", "Lat", *map(str, DAYS[:3])])
+    found = read([header, "north,51.2,1,2,3", "south,40.4,4,5,6"])
+    assert found.frame[found.names.series].unique().tolist() == ["north", "south"]
 
 
 def test_years_across_may_have_titles_and_several_labels(read):
@@ -296,3 +304,19 @@ def test_workbooks_parquet_files_and_databases_have_the_same_kinds_of_times(tmp_
         np.testing.assert_array_equal(table.values(table.time, Kind.TIME), MONTHS)
         np.testing.assert_array_equal(table.values("kwh", Kind.NUMBER), frame["kwh"])
     assert {written_like(file).spelling for file in files} == {Spelling.MONTH}
+
+
+@pytest.mark.parametrize(
+    ("header", "form"),
+    [
+        ("month,a,b,c,d", "%Y-%m"),
+        ("month,X2001,X2002,X2003,X2004", "%Y-%m"),
+        ("date,T1,T2,T3,T4", "%Y-%m-%d"),
+        ("year,month,Q1,Q2,Q3,Q4", "%Y,%m"),
+        ("when,a,b,c,d", "%Y%m"),
+    ],
+)
+def test_values_and_names_that_look_like_times_do_not_turn_a_table(read, header, form):
+    found = read([header, *(f"{month.strftime(form)},2001,2002,2003,2004" for month in MONTHS)])
+    assert found.frame["series"].unique().tolist() == header.split(",")[-4:]
+    assert holds(found, [*MONTHS] * 4, np.repeat([2001, 2002, 2003, 2004], 36).tolist())
