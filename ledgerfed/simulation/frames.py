@@ -130,7 +130,7 @@ class Frames:
             if name == self.names.series:
                 made |= self._key_columns(cells)
             elif name in (self.names.time, "cutoff") and self.style is not None and len(cells):
-                made[name] = self.style.column(name, cells, series, self.backend)
+                made[name] = self.style.column(name, cells, series, self.backend).to_native()
             else:
                 made[name] = cells
         return nw.from_dict(made, backend=self.backend).to_native()
@@ -141,9 +141,8 @@ class Frames:
         found = {}
         for place, (key, kind) in enumerate(keys):
             column = nw.new_series(key, [parts[name][place] for name in names], backend=self.backend)
-            found[key] = (
-                column.cast(kind) if names and (kind.is_numeric() or kind == nw.Categorical) else column
-            )
+            typed = names and (kind.is_numeric() or kind == nw.Categorical)
+            found[key] = (column.cast(kind) if typed else column).to_native()
         return found
 
     def _keyed(self, table: nw.DataFrame[Any]) -> nw.DataFrame[Any]:

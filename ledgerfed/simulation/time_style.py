@@ -62,7 +62,7 @@ class TimeStyle:
         """Return a column of the times of these `series`, which are given as `Forecast.dated` gives them."""
         import pandas as pd
 
-        kind, first = self.example.dtype, self.example[:1].to_list()[0]
+        native, kind, first = self.example.to_native(), self.example.dtype, self.example[:1].to_list()[0]
         if self.read.counted or self.read.unix:
             numbers = list(cells) if self.read.counted else self._unix(cells, float(first))
             if not kind.is_numeric():
@@ -73,7 +73,7 @@ class TimeStyle:
             )
         if (frequency := period_frequency(self.example)) is not None:
             return nw.from_native(pd.Series(self._walls(cells).to_period(frequency)), series_only=True)
-        if kind in (nw.Datetime, nw.Date):
+        if kind in (nw.Datetime, nw.Date) or isinstance(getattr(native, "dtype", None), pd.DatetimeTZDtype):
             return self._typed(name, cells, backend)
         times = self._datetimes(cells, series)
         if isinstance(first, date | np.datetime64):

@@ -149,7 +149,7 @@ def _long_rows(
 
 
 def _marks(table: nw.DataFrame[Any], name: str) -> Floats:
-    codes, cells = distinct(table[name].to_list())
+    codes, cells = distinct(table[name])
     return marks(cells)[codes]
 
 
@@ -163,14 +163,14 @@ def of_no_use(static: str) -> str:
 
 def _static(table: nw.DataFrame[Any], series: str, columns: Sequence[str]) -> list[str]:
     """Return those of the columns that have one value in each series, and not the same in all."""
-    owners = distinct(table[series].to_list())[0] if columns else np.arange(0)
+    owners = distinct(table[series])[0] if columns else np.arange(0)
 
     def is_static(codes: Integers) -> bool:
         own = np.zeros(owners.max() + 1, np.int64)
         own[owners] = codes
         return bool(codes.any() and (own[owners] == codes).all())
 
-    return [name for name in columns if is_static(distinct(table[name].to_list())[0])]
+    return [name for name in columns if is_static(distinct(table[name])[0])]
 
 
 def _covariates(
@@ -218,7 +218,7 @@ def _is_known(
 def _mostly_tells(rows: SeriesRows, name: str, ahead: Times) -> bool:
     """Return whether a column is filled in for most times to be forecast.
 
-    Weekdays on which the series never has a value are left out.
+    Weekdays and hours at which the series never has a value are left out.
     """
     times, values = rows.ahead(name)
     wanted = ahead[rows.open_on(ahead)]

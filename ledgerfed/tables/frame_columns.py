@@ -79,4 +79,4 @@ def numbers_in(table: nw.DataFrame[Any], name: str) -> Floats:
 
 def names_in(table: nw.DataFrame[Any], *keys: str) -> NDArray[np.object_]:
     """Return the name of each row's series, made of the key columns; those that it lacks have any value."""
-    return row_names([table[key].to_list() if key in table.columns else None for key in keys])
+    return row_names([table[key] if key in table.columns else None for key in keys])

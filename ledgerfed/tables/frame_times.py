@@ -9,10 +9,11 @@ Rules:
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, tzinfo
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import narwhals as nw
 import numpy as np
@@ -20,12 +21,15 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Integers, Times
 from ledgerfed.series.zones import Zone
+from ledgerfed.tables.keys import distinct
 from ledgerfed.tables.local_clock import are_midnights
 from ledgerfed.tables.spellings import Spelling
 from ledgerfed.tables.time_columns import NAMED, left_out, times_of
 
 if TYPE_CHECKING:
     import pandas as pd
+
+_MIDNIGHT: Final = re.compile(r"00:00 ?(?:Z|([+-])(\d\d):?(\d\d)?)$")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -172,4 +176,16 @@ def _written(name: str, cells: Sequence[object]) -> FrameTimes:
     notes = tuple(f"{name!r}: {note}" for note in (column.note, left_out(column)) if note)
     if column.utc and column.offsets is None:
         return FrameTimes(column.values, np.zeros(len(cells), np.int64), tz=UTC, unix=True, notes=notes)
+    if column.offsets is None and (offsets := _offsets_of_dates(column.cells)) is not None:
+        return FrameTimes(column.values - offsets, offsets, notes=notes)
     return FrameTimes(column.values, column.offsets, column.spelling is Spelling.COUNT, notes=notes)
+
+
+def _offsets_of_dates(cells: Sequence[str]) -> Integers | None:
+    """Return the offsets of midnights that all have one; files read these as dates, but they come back so."""
+    if not _MIDNIGHT.search(cells[0]):
+        return None
+    codes, texts = distinct(cells)
+    found = [match for match in map(_MIDNIGHT.search, texts) if match]
+    seconds = [int(f"{m[1] or '+'}1") * (3600 * int(m[2] or 0) + 60 * int(m[3] or 0)) for m in found]
+    return np.array(seconds)[codes] if len(found) == len(texts) else None

@@ -118,7 +118,7 @@ def to_panels(
     grid = Regulariser(timing, rows.counted, wanted.frequency, wanted.keep_unusual, remarks)
     regular, frequency = grid.regular(valued)  # 2
     dated = regular if wanted.keep_unusual else _without_far_series(regular, frequency, remarks)  # 3
-    series, doubts = (tuple(dated), ()) if wanted.keep_unusual else without_unusual(dated)
+    series, doubts = (tuple(dated), ()) if wanted.keep_unusual else without_unusual(dated, frequency)
     series = _not_too_long(series, frequency, wanted.horizon, remarks)
     grid.require_most(valued)
     series, newest = _without_far_rows(dated, series, keep=wanted.keep_unusual)
@@ -178,7 +178,8 @@ def _without_far_rows(
     for rows in series:
         own = before[rows.name]
         if not keep and rows.values < own.values:
-            near = np.delete(np.arange(len(own.times)), [place for place, _ in far_away(own)])
+            far = [place for place, _ in far_away(own) if np.isnan(rows.target[place])]
+            near = np.delete(np.arange(len(own.times)), far)
             own, rows = own.take(near), rows.take(near)
         kept.append(rows)
         newest.append(own.instants[own.valued].max())

@@ -13,7 +13,7 @@ Rules:
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -34,6 +34,8 @@ from ledgerfed.tables.timing import Timing, read_freq
 _AGG: Final = "--agg sum or --agg mean (in Python, agg=)"
 _BOTH: Final = "--freq and --agg, such as --freq D --agg sum (in Python, freq= and agg=)"
 _FEW: Final = 0.05
+_MONTHS: Final = 8
+"""So many values are not whole months apart by chance."""
 _YEARS: Final = Frequency(12, Rule.MONTHS)
 
 
@@ -91,12 +93,17 @@ class Regulariser:
         return wanted
 
     def _spacing(self, rows: SeriesRows) -> Spacing | None:
-        """Return a series' own grid: that of all its rows if they are on one, else that of its values."""
+        """Return a series' own grid: that of all its rows if they are on one, else that of its values.
+
+        Values of months or quarters are such in a table of finer rows, too.
+        """
         times = _distinct(rows.times)
         found = self._spacing_of(times)
-        if rows.values == len(rows.times) or (found and not found.distances(times).any()):
+        if rows.values == len(rows.times):
             return found
-        return self._spacing_of(_distinct(rows.times[rows.valued])) or found
+        valued = self._spacing_of(_distinct(rows.times[rows.valued]))
+        monthly = valued is not None and valued.frequency.rule is Rule.MONTHS and rows.values >= _MONTHS
+        return found if found and not monthly and not found.distances(times).any() else valued or found
 
     def _spacing_of(self, times: Times) -> Spacing | None:
         key = times.tobytes()  # in most tables all series have the same times
@@ -187,15 +194,15 @@ class Regulariser:
     def _aggregated(
         self, series: Sequence[SeriesRows], wanted: Frequency | None, how: str
     ) -> tuple[list[SeriesRows], Frequency]:
-        longest = max(series, key=lambda rows: rows.values)
-        own = self._spacing(self._on_steadier_clock(longest) if wanted is None else longest)
+        steady = series if self.timing.freq else [self._on_steadier_clock(rows) for rows in series]
+        longest = max(steady, key=lambda rows: rows.values)
+        own = self._spacing(longest)
         frequency = wanted or self._sensible(longest, own)
         if _is_coarser(longest, own, frequency):
             raise InvalidValueError(f"{longest.name!r} {self._differs(longest, own, frequency)}")
         periods = self._asked(frequency, min(rows.times.min() for rows in series))
         if own is not None and own.frequency == frequency:
-            steady: Callable[[SeriesRows], SeriesRows] = (lambda r: r) if wanted else self._on_steadier_clock
-            series = [self._snapped(steady(rows), frequency) for rows in series]
+            series = [self._snapped(rows, frequency) for rows in steady]
             if self.timing.freq is None:
                 periods = Periods.dated(frequency, own.nearest(longest.times[:1])[0])
         chosen = "" if wanted else "; --freq names other periods"

@@ -58,7 +58,7 @@ def clock_passes(rows: SeriesRows, frequency: Frequency) -> Integers:
     instants = rows.instants
     twice = 1 + np.flatnonzero(instants[1:] == instants[:-1])
     hours = rows.times.astype("datetime64[h]")
-    for hour in _of_clock_changes(rows, np.unique(hours[twice])):
+    for hour in _of_clock_changes(rows, np.unique(hours[twice])) if twice.size else ():
         own, doubled = hours == hour, twice[hours[twice] == hour]
         if own.sum() == 2 * len(doubled) == 2 * len(np.unique(rows.times[own])):
             passes[doubled] = HOUR

@@ -2,6 +2,7 @@
 
 Rules:
 - the target is aggregated as `agg` says. A column of 0 and 1 gets its maximum, any other its mean;
+- codes for a missing value, such as -999, are left out first (`tables.missing_codes`), and so are far dates;
 - a series is *metered* if most of its rows are one step apart and hardly any share a time. Other rows are
   transactions;
 - a sum or count is 0 for a period without rows, from the series' first period to the table's last. A metered
@@ -22,9 +23,10 @@ import numpy as np
 from ledgerfed.limits import MOST_ROWS, require_at_most
 from ledgerfed.series.arrays import Floats, Integers, Times
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
+from ledgerfed.tables.far_dates import far_away
 from ledgerfed.tables.holidays import is_flag
 from ledgerfed.tables.local_clock import as_dates
-from ledgerfed.tables.outliers import far_away
+from ledgerfed.tables.missing_codes import coded
 from ledgerfed.tables.period_bounds import Periods
 from ledgerfed.tables.remarks import Remarks, some_times
 from ledgerfed.tables.repeats import clock_passes, note_hour_twice
@@ -59,7 +61,10 @@ def resampled(
 
     InvalidValueError: their periods are more than a table may have rows.
     """
-    series = series if keep_unusual else _without_far_dates(series, periods, remarks)
+    if not keep_unusual:
+        series = _without_far_dates([_without_codes(rows, remarks) for rows in series], periods, remarks)
+    if not series:
+        return []
     flags = {n for n in series[0].columns if is_flag(np.concatenate([rows.columns[n] for rows in series]))}
     pooled = _distinct(series)
     partial = _incomplete(pooled, periods, _meter_step(pooled, pooled))
@@ -93,6 +98,25 @@ def resampled(
 def _distinct(series: Sequence[SeriesRows]) -> Times:
     """Return the times at which any series has a value."""
     return np.unique(np.concatenate([rows.times[rows.valued] for rows in series]))
+
+
+def _without_codes(rows: SeriesRows, remarks: Remarks) -> SeriesRows:
+    """Return a series without codes for a missing value, which nobody could tell in a sum."""
+
+    def plain(values: Floats, where: str) -> Floats:
+        codes = coded(values)
+        if codes.any():
+            said = f"{values[codes][0]:.10g}{where} seems to stand for a missing value, and is left out"
+            remarks.add(
+                "codes", rows.name, f"{said}; if it is real, confirm it with --keep-unusual", lost=True
+            )
+        return np.where(codes, np.nan, values)
+
+    columns = {name: plain(values, f" in {name!r}") for name, values in rows.columns.items()}
+    found = replace(rows, target=plain(rows.target, ""), columns=columns)
+    if not found.values:
+        remarks.left_out[rows.name] = "has no value that can be used"
+    return found
 
 
 def _without_far_dates(series: Sequence[SeriesRows], periods: Periods, remarks: Remarks) -> list[SeriesRows]:

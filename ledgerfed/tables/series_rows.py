@@ -18,7 +18,7 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Booleans, Floats, Integers, Times
 from ledgerfed.series.closed_days import closing_zeros, weekdays
-from ledgerfed.series.frequency import Frequency
+from ledgerfed.series.frequency import DAY, HOUR, Frequency
 from ledgerfed.series.panel import Modality, Panel
 from ledgerfed.series.zones import Zone
 from ledgerfed.tables.runs import aggregated, run_starts
@@ -107,10 +107,11 @@ class SeriesRows:
         return self.times[after], self.columns[name][after]
 
     def open_on(self, times: Times) -> Booleans:
-        """Return which of these times are on weekdays with values in the last weeks, bool [n]."""
+        """Return which of these times are on weekdays, and at hours, with values of late, bool [n]."""
         newest = self.times[self.last]
         lived = self.times[self.valued & (self.times > newest - np.timedelta64(7 * _OPEN_WEEKS, "D"))]
-        return np.isin(weekdays(times), weekdays(lived))
+        hours = np.isin(times.astype(np.int64) % DAY // HOUR, lived.astype(np.int64) % DAY // HOUR)
+        return np.isin(weekdays(times), weekdays(lived)) & hours
 
     def span(self, frequency: Frequency) -> int:
         """Return the number of rows of the grid from the first value to the last."""

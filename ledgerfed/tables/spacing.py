@@ -49,6 +49,9 @@ class Spacing:
 
     def nearest(self, times: Times) -> Times:
         """Return the time of the grid that is nearest to each of these."""
+        if self.frequency.rule in (Rule.SECONDS, Rule.STEPS):
+            step, since = self.frequency.count, times.astype(np.int64) - int(self.known[0].astype(np.int64))
+            return np.asarray(self.known[0] + (since + (step - 1) // 2) // step * step)
         rows = self.frequency.rows(self.known[0], times)
         around = self.frequency.grid(self.known, np.concatenate([rows, rows + 1, rows - 1])).reshape(3, -1)
         return np.asarray(around[np.abs(around - times).argmin(axis=0), np.arange(len(times))])

@@ -26,7 +26,7 @@ from ledgerfed.exchange.basis import PAST
 from ledgerfed.exchange.observed import Observed, with_readings
 from ledgerfed.modalities.durations import length_text
 from ledgerfed.modalities.encode import encode, settle
-from ledgerfed.modalities.encoder import Cases, Clock, Encoded, ModalityTable, Work
+from ledgerfed.modalities.encoder import Cases, Clock, Encoded, ModalityTable, Texts, Work
 from ledgerfed.modalities.file_table import by_unit
 from ledgerfed.modalities.read import Data, read_modality
 from ledgerfed.modalities.source import open_source
@@ -39,6 +39,7 @@ from ledgerfed.tables.dataframe import Columns, of_no_use
 from ledgerfed.tables.keys import named_like, row_names
 from ledgerfed.tables.panels import KNOWN
 from ledgerfed.tables.period_bounds import Periods
+from ledgerfed.tables.runs import run_lengths, run_starts
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -215,29 +216,40 @@ def _features(
     panels: Sequence[Panel], encoding: Encoding, table: ModalityTable, work: Work, zone: str | None
 ) -> tuple[list[str], list[Floats], list[str]]:
     """Return the names of a modality's features, their values [T, features] for each panel, and notes."""
-    frequency, units = panels[0].frequency, set(table.units)
+    frequency, rows = panels[0].frequency, [len(panel) for panel in panels]
     clocks = [panel.zone or (Zone.named(zone) if zone else None) for panel in panels]
     bounds = [_bounds(p, clock if table.zoned else None) for p, clock in zip(panels, clocks, strict=True)]
-    example = next(iter(units), "")
-    names = [_EVERY_SERIES if units == {_EVERY_SERIES} else named_like(p.name, example) for p in panels]
-    owners = np.repeat(np.unique(names, return_inverse=True)[1], [len(panel) for panel in panels])
-    asked = np.column_stack(
-        [owners, np.concatenate([b[1:] for b in bounds]), np.concatenate([*map(np.diff, bounds)])]
-    )
-    distinct, places = np.unique(asked, axis=0, return_inverse=True)
+    ends, lengths = np.concatenate([b[1:] for b in bounds]), np.concatenate([np.diff(b) for b in bounds])
+    units, owners = np.unique(_units(panels, table), return_inverse=True)
+    owners = np.repeat(owners, rows)
+    first, places = _distinct_rows(owners, ends, np.where(lengths > 0, lengths, frequency.period))
     # Hours without a zone may be those of UTC, which needs none; dates have no zone unless one is named.
     zoned = table.zoned if all(clocks) else False if frequency.period >= DAY else None
-    named = np.unique(names).astype(object)[distinct[:, 0]]
-    cases = Cases(named, distinct[:, 1] - _BEFORE_END, _clock(frequency), zoned)
-    found = _encoded(encoding, table, cases, work, frequency, distinct[:, 2])
-    values = np.where(_repeats(table, cases, found.values)[:, None], np.nan, found.values)[places.ravel()]
+    cases = Cases(units[owners[first]], ends[first] - _BEFORE_END, _clock(frequency), zoned)
+    found = _encoded(encoding, table, cases, work, frequency, lengths[first])
+    values = np.where(_repeats(table, cases, found.values)[:, None], np.nan, found.values)[places]
+    values[lengths == 0] = np.nan  # the clock skips these rows
     notes = [*found.notes]
     if table.zoned and cases.zoned is None:
         notes.append(f"{table.origin} has a time zone; times of the series without one are taken for UTC")
     if table.zoned is False and any(panel.zone for panel in panels):
         notes.append(f"{table.origin} has no time zone; its times are taken for the series' local time")
-    split = np.split(values, np.cumsum([len(panel) for panel in panels])[:-1])
-    return [feature.name for feature in found.features], split, notes
+    return [feature.name for feature in found.features], np.split(values, np.cumsum(rows)[:-1]), notes
+
+
+def _units(panels: Sequence[Panel], table: ModalityTable) -> Texts:
+    """Return the name under which a modality has the rows for each series."""
+    example, shared = next(iter(table.units), ""), set(table.units) == {_EVERY_SERIES}
+    return np.array([_EVERY_SERIES if shared else named_like(p.name, example) for p in panels], dtype=object)
+
+
+def _distinct_rows(*keys: Integers) -> tuple[Integers, Integers]:
+    """Return one position for each combination of the keys, in their order, and the number of each row's."""
+    order = np.lexsort(keys[::-1])
+    starts = run_starts(*(key[order] for key in keys))
+    places = np.empty(len(order), np.int64)
+    places[order] = np.repeat(np.arange(len(starts)), run_lengths(starts, len(order)))
+    return order[starts], places
 
 
 def _clock(frequency: Frequency) -> Clock:

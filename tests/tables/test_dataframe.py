@@ -19,13 +19,14 @@ def as_polars(df):
 
 
 @pytest.mark.parametrize("native", [lambda df: df, as_polars], ids=["pandas", "polars"])
-def test_midnights_with_a_time_zone_are_days_and_other_times_become_utc(native):
+def test_midnights_with_a_time_zone_are_days_and_other_times_stay_local(native):
     frame = daily(20, ("north",)).assign(ds=pd.date_range("2026-03-20", periods=20, tz="Europe/Berlin"))
     (panel,) = read_series(native(frame), 1).panels
     assert panel.times[0] == np.datetime64("2026-03-20T00:00")
     frame["ds"] = pd.date_range("2026-03-28 12:00", periods=20, freq="h", tz="Europe/Berlin")
     (panel,) = read_series(native(frame), 1).panels
-    assert (panel.times[0], panel.period) == (np.datetime64("2026-03-28T11:00"), 3600)
+    assert (panel.times[0], panel.period) == (np.datetime64("2026-03-28T12:00"), 3600)
+    assert panel.instants(panel.times)[0] == np.datetime64("2026-03-28T11:00")
 
 
 @pytest.mark.parametrize("empty", ["", None])
@@ -97,17 +98,17 @@ def test_newer_rows_with_text_as_target_are_refused_and_rows_to_come_need_none()
     assert len(joined(Columns(), rows, rows.tail(3).assign(y=None))) == 60
 
 
-def test_months_are_refused_with_what_to_give_instead():
+def test_months_are_a_frequency():
     months = daily(24, ("north",)).assign(ds=pd.date_range("2024-01-01", periods=24, freq="MS"))
-    with pytest.raises(InvalidValueError, match="one step, which months do not have: give days or weeks"):
-        read_series(months, 1)
+    assert read_series(months, 1).panels[0].times[-1] == np.datetime64("2026-01-01")
 
 
-def test_series_of_different_steps_are_refused_by_name():
+def test_a_series_of_another_step_is_left_out_by_name():
     hours = pd.DataFrame(
         {"unique_id": "a", "ds": pd.date_range("2026-01-01", periods=200, freq="h"), "y": 1.0}
     )
     quarters = hours.assign(unique_id="b", ds=pd.date_range("2026-01-01", periods=200, freq="15min"))
     more = pd.concat([hours, quarters, quarters.assign(unique_id="c")])
-    with pytest.raises(InvalidValueError, match="'a' has a row every 1 hour, others every 15 minutes"):
-        read_series(more, 0)
+    found = read_series(more, 0)
+    assert "a" not in [panel.name for panel in found.panels]
+    assert found.doubts[0].startswith("'a' is left out: it has a row every 1 hour, others every 15 minutes")

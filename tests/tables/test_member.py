@@ -124,9 +124,9 @@ def test_another_name_of_the_target_is_taken_if_it_is_clear_and_said(tmp_path):
     ("change", "options", "said"),
     [
         (lambda rows: [rows[0], *(f"{day}," for day in DAYS)], {"target": "riders"}, "no value in riders"),
-        (lambda rows: [*rows, rows[-1]], {}, "'north' has two rows for 2026-02-09"),
+        (lambda rows: [*rows, f"{rows[-1]}1"], {}, "'north' has two rows for 2026-02-09"),
         (lambda rows: [rows[0], *rows[1::7]], {}, "every 1 week, the federation one every 1 day"),
-        (lambda rows: [rows[0], "2025-12-31T12:00,3", *rows[1:]], {}, "are 1 day apart, some 12 hours"),
+        (lambda rows: [*rows, *(f"{day}T12:00,3" for day in DAYS)], {}, "every 12 hours, the federation one"),
         (lambda rows: rows, {"target": "load"}, "no column 'load', only day, riders"),
         (lambda rows: rows, {"query": "riders"}, "is a file; a query needs the URL of a database"),
     ],

@@ -4,7 +4,6 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.basis import ANY, ChannelTerm
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.series.frequency import DAY
@@ -44,8 +43,7 @@ def test_a_profile_keeps_the_zeros_on_closed_days(rows, tmp_path):
     assert np.flatnonzero(np.isnan(panel.target)).tolist() == [30, 50]
 
 
-def test_a_node_leaves_out_an_empty_series_which_a_simulation_rejects(rows, tmp_path):
+def test_a_node_and_a_simulation_leave_out_an_empty_series(rows, tmp_path):
     both = pd.concat([rows, rows.assign(unique_id="b", y=np.nan)])
     assert "'b' is left out: it has no value" in read_member(source(both, tmp_path), BASIS).notes
-    with pytest.raises(InvalidValueError, match="'b' has no value at all"):
-        read_series(both, 3)
+    assert read_series(both, 3).doubts[0] == "'b' is left out: it has no value"
