@@ -11,6 +11,7 @@ from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.exchange import Basis
+from ledgerfed.exchange.basis import VARIATION
 from ledgerfed.exchange.observed import observed_in
 from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import Founder
@@ -75,7 +76,8 @@ def told_founder(home: Path, founder: Founder, decisions: Decisions, tell: Repor
 def _as_founded(decisions: Decisions, basis: Basis, tell: Reporter) -> Decisions:
     if {term for covariate in decisions.observed for term in covariate.terms()} != {*basis.observed.values()}:
         tell("note", "`observed` has changed since the founding; the covariates of the founding hold")
-    return replace(decisions, observed=observed_in(basis), encodings=basis.encodings)
+    yearly = VARIATION in basis.calendar  # partners who join later are told what it discloses
+    return replace(decisions, observed=observed_in(basis), encodings=basis.encodings, yearly=yearly)
 
 
 def _require_features(rows: MemberRows, decisions: Decisions) -> None:

@@ -23,6 +23,7 @@ from ledgerfed.runtime.directory import JOINED, remember, remembered, startup_of
 from ledgerfed.tables.member import Source, read_member
 from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY
 
+pytestmark = pytest.mark.integration  # `init` looks for free ports
 NEW_KEYS = {"rule", "country", "yearly"}
 
 

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import os
-import queue
 import shutil
 import stat
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
 from pathlib import Path
 
 import pytest
@@ -31,35 +29,6 @@ def tutorial(tmp_path, monkeypatch):
     before = os.umask(0o022)
     yield
     assert os.umask(before) == 0o022
-
-
-@pytest.fixture
-def stop():
-    return threading.Event()
-
-
-@pytest.fixture
-def start(stop):
-    """Runs `lf.up` or `lf.join` in a thread, which is stopped however the test ends."""
-    with ThreadPoolExecutor(4) as pool:
-        yield lambda call, *args, **options: Running(pool, partial(call, *args, stop=stop, **options))
-        stop.set()
-
-
-class Running:
-    """A node in a thread, and the events that it reports."""
-
-    def __init__(self, pool, node):
-        self._events = queue.SimpleQueue()
-        self.end = pool.submit(node, on_event=self._events.put)
-        self.end.add_done_callback(lambda _: self._events.put(None))
-
-    def until(self, name):
-        while (event := self._events.get(timeout=PATIENCE)) is not None:
-            if event.name == name:
-                return event
-        self.end.result()
-        pytest.fail(f"the node ended without the event {name!r}")
 
 
 @pytest.mark.integration
