@@ -3,8 +3,8 @@
     shop   2026-01  2026-02        year  Jan  Feb  ...  Dec
     north  41       44             2026  41   44        50
 
-The other columns name the series, or the year. Totals after the first time and measures such as a latitude are
-left out. Names such as 2001 or Q1 may be those of series: they are times only if the rows have no others.
+The other columns name the series, or the year. Totals after the first time and measures such as a latitude
+are left out. Names such as 2001 or Q1 may be those of series: they are times only if rows have no others.
 """
 
 from __future__ import annotations

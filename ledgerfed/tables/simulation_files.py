@@ -192,4 +192,6 @@ def _named(frame: pd.DataFrame, column: str, name: str) -> pd.DataFrame:
 
 
 def _notes(table: Table, layout: Layout) -> tuple[str, ...]:
-    return (*table.notes, *table.notes_on(layout.columns), *layout.notes)
+    counted = table.columns[layout.time].spelling is Spelling.COUNT  # whoever reads the frame says so
+    columns = layout.columns[1:] if counted else layout.columns
+    return (*table.notes, *table.notes_on(columns), *layout.notes)
