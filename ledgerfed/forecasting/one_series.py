@@ -137,13 +137,14 @@ def _next_times(
     zone = panel.zone
     if zone is None:
         return panel.grid([row])[0], panel.grid(row + np.arange(1, steps + 1))
-    walls = panel.grid(row + np.arange(steps + 2 + 2 * HOUR // panel.period))
     if panel.period > HOUR:
-        instants = zone.instants(walls)
-        return instants[0], instants[1 : steps + 1]
-    shown = zone.occurrences(walls)
-    start = zone.instants(walls[:1])[0]
-    start = after if after is not None and after in shown and after < start else start
+        instants = zone.instants(panel.grid(row + np.arange(steps + 1)))
+        return instants[0], instants[1:]
+    hour = -(-HOUR // panel.period)
+    shown = zone.occurrences(panel.grid(row + np.arange(-hour, steps + 2 * hour + 1)))
+    start = zone.instants(panel.grid([row]))[0]
+    if after is not None and after in shown and start - HOUR <= after < start:
+        start = after
     return start, shown[shown > start][:steps]
 
 
