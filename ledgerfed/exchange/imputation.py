@@ -4,7 +4,8 @@ Rules:
 - a missing value is the mean of its time in the last seasons, plus the recent distance from such means. Which
   season, if any, and how recent, is decided by what predicts the series' own values best;
 - closed days and hours have the stand-ins of `series.closed_days`;
-- a stand-in uses only earlier values, and is never a row's target;
+- in a long gap the stand-ins lead up to the next value, whose row is then not trained on. No stand-in of a
+  gap is a row's target;
 - a basis without `hold`, or whose `hold` spans all its lags, has its own rule for gaps, such as those between
   patients' stays. Rows that this rule leaves out are forecast, but not trained on.
 """
@@ -29,6 +30,8 @@ _SEASONS: Final = 6
 """The number of earlier values in the mean of a time of the season."""
 _RECENT: Final = (1, 3, 12)
 """The numbers of values in the recent distance that are tried."""
+_SHORT: Final = 3
+"""The most missing values in a gap that is not long."""
 
 
 def bridged_design(panel: Panel, basis: Basis, scale: Standardisation) -> Design:
@@ -38,13 +41,15 @@ def bridged_design(panel: Panel, basis: Basis, scale: Standardisation) -> Design
     if not known.size or known.size == known[-1] - known[0] + 1:
         return plain
     if basis.ahead:
-        target = without_empty_days(panel.target, basis.ahead)
-    else:
-        target = filled(panel.target, panel.frequency, still_closed(panel))
-    rows = design(replace(aligned, target=target), basis, scale)
-    if basis.ahead or 0 < basis.hold < max(basis.lags, default=0):
+        rows = design(replace(aligned, target=without_empty_days(panel.target, basis.ahead)), basis, scale)
         return replace(rows, y=plain.y, rows=rows.rows & ~np.isnan(plain.y))
-    return replace(plain, X=np.where(np.isnan(plain.X), rows.X, plain.X))
+    closed = still_closed(panel)
+    rows = design(replace(aligned, target=filled(panel.target, panel.frequency, closed)), basis, scale)
+    if not 0 < basis.hold < max(basis.lags, default=0):
+        return replace(plain, X=np.where(np.isnan(plain.X), rows.X, plain.X))
+    counting = rows.rows & ~np.isnan(plain.y)
+    counting[_long_gaps(panel.target, closed)[1]] = False
+    return replace(rows, y=plain.y, rows=counting)
 
 
 def with_targets(rows: Design, panel: Panel, scale: Standardisation) -> Design:
@@ -58,12 +63,26 @@ def filled(values: Floats, frequency: Frequency, closed: Booleans | None = None)
     """Return values [T] with a stand-in for each that is missing between the first and the last."""
     known = np.flatnonzero(~np.isnan(values))
     inside = slice(known[0], known[-1] + 1)
-    found, gaps = values.copy(), np.isnan(values) if closed is None else np.isnan(values) & ~closed
+    found, gaps = values.copy(), _gaps(values, closed)
     if gaps[inside].any():
-        found[inside] = np.where(gaps[inside], _expected(values[inside], frequency), values[inside])
+        found[inside] = _expected(values[inside], frequency)
+        for last, after in zip(*_long_gaps(values, closed), strict=True):
+            found[last:after] += np.linspace(0, values[after] - found[after], after - last, endpoint=False)
+        found = np.where(gaps, np.clip(found, np.nanmin(values), np.nanmax(values)), values)
     if closed is not None:
         found[inside] = found[inside][last_open(closed[inside], frequency)]
     return found
+
+
+def _gaps(values: Floats, closed: Booleans | None) -> Booleans:
+    return np.isnan(values) if closed is None else np.isnan(values) & ~closed
+
+
+def _long_gaps(values: Floats, closed: Booleans | None) -> tuple[Integers, Integers]:
+    """Return the rows of the values before and after each long gap; `closed` rows do not lengthen one."""
+    known = np.flatnonzero(~np.isnan(values))
+    long = np.flatnonzero(np.diff(np.cumsum(_gaps(values, closed))[known]) > _SHORT)
+    return known[long], known[long + 1]
 
 
 def without_empty_days(values: Floats, cycle: int) -> Floats:
@@ -89,7 +108,7 @@ def _expected(values: Floats, frequency: Frequency) -> Floats:
     found = np.full(len(values), np.nan)
     for guess in guesses[np.argsort(np.where(naive > 0, errors, 1.0) / np.where(naive > 0, naive, 1.0))]:
         found = np.where(np.isnan(found), guess, found)
-    return np.asarray(np.clip(found, np.nanmin(values), np.nanmax(values)))
+    return found
 
 
 def _guesses(values: Floats, frequency: Frequency) -> Iterator[Floats]:

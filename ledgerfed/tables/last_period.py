@@ -3,12 +3,14 @@
 Rules:
 - the value is held against the usual one at that time of the week, day or year, at the recent level;
 - it looks incomplete if it lacks 30 % or more of that, which is far beyond the series' usual errors, and if
-  no earlier value fell nearly as short. So a series with holidays or zeros keeps such a value;
+  hardly any earlier value fell nearly as short. So the holidays or zeros of a series do not;
+- only if no earlier value did is it unheard of;
 - a series with negative values is no sum, and a row that a column of 0 and 1 marks may be unlike others.
 """
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
@@ -20,7 +22,9 @@ from ledgerfed.tables.series_rows import SeriesRows
 
 MOST_SHARE: Final = 0.7
 _ERRORS: Final = 7.0
-"""How many median errors the value lacks at least; for normal errors these are 4.7 standard deviations."""
+"""How many median relative errors the value lacks at least: 4.7 standard deviations of normal ones."""
+_IN_UNIT: Final = 3.0
+"""The same in the series' unit, since near 0 every error is relatively large."""
 _WORSE: Final = 2.0
 """The value is this much smaller than the lowest earlier one, or lacks this much more."""
 _SEASONS: Final = 3
@@ -28,11 +32,22 @@ _RECENT: Final = 3
 _FEWEST: Final = 10
 """The fewest earlier values that the last one is compared with."""
 _MOST_ROWS: Final = 50_000
+_LATELY: Final = 60
+"""The number of newest errors that give the usual one."""
+_SELDOM: Final = 0.01
 _RARE: Final = 0.2
 
 
-def incomplete(rows: SeriesRows, frequency: Frequency) -> float | None:
-    """Return the value that was to be expected, if a series' last one looks incomplete."""
+@dataclass(frozen=True, slots=True)
+class Shortfall:
+    """What was `expected` of a last value; `unheard_of`: no earlier value fell nearly as short."""
+
+    expected: float
+    unheard_of: bool
+
+
+def incomplete(rows: SeriesRows, frequency: Frequency) -> Shortfall | None:
+    """Return the shortfall of a series' last value, if it looks incomplete."""
     known = ~np.isnan(rows.target)
     if known.sum() <= _FEWEST or rows.target[known].min() < 0:
         return None
@@ -43,13 +58,12 @@ def incomplete(rows: SeriesRows, frequency: Frequency) -> float | None:
     values[places] = rows.target[known][recent]
     cycle = max((c for c in frequency.cycles if (places >= c).sum() > _FEWEST + _RECENT), default=1)
     earlier = values[(len(values) - 1) % cycle : -1 : cycle]
-    if not (values[-1] <= MOST_SHARE * earlier[~np.isnan(earlier)][-_SEASONS:]).any() or _marked(rows):
+    usual = earlier[~np.isnan(earlier)][-_SEASONS:]
+    if not usual.size or values[-1] >= min(usual.min(), MOST_SHARE * usual.max()) or _marked(rows):
         return None
     expected = _expected(values, cycle)
     counts = (expected > 0) & ~np.isnan(values)
-    if not counts[-1] or counts.sum() <= _FEWEST or not _unheard_of(values[counts], expected[counts]):
-        return None
-    return float(expected[-1])
+    return _judged(values[counts], expected[counts]) if counts[-1] and counts.sum() > _FEWEST else None
 
 
 def _expected(values: Floats, cycle: int) -> Floats:
@@ -62,16 +76,18 @@ def _expected(values: Floats, cycle: int) -> Floats:
     return usual * np.divide(lately, then, out=np.ones(len(values)), where=(lately < then) & (then > 0))
 
 
-def _unheard_of(values: Floats, expected: Floats) -> bool:
-    """Return whether the last of the values falls short of what was expected as none before it did."""
+def _judged(values: Floats, expected: Floats) -> Shortfall | None:
+    """Return the shortfall of the last of the values, if it looks incomplete."""
     shares, missed = values / expected, np.abs(values - expected)
-    share, lowest = shares[-1], shares[:-1].min()
-    return bool(
-        share <= MOST_SHARE
-        and (_WORSE * share < lowest or 1 - share > _WORSE * (1 - lowest))
-        and 1 - share > _ERRORS * np.median(np.abs(1 - shares))
-        and missed[-1] > _ERRORS * np.median(missed)
-    )
+    share, earlier = shares[-1], shares[:-1]
+    logs = np.abs(np.log(np.maximum(shares, np.finfo(float).tiny)))
+    beyond = (errors[-1] > n * np.median(errors[-_LATELY:]) for errors, n in ((logs, _ERRORS), (missed, _IN_UNIT)))
+    if share > MOST_SHARE or not all(beyond):
+        return None
+    if _WORSE * share < earlier.min() or 1 - share > _WORSE * (1 - earlier.min()):
+        return Shortfall(float(expected[-1]), unheard_of=True)
+    rare = _WORSE * share < np.quantile(earlier, _SELDOM)
+    return Shortfall(float(expected[-1]), unheard_of=False) if rare else None
 
 
 def _marked(rows: SeriesRows) -> bool:

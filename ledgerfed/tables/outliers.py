@@ -9,7 +9,7 @@ Rules:
 - a peak is right if demand is intermittent, if the sizes around it vary enough to explain it (lumpy demand),
   or if there is one like it a year before or after;
 - such values are not used for training or for measuring errors until their owner has confirmed them. One note
-  names all codes, and one each of the other values.
+  names all codes, and one each of the other values. A low last value that is not unheard of is only named.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from ledgerfed.series.frequency import DAY, WEEK, YEAR, Frequency, Rule
 from ledgerfed.tables.far_dates import FAR as FAR
 from ledgerfed.tables.far_dates import far_away as far_away
 from ledgerfed.tables.far_dates import usual_step
-from ledgerfed.tables.last_period import incomplete
+from ledgerfed.tables.last_period import Shortfall, incomplete
 from ledgerfed.tables.missing_codes import coded
 from ledgerfed.tables.series_rows import SeriesRows
 
@@ -44,6 +44,7 @@ FEWEST: Final = 14
 _TAIL: Final = 4.0
 """Sizes explain a peak up to their ratio of upper decile and median to this power: for log-normal sizes, five
 standard deviations."""
+_WIDER: Final = 3 * AROUND
 _INTERMITTENT: Final = 0.15
 """The share of an intermittent series' demands that had none a season before."""
 _MOVABLE: Final = 5 * WEEK
@@ -65,11 +66,22 @@ def without_unusual(
 
 def _without_doubts(rows: SeriesRows, frequency: Frequency) -> tuple[SeriesRows, list[str]]:
     notes = []
-    for find in (_mistyped_dates, _mistyped_values, _last_period):
+    for find in (_mistyped_dates, _mistyped_values):
         if found := dict(find(rows, frequency)):
             notes += [f"{rows.name}, {frequency.label(rows.times[n])}: {why}" for n, why in found.items()]
             rows = replace(rows, target=_without(rows.target, list(found)))
+    if last := incomplete(rows, frequency):
+        notes.append(_on_last_period(rows, last, frequency))
+        rows = replace(rows, target=_without(rows.target, [rows.last] * last.unheard_of))
     return rows, notes
+
+
+def _on_last_period(rows: SeriesRows, last: Shortfall, frequency: Frequency) -> str:
+    usual = float(f"{last.expected:.3g}")
+    return (
+        f"{rows.name}, {frequency.label(rows.times[rows.last])}: the last value is "
+        f"{rows.target[rows.last]:,.10g}, where about {usual:,.10g} is usual; is that period incomplete? "
+    ) + (_CONFIRM if last.unheard_of else "It is used, since the series has had such values; else delete it")
 
 
 def _without(values: Floats, places: Sequence[int] | Integers) -> Floats:
@@ -131,12 +143,6 @@ def _mistyped_values(rows: SeriesRows, frequency: Frequency) -> Iterator[tuple[i
             yield place, f"{size} is {times:.0f} times its usual value; is that right? {_CONFIRM}"
 
 
-def _last_period(rows: SeriesRows, frequency: Frequency) -> Iterator[tuple[int, str]]:
-    if expected := incomplete(rows, frequency):
-        sizes = f"{rows.target[rows.last]:,.10g}, where about {float(f'{expected:.3g}'):,.10g} is usual"
-        yield rows.last, f"the last value is {sizes}; is that period incomplete? {_CONFIRM}"
-
-
 def _intermittent(rows: SeriesRows, frequency: Frequency) -> bool:
     """Return whether a series has zeros at irregular times, unlike one that is closed on some days."""
     places = frequency.rows(rows.times[0], rows.times)
@@ -183,6 +189,6 @@ def _times(sizes: Floats, place: int, plain: Floats) -> float:
 
 def _explained(plain: Floats, place: int) -> float:
     """Return up to which multiple of their median the sizes around a place explain a peak."""
-    near = plain[max(0, place - AROUND) : place + AROUND + 1]
+    near = plain[max(0, place - _WIDER) : place + _WIDER + 1]
     sizes = np.sort(near[near > 0])
     return float(sizes[9 * len(sizes) // 10] / sizes[len(sizes) // 2]) ** _TAIL if sizes.size else 0.0

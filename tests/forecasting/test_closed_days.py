@@ -8,7 +8,6 @@ import pytest
 from support.seasonal_sales import takings
 
 import ledgerfed as lf
-from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.frame import for_people
 from ledgerfed.forecasting.predict import forecast, forecast_all
@@ -67,8 +66,8 @@ def test_closed_weekdays_are_left_out_of_forecasts_and_said_once_and_nothing_is_
         "beach: never has values on Mondays; they are left out",
         "uni: never has values on Sundays; they are left out",
     )
-    with pytest.raises(InvalidValueError, match="'beach' never has values on Mondays; ask for more rows"):
-        forecast(table["beach"], BASIS, MODEL, 1)
+    next_open = forecast(table["beach"], BASIS, MODEL, 1)
+    assert [str(day)[:10] for day in (*next_open.closed, *next_open.times)] == ["2026-12-21", "2026-12-22"]
 
 
 @pytest.mark.parametrize("past", [["2026-12-08"], ["2026-10-03", "2026-12-08"]])

@@ -46,6 +46,17 @@ def test_on_a_closed_day_the_last_open_one_stands_in():
     assert two[41] == 0.5 * found.y[39]
 
 
+def test_every_step_is_the_model_applied_to_the_forecasts_before_it():
+    lags = (1, 2, 5, 24)
+    found, theta = rows(Basis("load", "MW", 3600, lags), 90), np.array([0.5, -0.2, 0.3, 0.1, 0.7])
+    ahead = paths(found, theta, 30)
+    for origin in (24, 40, 60):
+        values = found.y[:origin].tolist()
+        for _ in range(30):
+            values.append(theta @ [*(values[-lag] for lag in lags), 1])
+        assert np.allclose(ahead[np.arange(30), origin + np.arange(30)], values[origin:])
+
+
 def restless(rng, rows):
     """Noise whose size goes up and down with a memory of its own."""
     size = np.zeros(rows)
