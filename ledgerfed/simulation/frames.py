@@ -151,7 +151,7 @@ class Frames:
         if series in table.columns:
             return table
         lacking = [key for key in keys if key not in table.columns]
-        names = names_in(table, *keys) if len(lacking) < len(keys) else None
+        names: Any = names_in(table, *keys) if len(lacking) < len(keys) else None
         if lacking:
             rows, names = self._shared_rows(len(table), names)
             target = self.names.target

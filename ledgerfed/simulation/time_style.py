@@ -78,7 +78,9 @@ class TimeStyle:
         times = self._datetimes(cells, series)
         if isinstance(first, date | np.datetime64):
             times = times if isinstance(first, datetime | np.datetime64) else [time.date() for time in times]
-            return nw.from_native(pd.Series(times, dtype=object), series_only=True)
+            return nw.from_native(
+                pd.Series(times, dtype=object if kind == nw.Object else None), series_only=True
+            )
         return nw.new_series(name, self._written(times), backend=backend)
 
     def _typed(self, name: str, cells: Sequence[Any], backend: Any) -> nw.Series[Any]:

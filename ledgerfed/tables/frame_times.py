@@ -177,7 +177,7 @@ def _written(name: str, cells: Sequence[object]) -> FrameTimes:
     if column.utc and column.offsets is None:
         return FrameTimes(column.values, np.zeros(len(cells), np.int64), tz=UTC, unix=True, notes=notes)
     if column.offsets is None and (offsets := _offsets_of_dates(column.cells)) is not None:
-        return FrameTimes(column.values - offsets, offsets, notes=notes)
+        return FrameTimes(column.values - offsets.astype("timedelta64[s]"), offsets, notes=notes)
     return FrameTimes(column.values, column.offsets, column.spelling is Spelling.COUNT, notes=notes)
 
 

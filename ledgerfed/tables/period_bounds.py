@@ -49,7 +49,8 @@ class Periods:
         if frequency.rule is Rule.MONTHS:
             closing = type(offset).__name__.endswith("End")
             month = getattr(offset, "startingMonth", getattr(offset, "month", 12 if closing else 1))
-            return Periods(frequency, np.datetime64(np.datetime64(month - (not closing), "M"), "s"), closing)
+            opening = np.datetime64(int(month) - (not closing), "M")
+            return Periods(frequency, opening.astype("datetime64[s]"), closing)
         if _in_weeks(frequency) and type(offset).__name__ != "Day":
             weekday = getattr(offset, "weekday", None) or 0
             closing, own = weekday >= _FRIDAY, weekdays(np.array([day]))[0]

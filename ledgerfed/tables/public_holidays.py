@@ -50,7 +50,7 @@ def _calendar(frequency: Frequency, first: np.datetime64, length: int, country: 
     years = (int(day.astype("datetime64[Y]").astype(int)) + 1970 for day in (earliest[0], starts[-1] + span))
     days = _days(country, *years) if country else starts[:0]
     marks = np.searchsorted(days, earliest + span) > np.searchsorted(days, earliest)
-    return Modality(CALENDAR, PUBLIC_HOLIDAY.channels, starts, marks[:, None] * 1.0, known_ahead=True)
+    return Modality(CALENDAR, PUBLIC_HOLIDAY.channels, starts, marks[:, None].astype(float), known_ahead=True)
 
 
 @lru_cache(maxsize=64)

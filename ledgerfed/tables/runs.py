@@ -36,7 +36,7 @@ def _of_runs(values: Floats, counts: Integers, how: str) -> Floats:
     if how == "count":
         return counts.astype(np.float64)
     if how in ("first", "last"):
-        return values[starts if how == "first" else starts + counts - 1]
+        return np.asarray(values[starts if how == "first" else starts + counts - 1])
     if how == "median":
         ordered = values[np.lexsort((values, np.repeat(starts, counts)))]
         return np.asarray((ordered[starts + (counts - 1) // 2] + ordered[starts + counts // 2]) / 2)

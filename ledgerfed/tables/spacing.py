@@ -91,6 +91,7 @@ def spacing_of(times: Times, *, counted: bool = False) -> Spacing | None:
 
 def spacing_at(times: Times, frequency: Frequency) -> Spacing | None:
     """Return the grid of this frequency that holds the distinct, increasing times; None if there is none."""
+    found: Spacing | None
     if frequency.rule is Rule.MONTHS:
         found = _months(times, frequency.count)
     elif frequency.rule is Rule.BUSINESS_DAYS:
@@ -156,7 +157,7 @@ def _months(times: Times, count: int | None = None) -> Spacing:
     day = min(choices, key=lambda day: int(_on_day(day, clock).distances(times).sum()))
     months = _on_day(day, clock).nearest(times).astype("datetime64[M]").astype(np.int64)
     if count is None:
-        gaps = np.diff(np.unique(months))
+        gaps = np.diff(np.unique(months)).astype(np.int64)
         count = _commonest(gaps) if gaps.size else 1
         count = int(np.gcd.reduce(gaps)) if 10 * np.count_nonzero(gaps % count) > len(gaps) else count
     return _on_day(day, clock, count, _commonest(months % count))

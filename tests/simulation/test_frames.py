@@ -85,6 +85,7 @@ def test_times_come_back_in_the_users_type_in_every_library(backend, times):
     assert (found.to_list(), found.dtype) == (column(whole)[40:].to_list(), column(whole).dtype)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "times",
     [

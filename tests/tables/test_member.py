@@ -140,8 +140,10 @@ def test_what_does_not_fit_is_said_with_the_remedy(tmp_path, change, options, sa
 def test_mistyped_years_do_not_fill_the_memory(tmp_path):
     hours = [f"2026-01-01T{hour:02}:00,5" for hour in range(24)]
     old = [f"0202-01-01T{hour:02}:00,5" for hour in range(3)]
+    lines, basis = ["time,riders", *old, *hours], Basis("riders", "", 3600, (1,))
+    assert len(read(tmp_path, lines, basis).panels[0]) == 24
     with pytest.raises(InvalidValueError, match="more than 1048576; give the newest"):
-        read(tmp_path, ["time,riders", *old, *hours], Basis("riders", "", 3600, (1,)))
+        read(tmp_path, lines, basis, keep_unusual=True)
 
 
 def test_a_place_holds_from_any_directory(tmp_path, monkeypatch):
