@@ -49,6 +49,16 @@ def checked_horizon(steps: object, series: int = 1) -> int:
     return rows
 
 
+def require_few_members(members: int, *, grouped: bool, ledger: bool = False) -> None:
+    """Raise InvalidValueError if a simulation has too many members; unless `grouped`, each is one series."""
+    what, remedy = "there are {} members", "make fewer and larger ones"
+    if not grouped:
+        what = "the table has {} series, each of which is a member"
+        remedy = "group them with member_col (--member-col), or into 20 with n_members=20 (--members 20)"
+    require_at_most(what, members, MOST_MEMBERS, remedy)
+    require_at_most(f"{what} on a ledger", members * ledger, MOST_FOUNDERS, remedy)
+
+
 def some_of(names: Sequence[str]) -> str:
     """Return the names with commas between; of many, the first and the number of the others."""
     if len(names) <= MOST_NAMED + 1:

@@ -15,7 +15,7 @@ from ledgerfed.cli.jobs import default_jobs, pool
 from ledgerfed.cli.output import emit, shortened
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import require_spared
-from ledgerfed.limits import checked_horizon, require_at_most
+from ledgerfed.limits import MOST_MEMBERS, checked_horizon, require_at_most, require_few_members
 
 if TYPE_CHECKING:
     from ledgerfed.simulation.simulated import Simulation
@@ -111,6 +111,8 @@ def simulate(
 
     Example: ledgerfed simulate outcomes.csv --task risk --modality labs=labs.csv --member-col hospital
     """
+    if task == "forecast":
+        _refuse_at_once(files or (), _steps(horizon), target, time, series, member_col, members, ignore)
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.membership.risk_settings import RISK, require_task
 
@@ -139,6 +141,18 @@ def simulate(
         files or (), (target, time, series), sheet, member_col, _steps(horizon), jobs, timing, settings
     )
     _forecast(asked, level or [80], output, picture, as_json=as_json)
+
+
+def _refuse_at_once(files: Sequence[Path], horizon: int, *roles: object) -> None:
+    """Raise InvalidValueError for what is plainly beyond the limits, before anything heavy is imported.
+
+    `roles` are the options that, if given, may change what is a series or a member.
+    """
+    from ledgerfed.tables.first_lines import series_in_columns
+
+    checked_horizon(horizon)
+    if len(files) == 1 and not any(roles) and (series := series_in_columns(files[0], MOST_MEMBERS)):
+        require_few_members(series, grouped=False)
 
 
 def _require_absent(task: str, **given: object) -> None:
@@ -238,13 +252,14 @@ def compare(
 
     Example: ledgerfed compare north.csv south.csv east.csv west.csv --horizon 7 --plot worth.png
     """
+    _refuse_at_once(files or (), horizon, target, time, series, member_col, members, ignore)
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.simulation.baselines import own_models
     from ledgerfed.simulation.comparison import details, verdict, verdict_alone
     from ledgerfed.simulation.gains import span
     from ledgerfed.simulation.plots import draw_worth
 
-    horizon, places = checked_horizon(horizon), named_places(modality)
+    places = named_places(modality)
     _require_spared(files or (), None, picture, places)
     own_models()  # before minutes of work, say what is not installed
     settings = {

@@ -17,12 +17,11 @@ import narwhals as nw
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.limits import (
-    MOST_FOUNDERS,
-    MOST_MEMBERS,
     MOST_SERIES,
     checked_count,
     checked_horizon,
     require_at_most,
+    require_few_members,
     some_of,
 )
 from ledgerfed.tables.frame_columns import Columns, opened
@@ -34,9 +33,6 @@ if TYPE_CHECKING:
 
 DEALT: Final = "member"
 """The heading, and the first word of the names, of members that no column names."""
-_GROUP: Final = (
-    "group the series with member_col (--member-col), or deal them into some with n_members=20 (--members 20)"
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,10 +85,7 @@ class Grouping:
         members = (
             min(series, self.dealt or series) if self.column is None else distinct[self.column].n_unique()
         )
-        what = "there are {} members" if self.groups else "the table has {} series, each of which is a member"
-        remedy = "make fewer and larger ones" if self.groups else _GROUP
-        require_at_most(what, members, MOST_MEMBERS, remedy)
-        require_at_most(f"{what} on a ledger", members * ledger, MOST_FOUNDERS, remedy)
+        require_few_members(members, grouped=self.groups, ledger=ledger)
         checked_horizon(h, series)
         return series
 

@@ -47,7 +47,7 @@ def test_chunks_keep_the_order():
         assert list(each(str, range(2001), threads)) == [str(number) for number in range(2001)]
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_processes_give_the_same_bits_also_with_a_model_of_ones_own(expected, tmp_path, monkeypatch):
     (tmp_path / "own.py").write_text("def forecast(df, h, X_df):\n    return [df.y.max()] * h\n")
     with pool(2) as processes:
@@ -56,7 +56,7 @@ def test_processes_give_the_same_bits_also_with_a_model_of_ones_own(expected, tm
         assert results(processes) == results(None) != expected
 
 
-@pytest.mark.integration
+@pytest.mark.slow
 def test_dask_gives_the_same_bits(expected):
     from distributed import Client
 
@@ -64,13 +64,11 @@ def test_dask_gives_the_same_bits(expected):
         assert results(client.get_executor()) == expected
 
 
-@pytest.mark.integration
 def test_a_worker_that_dies_is_one_line():
     with pool(2) as processes, pytest.raises(LedgerFedError, match="a worker has died"):
         list(each(os._exit, [1], processes))
 
 
-@pytest.mark.integration
 def test_the_command_prints_the_same_with_two_jobs(tmp_path, capsys):
     daily(60).assign(firm=lambda df: df.unique_id.str[-1]).to_csv(tmp_path / "shops.csv", index=False)
     printed = []

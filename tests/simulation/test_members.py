@@ -56,16 +56,16 @@ def test_newer_rows_of_one_member_give_forecasts_of_its_series(attacked):
 
 
 def test_a_member_sends_the_rows_of_all_its_series():
-    panels = read_series(daily(70), 1).panels
+    panels = read_series(daily(70), 1).panels[:4]
     basis = shared_columns("y", "", DAY, 69)
     paired, halved = (
         play(some, basis, 1, {}, 1, lambda _: None, owners=owners)
-        for some, owners in ((panels, "abcdabcd"), (panels[:4], "abcd"))
+        for some, owners in ((2 * panels, "abcdabcd"), (panels, "abcd"))
     )
     assert paired.names == ("a", "b", "c", "d")
     assert paired.model.contributors == halved.model.contributors == 4
     sent = [np.trace(model_to_precision(played.model)) for played in (paired, halved)]
-    assert sent[0] / sent[1] == pytest.approx(2, rel=0.25)
+    assert sent[0] / sent[1] == pytest.approx(2, rel=0.05)
 
 
 def test_numbers_as_members_stay_numbers():
@@ -115,7 +115,6 @@ def test_a_mistake_about_members_is_one_line(change, options, error, said):
         lf.simulate(shops(20).assign(**change), 2, **{"member_col": "firm", **options})
 
 
-@pytest.mark.integration
 def test_members_of_several_series_certify_the_same_model_on_a_chain(tmp_path):
     table = shops(firms=FIRMS[:4])
     on_chain = lf.simulate(table, 3, member_col="firm", rounds=1, ledger=True, directory=tmp_path / "chain")
