@@ -29,6 +29,7 @@ from ledgerfed.exchange.observed import observed_in
 from ledgerfed.limits import some_of
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.series.panel import Panel
+from ledgerfed.tables.faulty_rows import without_faulty_rows
 from ledgerfed.tables.holidays import tells_of_holidays
 from ledgerfed.tables.panels import Covariate, Wanted, to_panels
 from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY
@@ -127,6 +128,7 @@ def read_member(source: Source, basis: Basis) -> MemberRows:
     layout = lay_out(
         table, source.target, source.time, source.series, basis.target, used, summed=source.agg is not None
     )
+    table = without_faulty_rows(table, layout)
     for (modality, _), column in channels.items():
         if modality == PAST:
             table.values(column, Kind.NUMBER)  # text is an error here, not a mark

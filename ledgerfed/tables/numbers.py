@@ -192,11 +192,13 @@ def _column(cells: _Cells, elsewhere: set[str], where: Sequence[str], *, year_fi
     wrong = [cell for cell, values in cells.read.items() if values == (None, None)]
     written = {cell: values for cell, values in cells.read.items() if not isinstance(cell, Exact)}
     either = next((cell for cell, (point, comma) in written.items() if point != comma), None)
+    unreadable = None
     if wrong:
         named = ", ".join(f"{where[cells.cells.index(cell)]}: {cell!r}" for cell in wrong[:_NAMED])
         more = f" and {len(wrong) - _NAMED} more" if len(wrong) > _NAMED else ""
         what = "is no number" if len(wrong) == 1 else "are no numbers"
         doubt = f"{named}{more} {what}; leave a missing cell empty"
+        unreadable = None if sign is None and either is not None else f"{named}{more} {what}"
     elif sign is None and either is not None:
         doubt = (
             f"{where[cells.cells.index(either)]}: {either!r} could have a decimal sign or one for thousands; "
@@ -207,7 +209,9 @@ def _column(cells: _Cells, elsewhere: set[str], where: Sequence[str], *, year_fi
     if marks := [repr(mark) for mark in cells.marks if mark.lower() not in MISSING]:
         note = "; ".join(filter(None, (note, f"{' and '.join(marks)} stands for a missing value")))
     shown = sign if either is not None or cells.proven else next(iter(elsewhere), None)
-    return Column(Kind.NUMBER, cells.values(sign or "."), cells.cells, doubt, note, shown)
+    return Column(
+        Kind.NUMBER, cells.values(sign or "."), cells.cells, doubt, note, shown, unreadable=unreadable
+    )
 
 
 def _value(cell: str, decimal: str) -> float | None:

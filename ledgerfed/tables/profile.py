@@ -21,6 +21,7 @@ from ledgerfed.exchange.screening import screen
 from ledgerfed.series.arrays import Floats, usual_size
 from ledgerfed.series.frequency import Frequency
 from ledgerfed.series.panel import Panel
+from ledgerfed.tables.faulty_rows import without_faulty_rows
 from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
 from ledgerfed.tables.member import MemberRows, Source, usage
 from ledgerfed.tables.panels import KNOWN, Covariate, Wanted, all_covariates, to_panels
@@ -75,6 +76,7 @@ def survey(
     """
     table = source.read()
     layout = lay_out(table, source.target, source.time, source.series, summed=source.agg is not None)
+    table = without_faulty_rows(table, layout)
     free = {name: column for name, column in table.columns.items() if name not in layout.columns}
     others = [n for n in table.of(Kind.NUMBER) if n in free and not (free[n].doubt or free[n].empty)]
     texts = [n for n in table.of(Kind.TEXT) if n in free]

@@ -21,6 +21,7 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Integers, Times
 from ledgerfed.tables.dialect import PLAIN, Writing
+from ledgerfed.tables.faulty_rows import without_faulty_rows
 from ledgerfed.tables.frame_columns import Columns
 from ledgerfed.tables.holidays import is_flag
 from ledgerfed.tables.read import read_dated, writing_of
@@ -97,6 +98,7 @@ def _from_one(
         elif not holds_several(table, time):
             series = EACH_COLUMN
     layout = lay_out(table, target, time, series, summed=timing.agg is not None, member=member)
+    table = without_faulty_rows(table, layout)
     frame, notes = _frame(table, layout, timing, member), _notes(table, layout)
     if layout.each_column:
         others = list(table.columns.keys() - set(layout.columns))

@@ -62,7 +62,8 @@ class Column:
 
     Times that were written with an offset are in UTC, and `offsets` int64 [n] says how many seconds the clock
     was ahead of UTC at each. `spelling` says whether times are dates, periods or numbers. Unix times are
-    `utc` without offsets; `finer` times had fractions of a second.
+    `utc` without offsets; `finer` times had fractions of a second. `unreadable` names the cells that are no
+    numbers, if the `doubt` has no other cause.
     """
 
     kind: Kind
@@ -75,6 +76,7 @@ class Column:
     spelling: Spelling = Spelling.DATE
     utc: bool = False
     finer: bool = False
+    unreadable: str | None = None
 
     def __post_init__(self) -> None:
         self.values.setflags(write=False)
