@@ -16,7 +16,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.exchange.imputation import seasonal_mean
-from ledgerfed.series.arrays import Floats
+from ledgerfed.series.arrays import Floats, Integers
 from ledgerfed.series.frequency import Frequency
 from ledgerfed.tables.series_rows import SeriesRows
 
@@ -56,7 +56,7 @@ def incomplete(rows: SeriesRows, frequency: Frequency) -> Shortfall | None:
     places = places[recent] - places[recent][0]
     values = np.full(places[-1] + 1, np.nan)
     values[places] = rows.target[known][recent]
-    cycle = max((c for c in frequency.cycles if (places >= c).sum() > _FEWEST + _RECENT), default=1)
+    cycle = _cycle(places, frequency)
     earlier = values[(len(values) - 1) % cycle : -1 : cycle]
     usual = earlier[~np.isnan(earlier)][-_SEASONS:]
     if not usual.size or values[-1] >= min(usual.min(), MOST_SHARE * usual.max()) or _marked(rows):
@@ -64,6 +64,12 @@ def incomplete(rows: SeriesRows, frequency: Frequency) -> Shortfall | None:
     expected = _expected(values, cycle)
     counts = (expected > 0) & ~np.isnan(values)
     return _judged(values[counts], expected[counts]) if counts[-1] and counts.sum() > _FEWEST else None
+
+
+def _cycle(places: Integers, frequency: Frequency) -> int:
+    """Return the longest cycle that values in these rows cover twice, else one that they cover, else 1."""
+    covered = [cycle for cycle in frequency.cycles if (places >= cycle).sum() > _FEWEST + _RECENT]
+    return max(covered, key=lambda cycle: (places[-1] >= 2 * cycle, cycle), default=1)
 
 
 def _expected(values: Floats, cycle: int) -> Floats:
@@ -81,7 +87,9 @@ def _judged(values: Floats, expected: Floats) -> Shortfall | None:
     shares, missed = values / expected, np.abs(values - expected)
     share, earlier = shares[-1], shares[:-1]
     logs = np.abs(np.log(np.maximum(shares, np.finfo(float).tiny)))
-    beyond = (errors[-1] > n * np.median(errors[-_LATELY:]) for errors, n in ((logs, _ERRORS), (missed, _IN_UNIT)))
+    beyond = (
+        errors[-1] > n * np.median(errors[-_LATELY:]) for errors, n in ((logs, _ERRORS), (missed, _IN_UNIT))
+    )
     if share > MOST_SHARE or not all(beyond):
         return None
     if _WORSE * share < earlier.min() or 1 - share > _WORSE * (1 - earlier.min()):

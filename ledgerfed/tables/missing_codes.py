@@ -34,7 +34,7 @@ _MIDDLES: Final = (CODES[1:] + CODES[:-1]) / 2
 def coded(values: Floats) -> Booleans:
     """Return which values [T] of one column of a series are codes for a missing value."""
     nearest = CODES[np.searchsorted(_MIDDLES, values)]
-    suspect = np.abs(values - nearest) <= _DIGITS * np.abs(nearest)
+    suspect: Booleans = np.abs(values - nearest) <= _DIGITS * np.abs(nearest)
     if not suspect.any():
         return suspect
     real = values[~suspect & ~np.isnan(values)]

@@ -88,7 +88,9 @@ def windows(panel: Panel, basis: Basis, ahead: int) -> Split:
     usable = known[known >= known[:1] + basis.reach]
     count = min(MOST_HELD_OUT, len(usable) // 5)
     held_out = int(usable[count - 1]) + 1 if count else basis.reach
-    return Split(Window(0, held_out), Window(held_out, seen), Window(seen, len(panel)))
+    # Direct columns exist earlier, but as means over parts of a day, on which honest updates score badly.
+    first = int(usable[0]) if count and basis.ahead else 0
+    return Split(Window(first, held_out), Window(held_out, seen), Window(seen, len(panel)))
 
 
 def prepare(

@@ -58,7 +58,11 @@ def test_a_series_with_gaps_has_its_own_model_and_an_update_that_passes_the_gate
     assert refusal(config, base, make_update(*prepare_and_fit(until(rows, 1), basis, 1), base)) is None
 
 
-@pytest.mark.parametrize("gap", [np.r_[12, 108, 266:378, 704:718], np.r_[800:994]], ids=["early", "late"])
+@pytest.mark.parametrize(
+    "gap",
+    [np.r_[12, 108, 266:378, 704:718], pytest.param(np.r_[800:994], marks=pytest.mark.slow)],
+    ids=["early", "late"],
+)
 def test_five_minute_readings_with_gaps_go_on_from_the_last(gap):
     values = 50 + np.random.default_rng(2).normal(-0.03, 0.4, 996).cumsum()
     values[gap] = np.nan

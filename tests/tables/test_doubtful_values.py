@@ -7,6 +7,7 @@ import pandas as pd
 import pytest
 
 import ledgerfed as lf
+from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.member import Source, read_member
@@ -109,6 +110,13 @@ def test_a_series_with_real_low_days_keeps_its_last_value():
     (kept,), (note,) = without_unusual([series(with_values(sales(400), [30, -1], 8))])
     assert kept.target[-1] == 8
     assert "is that period incomplete? It is used" in note
+
+
+def test_under_one_in_a_hundred_days_of_the_railway_data_is_left_out_as_incomplete():
+    """The stations share their holidays, so each is cut at other days."""
+    cuts = [(p, stop) for shift, p in enumerate(load_transit()) for stop in range(120 + shift, len(p), 97)]
+    tables = (SeriesRows("a", p.times[n - 120 : n], p.target[n - 120 : n], {}) for p, n in cuts)
+    assert sum(bool(left_out(rows)) for rows in tables) < len(cuts) / 100
 
 
 def test_peaks_of_intermittent_and_lumpy_demand_are_no_typing_errors():
