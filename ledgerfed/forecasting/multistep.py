@@ -7,11 +7,9 @@ forecasts of those rows. On the columns of `exchange.direct`, it forecasts every
 from __future__ import annotations
 
 from dataclasses import replace
-from itertools import pairwise
 from typing import Final
 
 import numpy as np
-from numpy.lib.stride_tricks import sliding_window_view
 
 from ledgerfed.exchange.basis import Basis
 from ledgerfed.exchange.design import Design, back
@@ -38,37 +36,42 @@ def paths(
     if basis.ahead:
         return _directly(design, theta, steps, expected)
     given = [] if expected is None else list(basis.observed)
-    lags = np.zeros(basis.width, np.int64)
-    lags[: basis.past + len(basis.channels)] = [*basis.lags, *(term.lag for term in basis.channels)]
-    lags[given] = 0
-    weights = np.where(np.arange(basis.width) < basis.past, theta, 0.0)
-    # `earlier[step, margin - lag]` are the forecasts of `found[step]`, each `lag` rows later
-    margin = min(steps, int(lags.max()))
-    padded = np.full((steps, margin + rows), np.nan)
-    found, earlier = padded[:, margin:], sliding_window_view(padded, rows, axis=1)
+    lags = [*basis.lags, *(term.lag for term in basis.channels)]
+    unknown = sorted((lag, c) for c, lag in enumerate(lags) if 0 < lag < steps and c not in given)
+    shares = [(lag, float(theta[column]) if column < basis.past else 0.0) for lag, column in unknown]
+    known = _known_parts(design.X, theta, [column for _, column in unknown], given)
     repeats = [] if closed is None else _repeats(design, closed)
-    for first, stop in pairwise(sorted({0, steps, *lags[lags < steps].tolist()})):
-        forecast = (lags > 0) & (lags <= first)  # the columns that are not known in these steps
-        known = ~forecast
-        known[given] = False
-        fixed, unknown, shares = design.X[:, known] @ theta[known], lags[forecast], weights[forecast]
-        for step in range(first, stop):
-            np.add(fixed, shares @ earlier[step - unknown, margin - unknown], out=found[step])
-            if expected is not None:
-                found[step] += expected[step] @ theta[given]
-            for lag, marked, values in repeats:
-                np.copyto(
-                    found[step], earlier[step - lag, margin - lag] if lag <= step else values, where=marked
-                )
-    return found
+    margin = min(steps, max(lags, default=0))  # of rows before the first, which have no forecast
+    padded = np.full((steps, margin + rows), np.nan)
+    for step, found in enumerate(padded[:, margin:]):
+        forecast = [(lag, share) for lag, share in shares if lag <= step]
+        found[:] = known[len(forecast)]
+        for lag, share in forecast:
+            found += share * padded[step - lag, margin - lag : -lag]
+        if expected is not None:
+            found += expected[step] @ theta[given]
+        for lag, marked, values in repeats:
+            np.copyto(found, padded[step - lag, margin - lag : -lag] if lag <= step else values, where=marked)
+    return padded[:, margin:]
+
+
+def _known_parts(X: Floats, theta: Floats, columns: list[int], given: list[int]) -> list[Floats]:
+    """Return X θ, float64 [T], without the `given` columns and without the first 0, 1, ... of `columns`."""
+    rest = [column for column in range(len(theta)) if column not in columns and column not in given]
+    parts = [X.take(rest, axis=1) @ theta.take(rest)]
+    for column in reversed(columns):
+        parts.append(parts[-1] + theta[column] * X[:, column])
+    return parts[::-1]
 
 
 def _repeats(design: Design, closed: Booleans) -> list[tuple[int, Booleans, Floats]]:
     """Return the lags that `closed` rows repeat, each with its rows, bool [T], and the target at that lag."""
     lags, frequency = design.basis.lags, design.basis.frequency
-    daily = like_yesterday(closed, frequency) & (frequency.season in lags)
+    if not frequency.within_day or frequency.season not in lags:
+        return [(min(lags), closed, design.X[:, lags.index(min(lags))])]
+    daily = like_yesterday(closed, frequency)
     kinds = (min(lags), closed & ~daily), (frequency.season, daily)
-    return [(lag, rows, design.X[:, lags.index(lag)]) for lag, rows in kinds if rows.any()]
+    return [(lag, rows, design.X[:, lags.index(lag)]) for lag, rows in kinds]
 
 
 def _directly(design: Design, theta: Floats, steps: int, expected: Floats | None) -> Floats:
