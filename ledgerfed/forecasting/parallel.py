@@ -9,7 +9,7 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import BrokenExecutor, Executor
+from concurrent.futures import BrokenExecutor, Executor, Future
 from contextlib import AbstractContextManager, nullcontext
 from functools import cache, partial
 from typing import Any, Final, TypeVar
@@ -37,7 +37,7 @@ def each(
             return
         size = min(LARGEST_CHUNK, 1 + len(items) // _FEWEST_CHUNKS)
         chunks = (items[first : first + size] for first in range(0, len(items), size))
-        waiting = []
+        waiting: list[Future[list[Result]]] = []
         try:
             # no arguments: Dask would search them for tasks
             waiting += (executor.submit(partial(_chunk, work, chunk, large=large)) for chunk in chunks)
