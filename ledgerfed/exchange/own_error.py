@@ -51,7 +51,7 @@ def with_own_error(info: Information, train: Design) -> Information:
     if not noise or not (lacks or _repeat(residuals, train.rows)):
         return info
     pseudo = np.sin(GAIN * residuals / math.sqrt(noise))
-    error = np.linalg.solve(info.R.T, X.T @ pseudo)
+    error = np.asarray(np.linalg.solve(info.R.T, X.T @ pseudo), np.float64)
     return replace(info, z=info.z + _of_size(error, least))
 
 

@@ -106,7 +106,7 @@ class NodeForecasting:
         """Return each series' name and update; a series whose update does not fit a payload is left out."""
         contexts = self._contexts(start)
         updates = []
-        for context in contexts:
+        for context in self._reporter.counted("summing series", contexts):
             try:
                 updates.append((context.prepared.name, self._make_update(context)))
             except InvalidValueError as error:

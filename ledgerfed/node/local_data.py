@@ -118,7 +118,7 @@ class OwnRows:
 
     def _fit(self) -> tuple[tuple[PreparedSeries, LocalModel], ...]:
         fits = []
-        for prepared in self.series:
+        for prepared in self._reporter.counted("fitting series", self.series):
             try:
                 fits.append((prepared, fit_local(prepared, self._family)))
             except (FitError, InvalidValueError) as error:

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from typing import TypeVar
 
 from ledgerfed.ledger.transactions import MinedTransaction
 from ledgerfed.node.chain_view import ChainView
 
 EVER = "ever"
+TOLD_EVERY = 1_000
+"""After so many series, a few seconds of work, a node says how far it is."""
+_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +55,13 @@ class Reporter:
         if self._noted.get((step, detail)) != when:
             self._noted[step, detail] = when
             self.report(step, detail)
+
+    def counted(self, what: str, series: Sequence[_T]) -> Iterator[_T]:
+        """Yield each of the series; of many, report the progress of the work that `what` names."""
+        for done, one in enumerate(series):
+            if done and not done % TOLD_EVERY:
+                self.report("note", f"{what}: {done} of {len(series)}")
+            yield one
 
     def sent(self, step: str, mined: MinedTransaction) -> None:
         """Report a mined transaction with its block and gas."""

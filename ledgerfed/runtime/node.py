@@ -11,7 +11,6 @@ from functools import partial
 from pathlib import Path
 
 from ledgerfed.errors import ChainAwayError, ConfigurationError
-from ledgerfed.exchange.basis import Basis
 from ledgerfed.ledger.anchors import AnchorChain
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.gateway import LedgerGateway
@@ -38,17 +37,15 @@ from ledgerfed.protocol.versions import NEWEST_CONTRACT
 from ledgerfed.runtime.chain_replica import BLOCKS, ChainCopy
 from ledgerfed.runtime.control import Control, Pause, Stopped
 from ledgerfed.runtime.directory import Startup, own_signer
-from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.forecast_refresh import Renewing
 from ledgerfed.runtime.member import MemberData, continued, signed_statement
+from ledgerfed.runtime.own_table import OwnTable
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.risk_record import RiskRecord
-from ledgerfed.runtime.table_extent import watch_table
 from ledgerfed.store import open_store
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
 from ledgerfed.training.local import Reading
-from ledgerfed.training.reading import read_rows, usable
 
 LINGER_SECONDS = 5.0
 """A node whose rounds are over answers peers so much longer: they may still need documents."""
@@ -100,18 +97,11 @@ class Equipment:
         """Return what the node of a directory that `up` or `join` has made runs with."""
         file, family = read_federation_file(home / FOUNDED), load_family(startup.family)
         source, places = startup.source, startup.modalities
-
-        def read() -> Reading:
-            basis = Basis.from_bytes(file.config.basis)
-            rows = read_rows(source, basis, places, work_in(home, tell))
-            watch_table(home, source, rows, tell)
-            return usable(rows, basis)
-
         return cls(
             home / FOUNDED,
             file,
             own_signer(home),
-            read,
+            OwnTable(home, source, file.config.basis, places, tell),
             family,
             startup.rpc,
             startup.url,

@@ -1,0 +1,50 @@
+"""Reads a member's table for its running node, which asks every few seconds.
+
+Preparing thousands of series takes as long as the pause between two questions, and a new reading is fitted
+anew. So a file that has not changed is read only every few minutes. Databases and modalities are always read.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.exchange import Basis
+from ledgerfed.runtime.encoding_work import work_in
+from ledgerfed.runtime.inputs import file_stamp
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.table_extent import watch_table
+from ledgerfed.tables.member import Source
+from ledgerfed.training.local import Reading
+from ledgerfed.training.reading import read_rows, usable
+
+SETTLED_SECONDS: Final = 3.0
+"""A file may change again without a new stamp for so long: some file systems count in steps of 2 seconds."""
+FRESH_SECONDS: Final = 300.0
+
+
+@dataclass(eq=False)
+class OwnTable:
+    """Returns the present `Reading` when it is called, and names a table that has shrunk."""
+
+    _home: Path
+    _source: Source
+    _basis: bytes
+    _places: Mapping[str, str]
+    _tell: Reporter | None = None
+    _clock: Callable[[], float] = time.time
+    _last: tuple[tuple[int, int], float, Reading] | None = None
+
+    def __call__(self) -> Reading:
+        now, stamp = self._clock(), None if self._places else file_stamp(Path(self._source.place))
+        if self._last is not None and self._last[0] == stamp and 0 <= now - self._last[1] < FRESH_SECONDS:
+            return self._last[2]
+        basis = Basis.from_bytes(self._basis)
+        rows = read_rows(self._source, basis, self._places, work_in(self._home, self._tell))
+        watch_table(self._home, self._source, rows, self._tell)
+        reading = usable(rows, basis)
+        self._last = (stamp, now, reading) if stamp and now > stamp[0] / 1e9 + SETTLED_SECONDS else None
+        return reading
