@@ -87,7 +87,7 @@ bench-decide: $(VENV)/installed-test
 bench-links: $(VENV)/installed-test
 	@PYTHONPATH=tests $(BIN)/python benchmarks/links.py $(ARGS)
 
-# statsforecast takes most of an hour; ARGS="--rival-series 200" gives it a sample.
+# statsforecast takes about an hour; ARGS="--rival-series 200" gives it a sample.
 bench-series: $(VENV)/installed-test
 	@$(BIN)/python benchmarks/many_series.py $(ARGS)
 

@@ -118,7 +118,7 @@ def measure(options: argparse.Namespace, folder: Path) -> None:
     own = cost(LEDGERFED, every, options.jobs, ours)
     if len(found := pd.read_parquet(ours)) != len(truth):
         raise SystemExit(f"ledgerfed made {len(found):,} of {len(truth):,} forecasts")
-    say(f"lf.simulate and forecast, {options.jobs} processes: {own}")
+    say(f"lf.simulate and forecast, jobs={options.jobs}: {own}")
     start, rival = cost(STATSFORECAST, none, theirs), cost(STATSFORECAST, some, theirs)
     scaled = start.cpu_seconds + (rival.cpu_seconds - start.cpu_seconds) * options.series / asked
     say(
