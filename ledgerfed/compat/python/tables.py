@@ -1,14 +1,28 @@
-"""Released functions on the step of a table's series, which `tables.regular` has replaced."""
+"""Released functions on tables: on the step of series, which `tables.regular` has replaced, and on rows."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from datetime import datetime
 
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.tables.delimited import Dialect, TextTable, text_table
 from ledgerfed.tables.series_rows import SeriesRows, step_in_words
+from ledgerfed.tables.sheets import Row, blocks_of, sheet_of
+
+TimeText = Callable[[datetime], str]
+
+
+def read_rows(
+    place: str, rows: Sequence[Row], separator: str = "", encoding: str = "", notes: Sequence[str] = ()
+) -> TextTable:
+    """Return the table in rows, none of which is empty; it raises what `read_text` raises about them."""
+    return text_table(
+        sheet_of(place, blocks_of(rows), series=False), Dialect(separator, encoding, tuple(notes))
+    )
 
 
 def common_step(series: Sequence[SeriesRows]) -> int:
