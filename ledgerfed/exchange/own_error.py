@@ -32,6 +32,8 @@ CHANCE: Final = 1e-5
 """How often two members may come as near as TWINS, unless that takes more error than MOST."""
 MOST: Final = 1 / 4
 """The largest variance that is added, as a share of the stated one."""
+MOST_FOR_NOISE: Final = 1 / 16
+"""The same where the residuals are noise: such members are seldom twins, and their fit stays exact."""
 REPEATS: Final = 0.6
 """The autocorrelation from which residuals count as a pattern."""
 EVENTS: Final = 1 / 8
@@ -47,8 +49,9 @@ def with_own_error(info: Information, train: Design) -> Information:
     X, y = train.sample()
     residuals, least = y - X @ info.theta(), least_variance(info.width)
     noise = float(np.mean(residuals**2))
-    lacks = info.n < least * len(y) or np.median(residuals**2) < EVENTS * noise
-    if not noise or not (lacks or _repeat(residuals, train.rows)):
+    is_pattern = np.median(residuals**2) < EVENTS * noise or _repeat(residuals, train.rows)
+    least = least if is_pattern else min(least, MOST_FOR_NOISE)
+    if not noise or (not is_pattern and info.n >= least * len(y)):
         return info
     pseudo = np.sin(GAIN * residuals / math.sqrt(noise))
     error = np.asarray(np.linalg.solve(info.R.T, X.T @ pseudo), np.float64)

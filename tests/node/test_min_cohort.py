@@ -67,16 +67,13 @@ def shown(world: Any, number: int) -> tuple[bytes, Floats]:
 
 
 def level(sums: Floats) -> float:
-    """The mean of the rows behind sums of products: the intercept, the last column, is 1 in each of them.
-
-    It is read from the first lag, in R: an error that a member adds to z does not hide it.
-    """
-    return float(20 + 3 * sums[-1, 0] / sums[-1, -2])
+    """The mean of the rows behind sums of products: the intercept, the last column, is 1 in each of them."""
+    return float(20 + 3 * sums[-1, -1] / sums[-1, -2])
 
 
 def mean(number: int) -> float:
-    """The true mean of a series' training rows, by their first lag."""
-    return float(20 + 3 * series(number).train.sample()[0][:, 0].mean())
+    """The true mean of a series' training rows."""
+    return float(20 + 3 * series(number).train.sample()[1].mean())
 
 
 @pytest.mark.threat("D1")
