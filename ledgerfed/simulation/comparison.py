@@ -23,7 +23,7 @@ from ledgerfed.limits import some_of
 from ledgerfed.models.chronos import MEDIAN
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, align
-from ledgerfed.series.arrays import Floats
+from ledgerfed.series.arrays import Floats, Integers
 from ledgerfed.simulation.backtest import forecasts_at, truth
 from ledgerfed.simulation.baselines import AGAIN, Rows, choose, own_models, pooled
 from ledgerfed.tables.dataframe import KNOWN
@@ -93,15 +93,15 @@ def against_rivals(
     best: dict[str, str] = {}
     missed: dict[str, dict[str, list[Floats]]] = {}
     for forecasts in forecasts_at(panels, basis, model, cutoffs, h, executor=executor):
-        known = {f.series: _rows(by_name[f.series], f, h) for f in forecasts.found}
-        everybody = dict(zip(known, pooled([*known.values()], h), strict=True)) if baselines else {}
+        places_of = {f.series: _rows_ahead(by_name[f.series], f) for f in forecasts.found}
+        steps = max(h, *(int(ahead[-1]) + 1 for ahead in places_of.values()))  # a clock may skip an hour
+        known = {f.series: _rows(by_name[f.series], f, steps) for f in forecasts.found}
+        everybody = dict(zip(known, pooled([*known.values()], steps), strict=True)) if baselines else {}
         asked = [(rows, best.get(name)) for name, rows in known.items() if baselines]
-        own = each(partial(_by_best_own, h=h), asked, executor)
+        own = each(partial(_by_best_own, h=steps), asked, executor)
         for forecast, chosen in zip(forecasts.found, own if baselines else [None] * len(known), strict=True):
-            name, rows = forecast.series, known[forecast.series]
+            name, rows, ahead = forecast.series, known[forecast.series], places_of[forecast.series]
             best[name] = chosen[0] if chosen else ""
-            # closed days are forecast by nobody
-            ahead = np.diff(by_name[name].rows_at([forecast.after, *forecast.times])).cumsum() - 1
             ways = {
                 NAIVE: forecast.naive,
                 **({OWN: chosen[1][ahead]} if chosen else {}),
@@ -110,7 +110,7 @@ def against_rivals(
                 **({POOLED: everybody[name][ahead]} if baselines else {}),
             }
             if pretrained is not None:
-                ways[PRETRAINED] = pretrained.forecast(rows.values, h, rows.known.T)[MEDIAN][ahead]
+                ways[PRETRAINED] = pretrained.forecast(rows.values, steps, rows.known.T)[MEDIAN][ahead]
             came = truth(by_name[name], forecast)
             for way, found in ways.items():
                 missed.setdefault(name, {}).setdefault(way, []).append(came - found)
@@ -191,6 +191,11 @@ def details(found: Sequence[Worth]) -> Iterator[str]:
         "one LightGBM on everybody's rows, for which somebody would have to be trusted with them, makes "
         f"{abs(pool):.0f} % {'larger' if pool > 0 else 'smaller'} errors than together"
     )
+
+
+def _rows_ahead(panel: Panel, forecast: Forecast) -> Integers:
+    """Return which of the next rows, from 0, a forecast is for; closed ones are forecast by nobody."""
+    return np.asarray(panel.rows_at(forecast.times) - panel.rows_at([forecast.after]) - 1)
 
 
 def _rows(panel: Panel, forecast: Forecast, h: int) -> Rows:
