@@ -270,6 +270,11 @@ class Basis:
             channels=tuple(replace(t, lag=t.lag + steps - 1) if t.lag else t for t in self.channels),
         )
 
+    def without_year(self) -> Basis:
+        """Return the basis of a seasonally adjusted series: without the waves of the year and `VARIATION`."""
+        dropped = (*self.yearly.values(), VARIATION)
+        return replace(self, calendar=tuple(term for term in self.calendar if term not in dropped))
+
     def document(self) -> dict[str, Any]:
         """Return the basis as a JSON-able document of integers, strings and booleans."""
         target = {"lags": list(self.lags), "name": self.target, "unit": self.unit}

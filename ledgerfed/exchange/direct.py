@@ -75,7 +75,7 @@ def columns_ahead(values: Floats, ahead: Integers, cycle: int) -> Floats:
     rows = np.arange(len(values))
     newest = rows - ahead
     usual = _hour(values, rows, newest, cycle)
-    day, week = (_mean(values, newest, span) for span in (cycle, 7 * cycle))
+    day, week = (_mean(values, newest, span, cycle) for span in (cycle, 7 * cycle))
     before = [_hour(values, newest - back, newest - back - cycle, cycle) for back in range(3)]
     off = [_or(_at(values, newest - back) - hour, 0.0) for back, hour in enumerate(before)]
     rise = _or(usual - before[0], 0.0)
@@ -95,10 +95,10 @@ def _hour(values: Floats, rows: Integers, newest: Integers, cycle: int) -> Float
     return _divided(np.nan_to_num(past).sum(axis=1), (~np.isnan(past)).sum(axis=1))
 
 
-def _mean(values: Floats, newest: Integers, span: int) -> Floats:
-    """Return the mean of the last `span` values up to each of the rows `newest`."""
+def _mean(values: Floats, newest: Integers, span: int, cycle: int) -> Floats:
+    """Return the mean of the last `span` values up to each of the rows `newest`; at first, of whole days."""
     stop = np.maximum(newest + 1, 0)
-    start = np.maximum(stop - span, 0)
+    start = np.where(stop < cycle, 0, stop - np.minimum(span, stop // cycle * cycle))
     sums, counts = (
         np.concatenate([[0], np.cumsum(part)]) for part in (np.nan_to_num(values), ~np.isnan(values))
     )

@@ -17,7 +17,7 @@ ROWS_PER_COLUMN: Final = 5
 """Rows needed for each column of the shared model. Gate V5 requires three training rows a column, and a
 member holds out a fifth of its rows to score others."""
 ROWS_PER_LAG: Final = 16
-"""A lag of two or more weeks needs so many times as many rows as its distance. Its column lacks the newest
+"""A lag of two or more seasons needs so many times as many rows as its distance. Its column lacks the newest
 rows: if the level has changed in these, and there are few others, columns contradict each other (gate V5).
 """
 FARTHEST: Final = 1_441
@@ -116,7 +116,8 @@ def lagged_columns(basis: Basis, rows: int) -> Basis:
     calendar, hold = _calendar(step, rows), _hold(step)
     lags: list[int] = []
     for lag in _lags(step):
-        if step == Frequency(DAY) and lag > 7 and lag * ROWS_PER_LAG > rows:
+        far = lag > 7 if step == Frequency(DAY) else step.within_day and lag == 2 * step.season
+        if far and lag * ROWS_PER_LAG > rows:
             continue
         columns = len(lags) + 1 + len(calendar) + len(basis.channels)
         complete = rows - max(*lags, lag, 1) - hold  # rows that have all their lags

@@ -11,7 +11,6 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
 from math import log
 from typing import Final
 
@@ -19,7 +18,6 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis, model_to_precision, model_to_theta
-from ledgerfed.exchange.basis import VARIATION
 from ledgerfed.exchange.observed import without
 from ledgerfed.exchange.screening import select
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
@@ -53,8 +51,7 @@ def narrowed(panel: Panel, basis: Basis, model: GlobalModel, ahead: int) -> tupl
 
 def without_year(basis: Basis, model: GlobalModel) -> tuple[Basis, GlobalModel]:
     """Return the basis and the marginal distribution of the global model without the waves of the year."""
-    calendar = tuple(term for term in basis.calendar if term not in (*basis.yearly.values(), VARIATION))
-    narrow = replace(basis, calendar=calendar)
+    narrow = basis.without_year()
     if narrow == basis:
         return basis, model
     names = basis.names

@@ -42,7 +42,7 @@ def own_profile(
     """
     if has_few_years(values, frequency):
         return prior
-    rest = _unexplained(values - _trend(values, frequency.year), explaining)
+    rest = _unexplained(values - _trend(_without_gaps(values, times, frequency), frequency.year), explaining)
     others = _aligned_years(rest, times, frequency)
     mean, beyond = _mean(others) - prior, rest - prior
     parts = np.column_stack([*_smooth_parts(beyond, mean, frequency), *_single_days(rest, times, frequency)])
@@ -55,12 +55,24 @@ def has_few_years(values: Floats, frequency: Frequency) -> bool:
     return bool(min(2 * len(known), known[-1] - known[0] + 1) < FEWEST_YEARS * frequency.year)
 
 
+def _without_gaps(values: Floats, times: Times, frequency: Frequency) -> Floats:
+    """Return the values with the other years' shape in their gaps: a missing summer is no fall of the trend."""
+    rows = np.arange(len(values))
+    known = rows[~np.isnan(values)]
+    gaps = np.isnan(values) & (rows > known[0]) & (rows < known[-1])
+    if not gaps.any():
+        return values
+    level = _unexplained(values, rows[:, None] / len(rows))
+    shape = _mean(_other_years(level, _same_dates(times), times, frequency))
+    shape = np.nan_to_num(np.where(np.isnan(shape), level, shape))
+    return np.where(gaps, shape + np.interp(rows, known, (values - shape)[known]), values)
+
+
 def _trend(values: Floats, year: float) -> Floats:
     """Return the mean of the year around each row; towards the ends it goes on with its mean slope."""
     rows = np.arange(len(values))
     known = rows[~np.isnan(values)]
-    filled = np.interp(rows, known, values[known])
-    sums = np.concatenate([[0.0], np.cumsum(filled)])
+    sums = np.concatenate([[0.0], np.cumsum(np.nan_to_num(values))])
     inner = np.clip(rows, known[0] - 0.5 + year / 2, known[-1] + 0.5 - year / 2)
     late, early = (np.interp(inner + 0.5 + side * year / 2, np.arange(len(sums)), sums) for side in (1, -1))
     means = (late - early) / year

@@ -9,6 +9,8 @@ import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.exchange import Basis, Design
+from ledgerfed.exchange.basis import VARIATION
+from ledgerfed.exchange.design import back
 from ledgerfed.exchange.future_covariates import completed
 from ledgerfed.exchange.imputation import bridged_design, with_targets
 from ledgerfed.models import Family, Fitted
@@ -140,9 +142,30 @@ def own_family(basis: Basis) -> AR | ARX:
 
 
 def fit_local(prepared: PreparedSeries, family: Family) -> LocalModel:
-    """Return the node's own model, fitted on its training rows; FitError: none fits."""
-    fitted = family.fit(prepared.train)
-    return LocalModel(family, fitted, prepared.train.weighted(fitted.one_step(prepared.train)))
+    """Return the node's own model, fitted on its training rows; FitError: none fits.
+
+    A family that sends its predictions is fitted without the yearly season, which is added to them.
+    """
+    rows, season = prepared.train, np.zeros(len(prepared.train.y))
+    if VARIATION in rows.basis.calendar and family.exchange_weight < 1:
+        rows, season = _seasonally_adjusted(rows)
+    fitted = family.fit(rows)
+    return LocalModel(family, fitted, rows.weighted(fitted.one_step(rows) + season))
+
+
+def _seasonally_adjusted(rows: Design) -> tuple[Design, Floats]:
+    """Return the rows without the waves of the year, and what these explain of the target, float64 [T]."""
+    basis, waves = rows.basis, list(rows.basis.yearly)
+    X, y = rows.sample()
+    known = X[:, basis.past :]
+    theta = np.linalg.solve(known.T @ known + np.eye(known.shape[1]), known.T @ y)
+    season = rows.X[:, waves] @ theta[np.array(waves) - basis.past]
+    narrow = basis.without_year()
+    kept = [column for column, name in enumerate(basis.names) if name in narrow.names]
+    columns = rows.X[:, kept]
+    columns[:, : basis.past] -= np.nan_to_num([back(season, lag) for lag in basis.lags]).T
+    standing = None if rows.standing is None else rows.standing[:, kept]
+    return replace(rows, basis=narrow, X=columns, y=rows.y - season, standing=standing), season
 
 
 def prepare_and_fit(

@@ -14,7 +14,10 @@ from ledgerfed.exchange.design import calendar_column
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.one_series import BY_OTHERS_YEARS
 from ledgerfed.forecasting.own_year import own_profile
+from ledgerfed.models.arima import ARMA
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
+from ledgerfed.tables.dataframe import read_series
+from ledgerfed.training.local import fit_local, prepare, windows
 
 MONTH = Frequency(1, Rule.MONTHS)
 
@@ -129,3 +132,19 @@ def test_the_first_and_the_last_day_of_a_month_have_the_same_wave():
     waves = [calendar_column(times, "sin:year:2", MONTH) for times in (first, last)]
     assert waves[0].tolist() == waves[1].tolist()
     assert waves[0][:12] == pytest.approx(waves[0][12:])
+
+
+def test_an_outage_of_sixteen_months_does_not_bend_the_profile():
+    times = pd.date_range("2020", periods=213, freq="W-MON")
+    truth = 100 + 30 * np.sin(np.arange(213) * 2 * np.pi / 52.18)
+    values = truth + noise(times)
+    values[70:140] = np.nan
+    assert np.sqrt(np.mean((forecast(table(times, values)[:200], 13).mean - truth[200:]) ** 2)) < 3
+
+
+def test_the_predictions_of_a_distilled_family_hold_the_yearly_season():
+    times = pd.date_range("2010", periods=120, freq="MS")
+    (panel,) = read_series(table(times, decembers(times)), 1).panels
+    basis = shared_columns("y", "", MONTH, 120, yearly=True)
+    prepared = prepare(panel, windows(panel, basis, 1), basis)
+    assert np.std(prepared.train.sample()[1] - fit_local(prepared, ARMA()).predictions) < 0.1

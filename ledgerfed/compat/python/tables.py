@@ -21,7 +21,7 @@ def read_rows(
 ) -> TextTable:
     """Return the table in rows, none of which is empty; it raises what `read_text` raises about them."""
     return text_table(
-        sheet_of(place, blocks_of(rows), series=False), Dialect(separator, encoding, tuple(notes))
+        sheet_of(place, blocks_of(iter(rows)), series=False), Dialect(separator, encoding, tuple(notes))
     )
 
 
