@@ -56,7 +56,7 @@ def has_few_years(values: Floats, frequency: Frequency) -> bool:
 
 
 def _without_gaps(values: Floats, times: Times, frequency: Frequency) -> Floats:
-    """Return the values with the other years' shape in their gaps: a missing summer is no fall of the trend."""
+    """Return the values with the other years' shape in their gaps: a missing summer is no trend."""
     rows = np.arange(len(values))
     known = rows[~np.isnan(values)]
     gaps = np.isnan(values) & (rows > known[0]) & (rows < known[-1])

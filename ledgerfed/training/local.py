@@ -9,7 +9,7 @@ import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.exchange import Basis, Design
-from ledgerfed.exchange.basis import VARIATION
+from ledgerfed.exchange.basis import VARIATION, fourier
 from ledgerfed.exchange.design import back
 from ledgerfed.exchange.future_covariates import completed
 from ledgerfed.exchange.imputation import bridged_design, with_targets
@@ -144,7 +144,8 @@ def own_family(basis: Basis) -> AR | ARX:
 def fit_local(prepared: PreparedSeries, family: Family) -> LocalModel:
     """Return the node's own model, fitted on its training rows; FitError: none fits.
 
-    A family that sends its predictions is fitted without the yearly season, which is added to them.
+    A family that sends its predictions is fitted without the year's higher harmonics, which are added to them:
+    a state space model with so many regressors would take minutes.
     """
     rows, season = prepared.train, np.zeros(len(prepared.train.y))
     if VARIATION in rows.basis.calendar and family.exchange_weight < 1:
@@ -154,13 +155,15 @@ def fit_local(prepared: PreparedSeries, family: Family) -> LocalModel:
 
 
 def _seasonally_adjusted(rows: Design) -> tuple[Design, Floats]:
-    """Return the rows without the waves of the year, and what these explain of the target, float64 [T]."""
-    basis, waves = rows.basis, list(rows.basis.yearly)
+    """Return the rows without the year's higher harmonics, and what these explain of the target; [T]."""
+    basis = rows.basis
+    narrow = basis.without_year()
+    narrow = replace(narrow, calendar=(*narrow.calendar, *fourier("year")))
+    waves = np.array([column for column, term in basis.yearly.items() if term not in narrow.calendar], int)
     X, y = rows.sample()
     known = X[:, basis.past :]
     theta = np.linalg.solve(known.T @ known + np.eye(known.shape[1]), known.T @ y)
-    season = rows.X[:, waves] @ theta[np.array(waves) - basis.past]
-    narrow = basis.without_year()
+    season = rows.X[:, waves] @ theta[waves - basis.past]
     kept = [column for column, name in enumerate(basis.names) if name in narrow.names]
     columns = rows.X[:, kept]
     columns[:, : basis.past] -= np.nan_to_num([back(season, lag) for lag in basis.lags]).T
