@@ -146,10 +146,13 @@ def _smooth_parts(rest: Floats, mean: Floats, frequency: Frequency) -> Iterator[
     """
     days = frequency.period / DAY
     mean = np.where(np.isnan(mean), _smoothed(rest, _WIDTHS[1] / days), mean)
-    broader = np.zeros(len(mean))
+    year, broader = round(frequency.year), np.zeros(len(mean))
+    around = np.concatenate(
+        [mean[:year], mean, mean[-year:]]
+    )  # so that the filters see both sides of the ends
     for width in (*_WIDTHS, 0):
         if not width or width > days / 2:
-            smooth = np.nan_to_num(_smoothed(mean, width / days) if width else mean)
+            smooth = np.nan_to_num(_smoothed(around, width / days)[year:-year] if width else mean)
             yield smooth - broader
             broader = smooth
 

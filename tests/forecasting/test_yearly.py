@@ -6,6 +6,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from scipy.signal import lfilter
+from support.monthly_tables import PATTERN, monthly
 
 import ledgerfed as lf
 from ledgerfed.exchange import Basis
@@ -148,3 +149,9 @@ def test_the_predictions_of_a_distilled_family_hold_the_yearly_season():
     basis = shared_columns("y", "", MONTH, 120, yearly=True)
     prepared = prepare(panel, windows(panel, basis, 1), basis)
     assert np.std(prepared.train.sample()[1] - fit_local(prepared, ARMA()).predictions) < 0.1
+
+
+def test_the_last_month_of_the_horizon_is_forecast_as_well_as_the_others():
+    df = pd.concat(monthly(seed).assign(unique_id=seed) for seed in range(4))
+    for found in lf.simulate(df, 1, time_col="month", target_col="sales").forecasts(h=12).found:
+        assert found.mean == pytest.approx(PATTERN, abs=4)

@@ -47,7 +47,7 @@ def test_four_nodes_forecast_the_next_months_and_a_new_month_starts_a_round(
         year = lf.open(name).forecast()
         months = pd.date_range("2026-01-01", periods=12, freq="ME" if name == "south" else "MS")
         assert year["ds"].tolist() == months.tolist()
-        assert ((year["ledgerfed"] - PATTERN) ** 2).mean() ** 0.5 < 4  # twice the noise; a month late is 40
+        assert year["ledgerfed"].tolist() == pytest.approx(PATTERN, abs=4)  # twice the noise
 
     write_tables(61)
     for node in nodes.values():
