@@ -144,8 +144,8 @@ def own_family(basis: Basis) -> AR | ARX:
 def fit_local(prepared: PreparedSeries, family: Family) -> LocalModel:
     """Return the node's own model, fitted on its training rows; FitError: none fits.
 
-    A family that sends its predictions is fitted without the year's higher harmonics, which are added to them:
-    a state space model with so many regressors would take minutes.
+    A family that sends its predictions is fitted without the year's higher harmonics, which are added to
+    them: a state space model with so many regressors would take minutes.
     """
     rows, season = prepared.train, np.zeros(len(prepared.train.y))
     if VARIATION in rows.basis.calendar and family.exchange_weight < 1:
