@@ -17,6 +17,7 @@ import typer
 from ledgerfed.display.numbers import format_for
 from ledgerfed.display.text import visible
 
+_MIDNIGHT: Final = " 00:00:00"
 MOST_ROWS: Final = 200
 """The rows of a table that are printed, if they are not asked for one by one."""
 
@@ -75,6 +76,7 @@ def _shown(values: Sequence[Any], runs: Sequence[int], decimal: str) -> list[str
     none, gets its own.
     """
     shared, shown = format_for(_largest(values)), list[str]()
+    days = all(str(value).endswith(_MIDNIGHT) for value in values)
     for rows in runs:
         run = values[len(shown) : len(shown) + rows]
         largest = _largest(run)
@@ -83,7 +85,7 @@ def _shown(values: Sequence[Any], runs: Sequence[int], decimal: str) -> list[str
         shown += [
             format(value, f"z{form}").replace(".", decimal)
             if isinstance(value, float)
-            else str(value).removesuffix(" 00:00:00")
+            else str(value).removesuffix(_MIDNIGHT * days)
             for value in run
         ]
     return shown

@@ -73,7 +73,9 @@ def outlook(panel: Panel, basis: Basis, model: GlobalModel, steps: int) -> Outlo
     """Return the forecast of a panel's last `steps` rows, which have no values yet."""
     values, needed = int((~np.isnan(panel.target)).sum()), fewest_values(panel.frequency)
     if values < needed:
-        raise InvalidValueError(f"{panel.name!r} has {values} values, a forecast needs {needed}")
+        raise InvalidValueError(
+            f"{panel.name!r} has {values} value{'s' * (values != 1)}, a forecast needs {needed}"
+        )
     together, alone = adjusted(panel, basis, model, steps)
     found = _of_adjusted(together, steps)
     own = found if alone is together else _of_adjusted(alone, steps)

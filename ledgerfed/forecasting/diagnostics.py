@@ -105,7 +105,7 @@ def moved(panel: Panel) -> str:
         return ""
     if panel.rule is not Rule.STEPS and _as_last_year(panel.times[known], values, newest, before):
         return ""
-    size = f"{abs(changes[-1] / usual[-1]):.0%} " if usual[-1] > 0 else ""
+    size = f"{abs(changes[-1] / usual[-1]):.0%} " if usual[-1] > 0 and changes[-1] >= -usual[-1] else ""
     return (
         f"the newest {newest} values are {size}{'higher' if changes[-1] > 0 else 'lower'} than the {before} "
         "before, a larger change than ever in this table; for a while, forecasts are less sure"
@@ -132,7 +132,11 @@ def _closed_last_year(panel: Panel, times: Times) -> Iterator[str]:
     """Yield a note if a value a year before was 0, and zeros are rare: the day may be closed every year."""
     zeros = panel.target == 0
     daily = panel.frequency in (Frequency(DAY), Frequency(1, Rule.BUSINESS_DAYS))
-    if not daily or not 0 < zeros.sum() <= RARELY * (~np.isnan(panel.target)).sum():
+    if (
+        not daily
+        or (panel.target < 0).any()
+        or not 0 < zeros.sum() <= RARELY * (~np.isnan(panel.target)).sum()
+    ):
         return
     shut = {str(time)[:10] for time in panel.times[zeros]}
     again = [day for day in (str(time)[:10] for time in times) if f"{int(day[:4]) - 1}{day[4:]}" in shut]

@@ -11,17 +11,18 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final
 
 import numpy as np
 
-from ledgerfed.series.arrays import Floats, Times
+from ledgerfed.series.arrays import Floats, Integers, Times
 from ledgerfed.series.frequency import DAY, WEEK, Frequency
 
 FEWEST_YEARS: Final = 1.25
 MOST_YEARS: Final = 8
 """How many years before and after a row count."""
+_YEARS: Final = np.array([*range(-MOST_YEARS, 0), *range(1, MOST_YEARS + 1)])[:, None]
 YEAR_STAYS: Final = 0.85
 """The weight of a year relative to the next nearer one."""
 _WIDTHS: Final = (40, 12, 4)
@@ -63,7 +64,7 @@ def _without_gaps(values: Floats, times: Times, frequency: Frequency) -> Floats:
     if not gaps.any():
         return values
     level = _unexplained(values, rows[:, None] / len(rows))
-    shape = _mean(_other_years(level, _same_dates(times), times, frequency))
+    shape = _mean(_other_years(level, _same_dates, times, frequency)[0])
     shape = np.nan_to_num(np.where(np.isnan(shape), level, shape))
     return np.where(gaps, shape + np.interp(rows, known, (values - shape)[known]), values)
 
@@ -86,51 +87,54 @@ def _unexplained(values: Floats, columns: Floats) -> Floats:
     return np.asarray(values - X @ np.linalg.lstsq(X[known], values[known], rcond=None)[0])
 
 
-_YEARS: Final = np.array([*range(-MOST_YEARS, 0), *range(1, MOST_YEARS + 1)])[:, None]
-
-
-def _same_dates(times: Times) -> Times:
-    """Return each time's date in the other years, datetime64[D] [years, T]."""
-    months = times.astype("datetime64[M]")
-    return np.asarray(
-        (months + 12 * _YEARS).astype("datetime64[D]") + (times.astype("datetime64[D]") - months)
-    )
-
-
-def _same_weekdays(times: Times) -> Times:
-    """Return the same weekday of the same month, such as the fourth Thursday, in the other years."""
+def _same_dates(times: Times, years: Integers) -> Times:
+    """Return each time's date so many `years` [k, T] later, datetime64[D] [k, T]."""
     days, months = times.astype("datetime64[D]"), times.astype("datetime64[M]")
-    week = (months + 12 * _YEARS).astype("datetime64[D]") + 7 * ((days - months).astype(np.int64) // 7)
+    return np.asarray((months + 12 * years).astype("datetime64[D]") + (days - months))
+
+
+def _same_weekdays(times: Times, years: Integers) -> Times:
+    """Return the same weekday of the same month, such as the fourth Thursday, in those years."""
+    days, months = times.astype("datetime64[D]"), times.astype("datetime64[M]")
+    week = (months + 12 * years).astype("datetime64[D]") + 7 * ((days - months).astype(np.int64) // 7)
     found = week + (days - week).astype(np.int64) % 7
-    return np.asarray(found - 7 * (found.astype("datetime64[M]") > months + 12 * _YEARS))
+    return np.asarray(found - 7 * (found.astype("datetime64[M]") > months + 12 * years))
 
 
-def _same_weeks(times: Times) -> Times:
-    """Return the same weekday that is nearest to each time's date in the other years."""
-    dates = _same_dates(times)
+def _same_weeks(times: Times, years: Integers) -> Times:
+    """Return the same weekday that is nearest to each time's date in those years."""
+    dates = _same_dates(times, years)
     return np.asarray(dates + (times.astype("datetime64[D]") - dates + 3).astype(np.int64) % 7 - 3)
 
 
 def _aligned_years(rest: Floats, times: Times, frequency: Frequency) -> Floats:
     """Return the other years' values, float64 [years, T]; for weeks, matched in the way that fits best."""
     ways = (_same_dates, _same_weeks, _same_weekdays) if frequency == Frequency(WEEK) else (_same_dates,)
-    found = [_other_years(rest, days(times), times, frequency) for days in ways]
+    found = [_other_years(rest, way, times, frequency)[0] for way in ways]
     missed = np.diff([rest - _mean(others) for others in found]) ** 2
     return found[int(np.argmin(missed[:, ~np.isnan(missed).any(axis=0)].sum(axis=1)))]
 
 
-def _other_years(values: Floats, days: Times, times: Times, frequency: Frequency) -> Floats:
-    """Return the values on these days [years, T], float64 [years, T]; between two rows, a mixture of both."""
+def _other_years(
+    values: Floats, way: Callable[[Times, Integers], Times], times: Times, frequency: Frequency
+) -> tuple[Floats, Times]:
+    """Return the values in other years, float64 [years, T], and the days that `way` takes them from.
+
+    Between two rows, both are mixed. Rows that lie years after the last value use the newest years.
+    """
+    rows = np.arange(len(values))
+    beyond = np.maximum(0, rows - 1 - rows[~np.isnan(values)][-1]) // frequency.year
+    years = _YEARS - beyond.astype(np.int64)
+    days = way(times, years)
     if frequency.season == round(frequency.year):
-        places = np.arange(len(values)) + frequency.season * _YEARS.astype(np.float64)
+        places = rows + frequency.season * years.astype(np.float64)
     else:
-        first = times[0].astype("datetime64[D]")
-        places = (frequency.ticks(days) - frequency.ticks(first)) / frequency.count
+        places = (frequency.ticks(days) - frequency.ticks(times[0].astype("datetime64[D]"))) / frequency.count
     padded = np.concatenate([[np.nan], values, [np.nan]])
     before, after = (
         padded[np.clip(near(places), -1, len(values)).astype(int) + 1] for near in (np.floor, np.ceil)
     )
-    return np.asarray(before + (after - before) * (places % 1))
+    return before + (after - before) * (places % 1), days
 
 
 def _mean(others: Floats) -> Floats:
@@ -163,8 +167,8 @@ def _single_days(rest: Floats, times: Times, frequency: Frequency) -> Iterator[F
         return
     apart = rest - _smoothed(rest, _WIDTHS[-1] * DAY / frequency.period)
     working = np.is_busday(times.astype("datetime64[D]"))
-    for days in (_same_dates(times), _same_weekdays(times)):
-        others = _other_years(apart, days, times, frequency)
+    for way in (_same_dates, _same_weekdays):
+        others, days = _other_years(apart, way, times, frequency)
         like = np.where(np.is_busday(days) == working, others, np.nan)
         median = _median(like)
         usual = _STANDS_OUT * 1.4826 * np.median(np.abs(median[median != 0])) if median.any() else 1.0

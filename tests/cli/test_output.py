@@ -100,3 +100,8 @@ def test_tiny_values_are_shown_and_written_with_an_exponent(tmp_path):
     written = (tmp_path / "o.csv").read_text().splitlines()[1].split(",")[-3]
     assert all("e-" in text for text in (shown, written))
     assert [float(shown), float(written)] == pytest.approx([1e-9, 1e-9], rel=0.05, abs=0)
+
+
+def test_midnight_keeps_its_clock_among_other_hours():
+    hours = ["2025-11-02 23:00:00", "2025-11-03 00:00:00"]
+    assert [line.strip() for line in aligned({"time": hours})] == ["time", *hours]

@@ -155,3 +155,10 @@ def test_the_last_month_of_the_horizon_is_forecast_as_well_as_the_others():
     df = pd.concat(monthly(seed).assign(unique_id=seed) for seed in range(4))
     for found in lf.simulate(df, 1, time_col="month", target_col="sales").forecasts(h=12).found:
         assert found.mean == pytest.approx(PATTERN, abs=4)
+
+
+def test_the_season_lasts_as_far_ahead_as_is_asked():
+    times = pd.date_range("2010", periods=60, freq="MS")
+    assert forecast(table(times, decembers(times)), 180).mean[-12:] == pytest.approx(
+        [100] * 11 + [300], abs=10
+    )
