@@ -1,10 +1,11 @@
 """Turns a table whose times run across its columns into one with a row for each value.
 
-    shop   2026-01  2026-02        year  Jan  Feb  ...  Dec
-    north  41       44             2026  41   44        50
+    shop   2026-01  2026-02        year  Jan  Feb  ...  Dec        month  2024  2025  2026
+    north  41       44             2026  41   44        50         Jan    38    40    41
 
-The other columns name the series, or the year. Totals after the first time and measures such as a latitude
-are left out. Names such as 2001 or Q1 may be those of series: they are times only if rows have no others.
+The other columns name the series, the year or the month. Totals after the first time and measures such as a
+latitude are left out. Names such as 2001 or Q1 may be those of series: they are times only if rows have no
+others.
 """
 
 from __future__ import annotations
@@ -44,7 +45,8 @@ def times_across(names: Sequence[str], rows: Sequence[Sequence[str]]) -> list[in
     if any(is_time(rows[0][at]) or is_period(rows[0][at]) for at in labels):
         return []
     if _is_time(names[places[0]]):
-        return [] if roles else places
+        months = any(names_months([row[at] for row in rows if at < len(row)]) for at in labels)
+        return places if not roles or (months and roles <= {Role.MONTH, Role.TIME}) else []
     years = any(YEAR.fullmatch(rows[0][at]) for at in labels)
     return places if years and roles <= {Role.YEAR, Role.TIME} else []
 
@@ -77,6 +79,12 @@ def turned(
 def is_part_of_year(name: str) -> bool:
     """Return whether the name of a column that is turned is a month or a quarter without its year."""
     return not _is_time(name)
+
+
+def names_months(cells: Sequence[str]) -> bool:
+    """Return whether cells are the names of several months, without years."""
+    different = set(cells)
+    return len(different) > 1 and all(map(month_named, different))
 
 
 def _each(cells: Sequence[str], times: Sequence[str]) -> list[str]:

@@ -4,7 +4,8 @@ Rules:
 - times that run across the columns are turned into rows (`tables.across`); `tables.time_axis` finds them;
 - rows without a time are named and left out: any number of remarks, footers and totals, a few with values;
 - the cells that a short row lacks are empty;
-- marks such as `.`, `..` and `:` are missing values (`numbers.NOT_AVAILABLE`).
+- marks such as `.`, `..` and `:` are missing values (`numbers.NOT_AVAILABLE`);
+- numbers may have flags, and the target a unit (`tables.annotations`).
 """
 
 from __future__ import annotations
@@ -12,17 +13,19 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Final
 
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Integers
-from ledgerfed.tables.across import YEAR, is_part_of_year, times_across, turned
+from ledgerfed.tables.across import YEAR, is_part_of_year, names_months, times_across, turned
+from ledgerfed.tables.annotations import bare_numbers
 from ledgerfed.tables.headers import Body
 from ledgerfed.tables.numbers import NOT_AVAILABLE, is_number, read_numbers
 from ledgerfed.tables.periods import is_longer, is_period
-from ledgerfed.tables.table import Column, Places, Table, find_name, text_column
+from ledgerfed.tables.table import Column, Kind, Places, Table, find_name, text_column
 from ledgerfed.tables.time_axis import Axis, find_axis
 from ledgerfed.tables.time_columns import too_many
 from ledgerfed.tables.times import is_time, read_times
@@ -62,7 +65,7 @@ def dated_table(body: Body, name: str, said: Said, separator: str = "", word: st
     lost = np.flatnonzero(np.bincount(rows[kept], minlength=len(body.rows)) == 0)
     body = body.without(lost.tolist())
     body.require_widths(short=True)
-    typed = _typed(columns, axis, kept, Places(word, where.numbers[kept]), separator, labels)
+    typed = _typed(columns, axis, kept, Places(word, where.numbers[kept]), separator, labels, said.target)
     notes = [*body.notes(), *_short(body), *notes, *_times_lost(body, axis, columns, across)]
     return Table(body.rows.place, name, typed, tuple(notes), axis.name, separator)
 
@@ -97,7 +100,8 @@ def _long(
     notes = [f"{place}: the times run across the columns, from {times[0]} to {times[-1]}"]
     notes += [f"{place}: not used beside them: {', '.join(unused)}"] if unused else []
     if not is_part_of_year(times[0]):
-        return long, replace(said, time=time, target=target), notes
+        months = [name for name in labels if YEAR.fullmatch(times[0]) and names_months(long[name])]
+        return long, replace(said, time=",".join([time, *months[:1]]), target=target), notes
     year = next(name for name in labels if YEAR.fullmatch(long[name][0]))
     return long, replace(said, time=f"{year},{time}", target=target), notes
 
@@ -137,6 +141,7 @@ def _typed(
     where: Places,
     separator: str,
     labels: Collection[str],
+    target: str | None,
 ) -> dict[str, Column]:
     """Return the `kept` rows as times, numbers or text; the `labels` of turned rows stay text."""
     times, whole = axis.column, len(kept) == len(axis.column.cells)
@@ -152,12 +157,31 @@ def _typed(
         name: cells[name] for name, dates in found.items() if dates is None or cells[name][0].isdecimal()
     }
     year_first = times.cells[0][:4].isdecimal() and (times.cells[0] != times.cells[0][:4] or separator != ";")
-    found |= read_numbers(others, where, separator, year_first=year_first, missing=NOT_AVAILABLE)
+    read = partial(
+        read_numbers, where=where, separator=separator, year_first=year_first, missing=NOT_AVAILABLE
+    )
+    found |= read(others)
+    for name in _annotated({name: found[name] for name in others}, target):
+        if bare := bare_numbers(cells[name], turned=bool(labels)):
+            column = read({name: bare.cells}).get(name)
+            if column is not None and column.unreadable is None:
+                found[name] = replace(column, note="; ".join(filter(None, (bare.note, column.note))))
     typed = {name: found.get(name) or text_column(column) for name, column in cells.items()}
     names = (
         axis.name if name == axis.sources[0] else name for name in columns if name not in axis.sources[1:]
     )
     return {name: typed.get(name, times) for name in names}
+
+
+def _annotated(columns: Mapping[str, Column | None], target: str | None) -> list[str]:
+    """Return the columns with cells that are no numbers; of those of text, only what could be the target."""
+    named = find_name(columns, target) if target else None
+    numbers = any(column and column.kind is Kind.NUMBER and not column.empty for column in columns.values())
+    return [
+        name
+        for name, column in columns.items()
+        if (column.unreadable if column else name == named or not numbers)
+    ]
 
 
 def _short(body: Body) -> list[str]:

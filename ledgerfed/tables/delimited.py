@@ -2,6 +2,7 @@
 
 Rules:
 - the encoding and the separator are read off the file; `tables.headers` finds the column names;
+- a table of series without a separator may have spaces between its cells; there, # begins a remark;
 - a file with too many lines or columns is refused before it is split;
 - in a `TextTable`, last rows without a time that hold sums or averages of those above are left out. So are
   rows and columns without any value; all else that is left out stands in its `notes`;
@@ -24,6 +25,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tables.headers import body_of
+from ledgerfed.tables.numbers import is_number
 from ledgerfed.tables.periods import period_of
 from ledgerfed.tables.sheets import HEAD, Block, Row, Sheet, blocks_of, require_shape, sheet_of
 from ledgerfed.tables.table import Places
@@ -43,6 +45,7 @@ letter."""
 _SEPARATORS: Final = ";\t|,"
 """The comma comes last: where decimal commas look like separators, the other sign is the one."""
 _LINE: Final = re.compile(r"[^\r\n]+")
+_WORD: Final = re.compile(r"\S+")
 _QUOTED: Final = re.compile(r'"[^"]*"?')
 _AT_ONCE: Final = 1 << 16
 """So many letters are split at a time."""
@@ -104,13 +107,17 @@ def split_text(place: str, data: bytes, *, series: bool = False) -> tuple[Sheet,
     require_shape(place, lines - 1, 1, series=series)
     text, encoding, notes = _decoded(place, data)
     separator, declared = _separator(text[:_BEGINNING])
-    require_shape(place, lines - 1, _width(text, separator), series=series)
+    spaced = _spaced_width(text[:_BEGINNING], separator) if series and not declared else 0
+    require_shape(place, lines - 1, spaced or _width(text, separator), series=series)
     del text
     file = io.TextIOWrapper(io.BytesIO(data), encoding, "replace", newline="")
     if declared:
         file.readline()
-    blocks = _shared(_blocks(place, file, separator, int(declared)))
-    return sheet_of(place, blocks, series=series), Dialect(separator, encoding, notes)
+    blocks = (
+        blocks_of(_words(place, file, spaced)) if spaced else _blocks(place, file, separator, int(declared))
+    )
+    dialect = Dialect("," if spaced else separator, encoding, notes)
+    return sheet_of(place, _shared(blocks), series=series), dialect
 
 
 def _decoded(place: str, data: bytes) -> tuple[str, str, tuple[str, ...]]:
@@ -151,6 +158,36 @@ def _separator(text: str) -> tuple[str, bool]:
         return max(_SEPARATORS, key=merits), False
     except csv.Error:
         return ",", False  # `_rows` names the line
+
+
+def _spaced_width(text: str, separator: str) -> int:
+    """Return how many cells most lines have if only spaces part them and the last is a number, else 0."""
+    lines = [line[0] for line in islice(_LINE.finditer(text), HEAD) if not line[0].lstrip().startswith("#")]
+    rows = [line.split() for line in lines if separator not in line and '"' not in line]
+    widths = Counter(len(cells) for cells in rows if len(cells) > 1 and is_number(cells[-1]))
+    width, count = (*widths.most_common(1), (0, 0))[0]
+    return width if 2 * count > len(lines) else 0
+
+
+def _words(place: str, lines: Iterable[str], width: int) -> Iterator[Row]:
+    """Yield the words of each line; a remark is one cell, unless it has a word for each column."""
+    full = ""
+    for number, line in enumerate(lines, 1):
+        text = line.strip()
+        words = text.removeprefix("#").split()
+        if text.startswith("#"):
+            words = words if len(words) == width and not any(map(is_number, words)) else [text]
+        elif len(words) == width:
+            full = line
+        elif full and 1 < len(words) < width and text[0].isdecimal() and _has_gap(line, full):
+            raise InvalidValueError(f"{place}, line {number} lacks a cell between others; write NA there")
+        yield number, words
+
+
+def _has_gap(short: str, full: str) -> bool:
+    """Return whether a short line reaches into a later column of a full one, so that its words would move."""
+    starts = [word.start() for word in _WORD.finditer(full)]
+    return len(short.rstrip()) > starts[len(short.split())]
 
 
 def _width(text: str, separator: str) -> int:

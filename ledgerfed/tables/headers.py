@@ -3,7 +3,9 @@
 Rules:
 - the names stand above the first row with a time; without times, in the first row that is over half full;
 - in a table of series a time may also be a period or a number, and the names may be times themselves;
-- of several rows that could be it, the fullest counts; in a table of series, first one that names a time;
+- of several rows that could be it, the fullest counts; in a table of series, first one that names a time,
+  however full the others are if it names all columns with values;
+- a first row of nothing but numbers holds values, unless they count the columns;
 - a line between the names and the values, such as one of units, is left out unless it holds a number.
 """
 
@@ -88,6 +90,8 @@ class Body:
             at = int(np.argmax(wrong))
             count = rows.widths[at]
             remedy = "Complete or remove it" if count < width else "Put cells with a separator in quotes"
+            if len(rows) > 2 and count > width and (rows.widths == count).all():
+                remedy = "All rows have as many: add the missing names, or quote cells with a separator"
             raise InvalidValueError(
                 f"{rows.place}, line {rows.lines[at]} has {count} cells, not {width} as the column names: "
                 f"{' '.join(rows.row(at))[:60]!r}. {remedy}"
@@ -107,7 +111,7 @@ def series_body(sheet: Sheet) -> Body:
     across = _across(head)
     if across is not None:
         return _below(sheet, head, across + 1, lambda cells: cells is head[across])
-    first, time = _times_down(head) or _numbers_down(head) or (_first_full(head) + 1, 0)
+    first, time = _times_down(head) or _numbers_down(head) or (_below_first_full(head), 0)
     return _below(sheet, head, first, lambda cells: _names_time(cells, time))
 
 
@@ -129,7 +133,9 @@ def _below(sheet: Sheet, head: Head, first: int, likely: Callable[[Sequence[str]
             f"{sheet.place} has no column names above its first row {sheet.text(0)}; add a line with them"
         )
     filled = [sum(map(bool, cells)) for cells in head[:first]]
-    at = max(range(first), key=lambda row: filled[row] + 1.5 * (filled[row] > 1 and likely(head[row])))
+    width = max((sum(map(bool, cells)) for cells in head[first:]), default=0)
+    timed = [count > 1 and likely(cells) for count, cells in zip(filled, head, strict=False)]
+    at = max(range(first), key=lambda n: (timed[n] and filled[n] >= width, filled[n] + 1.5 * timed[n]))
     unused = [row for row in range(first) if row < at or (row > at and not any(map(is_number, head[row])))]
     rows = slice(first, None) if len(unused) == first - 1 else np.delete(np.arange(len(sheet)), [*unused, at])
     lines = tuple((int(sheet.lines[row]), sheet.text(row)) for row in unused)
@@ -193,6 +199,14 @@ def _first_full(head: Head) -> int:
     filled = [sum(map(bool, cells)) for cells in head]
     most = max(filled)
     return next(at for at, count in enumerate(filled) if 2 * count > most)
+
+
+def _below_first_full(head: Head) -> int:
+    """Return the row below the first full one; 0 if the table begins with values."""
+    at = _first_full(head)
+    counts = [[str(start + n) for n in range(len(head[0]))] for start in (0, 1)]
+    valued = len(head[0]) > 1 and all(map(is_number, head[0])) and list(head[0]) not in counts
+    return 0 if at == 0 and valued else at + 1
 
 
 def _first_time(head: Head, looks: Callable[[str], bool], edge: int) -> tuple[int, int] | None:

@@ -2,6 +2,7 @@
 
 Rules:
 - `tables.missing_codes`, `tables.far_dates` and `tables.last_period` say which codes, dates and last values;
+- a date less than `FAR` steps from the others is right if another series has it, as in sparse tables;
 - a value looks mistyped, as 36252 for 362,52, if it is `TIMES` times as large as usual around it, and `ALONE`
   times as large as any other of the series. If three or more values are as large, they are taken as right;
 - `SLIPPED` times are enough if no other value reaches even a third of that (`CALM`): the error may be a
@@ -14,7 +15,7 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -60,13 +61,16 @@ def without_unusual(
     Without a `frequency`, each series has that of its usual step.
     """
     plain, notes = _without_codes(series, frequency)
-    found = [_without_doubts(rows, frequency or _frequency_of(rows.times)) for rows in plain]
+    dated = zip(plain, _mistyped_dates(plain), strict=True)
+    found = [_without_doubts(rows, frequency or _frequency_of(rows.times), far) for rows, far in dated]
     return tuple(rows for rows, _ in found), (*notes, *(note for _, said in found for note in said))
 
 
-def _without_doubts(rows: SeriesRows, frequency: Frequency) -> tuple[SeriesRows, list[str]]:
+def _without_doubts(
+    rows: SeriesRows, frequency: Frequency, dates: Mapping[int, str]
+) -> tuple[SeriesRows, list[str]]:
     notes = []
-    for find in (_mistyped_dates, _mistyped_values):
+    for find in (lambda *_: dates.items(), _mistyped_values):
         if found := dict(find(rows, frequency)):
             notes += [f"{rows.name}, {frequency.label(rows.times[n])}: {why}" for n, why in found.items()]
             rows = replace(rows, target=_without(rows.target, list(found)))
@@ -130,9 +134,22 @@ def _on_codes(codes: Sequence[str], places: Sequence[tuple[str, Times]], frequen
     )
 
 
-def _mistyped_dates(rows: SeriesRows, _: Frequency) -> Iterator[tuple[int, str]]:
-    for place, steps in far_away(rows):
-        yield place, f"all other rows are {steps} steps away or more; is the date right? {_CONFIRM}"
+def _mistyped_dates(series: Sequence[SeriesRows]) -> list[dict[int, str]]:
+    """Return for each series the positions of dates that look mistyped, and why."""
+    far = [dict(far_away(rows)) for rows in series]
+    if not any(far):
+        return [{} for _ in series]
+    pairs = list(zip(series, far, strict=True))
+    usual = np.concatenate([rows.times[~np.isnan(_without(rows.target, list(own)))] for rows, own in pairs])
+    trusted = set(np.unique(usual).tolist())
+    return [
+        {
+            place: f"all other rows are {steps} steps away or more; is the date right? {_CONFIRM}"
+            for place, steps in own.items()
+            if steps >= FAR or rows.times[place].item() not in trusted
+        }
+        for rows, own in pairs
+    ]
 
 
 def _mistyped_values(rows: SeriesRows, frequency: Frequency) -> Iterator[tuple[int, str]]:

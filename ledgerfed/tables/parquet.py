@@ -1,6 +1,7 @@
 """Reads the columns of a Parquet file with pyarrow or polars, whichever is installed.
 
-The limits are checked on the file's metadata, before any column is unpacked.
+The limits are checked on the file's metadata, before any column is unpacked. Polars does not show the sizes
+in it, so there the texts are first measured in batches.
 """
 
 from __future__ import annotations
@@ -69,6 +70,9 @@ def _by_polars(path: Path, series: bool) -> dict[str, list[Any]]:
     require_shape(
         str(path), found.select(pl.len()).collect().item(), len(found.collect_schema()), series=series
     )
+    texts = pl.col(pl.String, pl.Binary).cast(pl.Binary).bin.size().cast(pl.Int64).sum()
+    sizes = found.select(texts).collect(engine="streaming")
+    require_size(str(path), sum(map(sum, sizes.rows())))
     table = found.collect()
     require_size(str(path), int(table.estimated_size()))
     return dict(table.to_dict(as_series=False))

@@ -5,7 +5,8 @@ Rules:
   epidemiological weeks of the USA (MMWR) have a week 53 that a table names, they count, from Sunday;
 - a column has one kind of period; a cell of another kind, such as a year among months, has no time;
 - 2026-03 is a month, unless the column's name or numbers above 12 say that it counts quarters or weeks;
-- Jan-21 is a month of 2021, unless the number changes from row to row as days do.
+- Jan-21 is a month of 2021, unless the number changes from row to row as days do;
+- 21-01, 1-01 and 01/21 are months only if, so read, the rows go from month to month for over a year.
 """
 
 from __future__ import annotations
@@ -52,6 +53,7 @@ _FORMS: Final = tuple(
     }.items()
     for form in forms
 )
+_TWO_NUMBERS: Final = re.compile(r"(\d{1,2})[-/](\d{1,2})")
 _LETTERS: Final = {Role.WEEK: Spelling.ISO_WEEK, Role.QUARTER: Spelling.QUARTER}
 _BY_LENGTH: Final = (Spelling.ISO_WEEK, Spelling.MONTH, Spelling.QUARTER, Spelling.YEAR)
 
@@ -91,7 +93,7 @@ def read_periods(cells: Sequence[str], role: Role | None = None) -> Column | Non
     """Return a column of periods with NaT for other cells, None if these are most."""
     some = sample(cells, 100)
     if 2 * sum(map(is_period, some)) <= len(some):
-        return None
+        return _short_months(cells) if some and all(map(_TWO_NUMBERS.fullmatch, some)) else None
     texts, codes = coded(cells)
     found = [period_of(text) for text in texts]
     bare = _meaning([period for period in found if period and period.spelling is None], role)
@@ -121,6 +123,22 @@ def unit_named(role: Role | None, numbers: Integers) -> Spelling:
     """Return what the numbers of periods within a year count, by their column's name and their size."""
     weeks = len(np.unique(numbers[(numbers > 12) & (numbers <= 53)])) > 2
     return _LETTERS.get(role or Role.TIME, Spelling.ISO_WEEK if weeks else Spelling.MONTH)
+
+
+def _short_months(cells: Sequence[str]) -> Column | None:
+    """Return months whose year has one or two digits; None unless the order of the rows proves them."""
+    texts, codes = coded(cells)
+    found = [_TWO_NUMBERS.fullmatch(text) for text in texts]
+    left, right = np.array([(int(match[1]), int(match[2])) if match else (0, 0) for match in found]).T
+    for year, month in ((left, right), (right, left)):
+        times = days_of(four_digits(year), month)
+        months = times[~np.isnat(times)].astype("datetime64[M]").astype(np.int64)
+        adjacent = np.count_nonzero(np.abs(np.diff(months)) == 1)
+        if len(months) > 12 and adjacent >= 0.95 * (sum(map(bool, found)) - 1):
+            first = int(np.argmax(~np.isnat(times)))
+            note = f"times such as {texts[first]} were read as months, this one as {str(times[first])[:7]}"
+            return Column(Kind.TIME, times[codes], cells, note=note, spelling=Spelling.MONTH)
+    return None
 
 
 def _meaning(periods: Sequence[Period], role: Role | None) -> Spelling:

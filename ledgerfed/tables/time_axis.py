@@ -21,7 +21,7 @@ from ledgerfed.tables.numeric_times import read_numeric_times
 from ledgerfed.tables.periods import read_periods
 from ledgerfed.tables.spellings import Spelling
 from ledgerfed.tables.table import UNNAMED, Column, columns_named, free_name
-from ledgerfed.tables.time_columns import read_time_column
+from ledgerfed.tables.time_columns import read_spans, read_time_column
 from ledgerfed.tables.time_names import PARTS, Role, role_of
 from ledgerfed.tables.time_parts import clock_of, from_parts, with_clock
 from ledgerfed.tables.times import REGULAR, different_times, is_clock, read_dates, regularity, sample
@@ -91,7 +91,7 @@ def _found(place: str, columns: Cells, where: Sequence[str]) -> Axis:
     full = [axis for axis in full if axis.count > 1 or _with_hours(axis, columns, where).count > 1]
     full = [axis for axis in full if not "".join(sample(axis.column.cells, 3)).isdecimal()] or full
     if not full:
-        others = sorted(_without_dates(columns), key=lambda axis: (-_merit(axis), -axis.count))
+        others = sorted(_without_dates(columns, where), key=lambda axis: (-_merit(axis), -axis.count))
         full = [
             axis for axis in others[:1] if not dates or axis.column.spelling is not Spelling.COUNT
         ] or dates
@@ -111,15 +111,15 @@ def _merit(axis: Axis) -> int:
     return 0 if axis.count < 2 or axis.column.doubt else 1 if axis.column.spelling is Spelling.COUNT else 2
 
 
-def _without_dates(columns: Cells) -> Iterator[Axis]:
-    """Yield the times that periods, parts and numbers give."""
+def _without_dates(columns: Cells, where: Sequence[str]) -> Iterator[Axis]:
+    """Yield the times that periods, spans, parts and numbers give."""
     if parts := _parts(columns):
         yield parts
     roles = {name: role_of(name) for name in columns}
     unread = [name for name, role in roles.items() if role is Role.TIME and _is_text(columns[name])]
     for at, (name, cells) in enumerate(columns.items()):
         role = roles[name] or (Role.COUNTER if name.lower().startswith(UNNAMED) and not at else None)
-        found = read_periods(cells, role) if role or _is_text(cells) else None
+        found = read_periods(cells, role) or read_spans(cells, where) if role or _is_text(cells) else None
         if found is None and (role or not at):
             found = read_numeric_times(cells, roles[name])
         if found is None:

@@ -32,6 +32,8 @@ PARTS: Final = (Role.YEAR, Role.QUARTER, Role.MONTH, Role.WEEK, Role.DAY, Role.H
 _ROLES: Final = {name: role for role in Role for name in role.value.split()}
 _WORD: Final = re.compile(r"[^\W\d_]+")
 _HUMP: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
+_DATES: Final = frozenset({"date", "datum", "fecha", "timestamp", "datetime", "epoch", "unix"})
+"""Words that mean a time whatever stands beside them, as in `MESS_DATUM`."""
 _FILLERS: Final = frozenset(
     {
         *("of", "the", "no", "nr", "num", "number", "name", "id", "code", "key", "iso", "mmwr", "epi"),
@@ -48,7 +50,7 @@ def role_of(name: str) -> Role | None:
     A name such as `sales per day`, `lead time` or `T1` says nothing.
     """
     words = _WORD.findall(unaccented(_HUMP.sub(" ", name)))
-    if {"date", "timestamp", "datetime", "epoch", "unix"} & set(words) or words[1:][-1:] == ["at"]:
+    if _DATES & set(words) or words[1:][-1:] == ["at"]:
         return Role.TIME
     roles = [_ROLES.get(word) for word in words if word not in _FILLERS]
     if not roles or None in roles or any(map(str.isdigit, name)):
