@@ -4,6 +4,7 @@ Rules:
 - a frame is of pandas, polars or pyarrow. In pandas the times may be the index, and a Series is the target;
 - a frame without the column `unique_id` is one series, named as its target;
 - several key columns name a series together (`tables.keys`), and come back as they were;
+- a key keeps its value and its type, be it a category of numbers or a UUID;
 - rows without values, such as those of `X_df`, apply to all series that agree in the key columns they have;
 - `simulation.time_style` has the rules for times.
 """
@@ -22,7 +23,7 @@ from ledgerfed.simulation.time_style import TimeStyle
 from ledgerfed.tables.dataframe import require_size
 from ledgerfed.tables.frame_columns import Columns, holds_numbers, names_in, opened, require_columns
 from ledgerfed.tables.joining import joined
-from ledgerfed.tables.keys import key_parts, named_like
+from ledgerfed.tables.keys import distinct, key_parts, named_like
 from ledgerfed.tables.table import JOIN
 from ledgerfed.tables.timing import Timing
 
@@ -40,7 +41,7 @@ class Frames:
     """Reads frames like the user's, and makes frames with the same types, so that their rows can be joined.
 
     `series_type` and `time_type` are the types of these columns, `key_types` those of several key columns.
-    `known` are the names of the first frame's series.
+    `known` are the names of the first frame's series, and `key_cells` has their keys as they were given.
     """
 
     names: Columns
@@ -51,6 +52,7 @@ class Frames:
     known: tuple[str, ...] = ()
     timing: Timing = _NO_TIMING
     style: TimeStyle | None = None
+    key_cells: nw.DataFrame[Any] | None = None
 
     @staticmethod
     def of(
@@ -80,8 +82,10 @@ class Frames:
         )
         ids = names_in(table, names.series)
         style = TimeStyle.of(table, names.time, ids, timing.checked().zone)
-        known = tuple(dict.fromkeys(ids.tolist()))
-        return replace(bare, series_type=table[series].dtype, known=known, timing=timing, style=style)
+        codes, known = distinct(ids.tolist())
+        cells = table[np.unique(codes, return_index=True)[1]].select(*names.keys or [series])
+        bare = replace(bare, series_type=table[series].dtype, known=tuple(known), key_cells=cells)
+        return replace(bare, timing=timing, style=style)
 
     @staticmethod
     def like(frame: Any, names: Columns) -> Frames:
@@ -138,12 +142,24 @@ class Frames:
     def _key_columns(self, names: Sequence[str]) -> dict[str, Any]:
         parts = {name: self.parts(name) for name in set(names)}
         keys = zip(self.names.keys or [self.names.series], self.key_types or [self.series_type], strict=True)
-        found = {}
-        for place, (key, kind) in enumerate(keys):
-            column = nw.new_series(key, [parts[name][place] for name in names], backend=self.backend)
-            typed = names and (kind.is_numeric() or kind == nw.Categorical)
-            found[key] = (column.cast(kind) if typed else column).to_native()
-        return found
+        return {
+            key: self._key_column(key, [parts[name][place] for name in names], kind).to_native()
+            for place, (key, kind) in enumerate(keys)
+        }
+
+    def _key_column(self, key: str, texts: Sequence[str], kind: Any) -> nw.Series[Any]:
+        """Return the user's own cells for these keys; if some are new, whole numbers still stay numbers."""
+        values: list[Any] = list(texts)
+        if texts and self.key_cells is not None and key in self.key_cells.columns:
+            cells = self.key_cells[key]
+            rows = {text: row for row, text in enumerate(names_in(self.key_cells, key).tolist())}
+            if rows.keys() >= set(texts):
+                return nw.maybe_reset_index(cells[[rows[text] for text in texts]])
+            numbered = not kind.is_numeric() and all(type(cell) is int for cell in cells.to_list())
+            if numbered and all(text.removeprefix("-").isdecimal() for text in texts):
+                values = list(map(int, texts))
+        column = nw.new_series(key, values, backend=self.backend)
+        return column.cast(kind) if texts and (kind.is_numeric() or kind == nw.Categorical) else column
 
     def _keyed(self, table: nw.DataFrame[Any]) -> nw.DataFrame[Any]:
         """Return a frame with the column of the series' names."""
