@@ -184,13 +184,13 @@ def _fitted(series: Adjusted, ahead: int) -> Forecaster:
     """
     panel = series.panel
     try:
-        fits = prepare_and_fit(panel, series.basis, ahead, series.scale)
+        fits = prepare_and_fit(panel, series.basis, ahead, series.scale, sent=False)
     except InvalidValueError as error:
         if not isinstance(error.__cause__, FitError):
             raise
         noise = _TRACE * np.nanstd(panel.target) * np.random.default_rng(0).standard_normal(len(panel))
         panel = replace(panel, target=panel.target + noise)
-        fits = prepare_and_fit(panel, series.basis, ahead, series.scale)
+        fits = prepare_and_fit(panel, series.basis, ahead, series.scale, sent=False)
     return replace(forecaster(panel, *fits, ahead, series.model), profile=series.profile)
 
 

@@ -96,16 +96,18 @@ def windows(panel: Panel, basis: Basis, ahead: int) -> Split:
 
 
 def prepare(
-    panel: Panel, windows: Split, basis: Basis, scale: Standardisation | None = None
+    panel: Panel, windows: Split, basis: Basis, scale: Standardisation | None = None, *, sent: bool = True
 ) -> PreparedSeries:
     """Return the panel as regression rows on the shared basis, in the node's own standardised units.
 
-    These follow from the training rows, unless a `scale` is given.
+    These follow from the training rows, unless a `scale` is given. Rows that are not `sent` in an update
+    lack the closed hours: a fit to whole nights of stand-ins would expect every value to repeat.
     InvalidValueError: the panel does not fit the basis, or a window holds no complete row.
     """
     scale = scale or standardisation(align(panel), windows.train, logarithm=basis.logarithm)
     whole = bridged_design(panel, basis, scale)
-    lived = panel if basis.ahead else without_breaks(panel, windows.train.stop)
+    real = basis.ahead or (panel.frequency.within_day and not sent)
+    lived = panel if real else without_breaks(panel, windows.train.stop)
     rows = whole if lived is panel else _repeating(with_targets(whole, lived, scale), whole)
     train, holdout = rows.within(windows.train), whole.within(windows.holdout)
     if not _blind_rows_spoil(train):
@@ -172,7 +174,7 @@ def _seasonally_adjusted(rows: Design) -> tuple[Design, Floats]:
 
 
 def prepare_and_fit(
-    panel: Panel, basis: Basis, ahead: int, scale: Standardisation | None = None
+    panel: Panel, basis: Basis, ahead: int, scale: Standardisation | None = None, *, sent: bool = True
 ) -> tuple[PreparedSeries, LocalModel]:
     """Return a member's series as regression rows without the last `ahead`, and its own model fitted to them.
 
@@ -180,7 +182,7 @@ def prepare_and_fit(
     """
     seen = len(panel) - ahead
     try:
-        prepared = prepare(panel, windows(panel, basis, ahead), basis, scale)
+        prepared = prepare(panel, windows(panel, basis, ahead), basis, scale, sent=sent)
         return prepared, fit_local(prepared, own_family(basis))
     except (InvalidValueError, FitError) as error:
         raise InvalidValueError(

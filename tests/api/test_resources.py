@@ -370,6 +370,7 @@ def test_the_events_are_a_table_with_a_row_each_that_people_can_read(serve, endi
     assert table["kind"].to_list() == [event["kind"] for event in trail]
     assert table["round"].to_list() == [event["round"] or None for event in trail]
     assert table["event"][0] == "North was let in."
-    assert table["member"].to_list()[:5] == ["North", "South", "East", "West", None]
+    south = "'=South" if ending == "csv" else "=South"  # no spreadsheet takes it for a formula
+    assert table["member"].to_list()[:5] == ["North", south, "East", "West", None]
     assert str(table["time_utc"][0]).replace(" ", "T") == trail[0]["time"].removesuffix("Z")
     assert served.get("/audit/events.xls").status_code == 422
