@@ -10,6 +10,7 @@ Rules:
 
 from __future__ import annotations
 
+from math import sqrt
 from typing import Final
 
 import numpy as np
@@ -20,7 +21,7 @@ from ledgerfed.exchange.design import calendar_column, variation
 from ledgerfed.forecasting.own_year import autocorrelation
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Standardisation
-from ledgerfed.series.arrays import Floats, Times
+from ledgerfed.series.arrays import Floats, Integers, Times
 from ledgerfed.series.standardise import TARGET
 
 _SURE: Final = 1.5
@@ -93,14 +94,14 @@ def _expected_amplitude(seen: Floats, size: float, usual: float, scale: Standard
 
     `seen` is the profile in the rows that the series has, and `usual` the members' mean variation.
     """
-    level = (1 - usual**2) ** 0.5
+    level = sqrt(1 - usual**2)
     if scale.bend is not None:
         return usual / level / scale.moments[TARGET][1]
     squares = float(np.mean((level + usual * seen) ** 2)) + usual**2 * (1 - size**2)
-    return usual / max(squares, usual**2 / 16) ** 0.5 / variation(scale)
+    return usual / sqrt(max(squares, usual**2 / 16)) / variation(scale)
 
 
-def _amplitude(values: Floats, shape: Floats, stretch: Floats, expected: float, misfit: float) -> float:
+def _amplitude(values: Floats, shape: Floats, stretch: Integers, expected: float, misfit: float) -> float:
     """Return the posterior mean of the amplitude, from the changes between the means of the stretches."""
     _, place, counts = np.unique(stretch, return_inverse=True, return_counts=True)
     whole = 2 * counts > counts.max()
