@@ -3,7 +3,7 @@
 Rules:
 - a member has one series or several, and sends the sum of their updates, as a deployed node does;
 - a series with too few rows for a model of its own, or whose fit fails, is left out; so is a member that has
-  no other.
+  no other. As on real nodes, three members certify rounds beside a fourth that cannot train yet.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import ConfigurationError, InvalidValueError, RoundAbortedError
 from ledgerfed.exchange import Basis, model_to_theta
 from ledgerfed.exchange.random_effects import add_up
@@ -31,6 +32,7 @@ from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, FederationConfi
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
+from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.series import Panel
 from ledgerfed.simulation.dry_run import TaskRun
 from ledgerfed.training.forecast_task import ForecastTask
@@ -61,6 +63,11 @@ class Played:
     decided: tuple[Manifest, ...]
     given_up: tuple[str, ...]
 
+    @property
+    def together(self) -> bool:
+        """Whether any round was played."""
+        return bool(self.decided or self.given_up)
+
     @cached_property
     def members(self) -> tuple[Forecaster, ...]:
         """The models of each of the `panels`."""
@@ -82,6 +89,19 @@ class _Task(ForecastTask):
         return add_up(updates, model_to_theta(start.base) if self.make_update is honest_update else None)
 
 
+class _Run(TaskRun):
+    """Rounds in which a seat without a task stays silent, as a node without rows to train on does."""
+
+    def __init__(self, config: FederationConfig, tasks: Sequence[_Task]) -> None:
+        super().__init__(config, [*tasks, *[_Task([])] * (FEWEST_MEMBERS - len(tasks))])
+        self._speaking = len(tasks)
+
+    def reveals(self, given: RoundInput) -> tuple[ScoreVector, ...]:
+        held = frozenset(opening.index for opening in given.evidence.openings)
+        seats = (index for index in self.config.committee if index < self._speaking)
+        return tuple(ScoreVector(self.round, i, self.scores(i, given, held), self.salt(i)) for i in seats)
+
+
 def play(
     panels: Sequence[Panel],
     basis: Basis,
@@ -96,7 +116,7 @@ def play(
 ) -> Played:
     """Return the shared model after `rounds` rounds on all but the last `ahead` rows of the panels.
 
-    If fewer than four members can train, there are no rounds and no shared model.
+    With fewer than four members, or fewer than three that can train, there are no rounds and no shared model.
     Args:
         attacks: by the member's position, in the order in which `owners` first names them.
         on_progress: is called for each series that is fitted, each update, and each round: `steps_of` counts.
@@ -127,7 +147,8 @@ def play(
                 _Task([fits[index] for index in own], maker, partial(on_progress, f"{name} sends its update"))
                 for name, own, maker in members
             ]
-            decided = _in_memory(TaskRun(config, tasks), rounds * (len(held) >= FEWEST_MEMBERS), on_progress)
+            possible = len(places) >= FEWEST_MEMBERS and len(held) >= config.min_updates
+            decided = _in_memory(_Run(config, tasks), rounds * possible, on_progress)
     return Played(names, tuple(panels[index] for index in fits), ahead, basis, *decided)
 
 

@@ -30,6 +30,7 @@ from ledgerfed.forecasting.plugins import added_models, model_files
 from ledgerfed.forecasting.predict import checked_levels, forecast_all, newest
 from ledgerfed.forecasting.result import Forecasts
 from ledgerfed.limits import MOST_FORECASTS, checked_count, checked_horizon, require_at_most, some_of
+from ledgerfed.membership.defaults import fewest_updates
 from ledgerfed.membership.log_transform import in_logarithms, suits_logarithm
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.hashing import to_hex
@@ -197,9 +198,9 @@ class Simulation:
         self._earlier: dict[int, Played] = {}
         self._played = self._play(h, workspace)
         self.notes += tuple(usage(table, self._played.basis, self._modalities.encodings))
-        if (able := len(self._played.names)) < FEWEST_MEMBERS and self._rounds:
-            self._rounds = 0
-            few = f"a federation needs {FEWEST_MEMBERS} members that can train, and {able} have enough rows"
+        if self._rounds and not self._played.together:
+            self._rounds, able = 0, len(self._played.names)
+            few = f"a round needs {fewest_updates(FEWEST_MEMBERS)} members that can train, and {able} can"
             self.notes += (f"{few}: each series was forecast alone",)
 
     def __repr__(self) -> str:
@@ -426,7 +427,7 @@ class Simulation:
             played = self._without(rows)
         except InvalidValueError:
             return {}
-        if self.trained_together and len(played.names) < FEWEST_MEMBERS:
+        if self.trained_together and not played.together:
             return {}
         with progress_bar(len(panels)) as tell:
             return backtest_all(panels, played, self.h, rows, self.executor, tell)

@@ -84,7 +84,7 @@ def test_a_series_without_a_yearly_season_gets_next_to_no_profile(stays):
 @pytest.mark.parametrize(("freq", "rows", "half_year"), [("W-MON", 260, 26), ("MS", 120, 6)])
 def test_a_member_with_six_months_gets_december_from_the_others(freq, rows, half_year):
     times = pd.date_range(end="2024-10-31", periods=rows, freq=freq)
-    tables = [table(times, (1 + n) * decembers(times, n), f"m{n}") for n in range(5)]
+    tables = [table(times, (1 + n) * decembers(times, n), f"m{n}") for n in range(4)]
     tables[0] = tables[0][-half_year:]
     forecasts = lf.simulate(pd.concat(tables), 8 if freq == "W-MON" else 2).forecasts(level=[80])
     young = forecasts.found[0]

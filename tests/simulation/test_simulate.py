@@ -222,13 +222,13 @@ def test_a_mistake_gets_one_line_that_names_the_value(change, options, said):
     assert said in str(caught.value)
 
 
-def test_three_series_and_one_that_is_too_new_to_train_are_each_forecast_alone():
+def test_two_series_and_two_that_are_too_new_to_train_are_each_forecast_alone():
     rows = daily(200, ("east", "north", "south", "west"))
     few = lf.simulate(
-        rows[(rows["unique_id"] != "west") | (rows["ds"] > rows["ds"].max() - pd.Timedelta("30D"))], h=7
+        rows[(rows["unique_id"] < "s") | (rows["ds"] > rows["ds"].max() - pd.Timedelta("30D"))], h=7
     )
     assert not few.trained_together
-    assert "4 members that can train, and 3 have enough rows" in few.notes[-1]
+    assert "a round needs 3 members that can train, and 2 can" in few.notes[-1]
     assert set(few.forecast()["unique_id"]) == {"east", "north", "south", "west"}
     assert "together" not in few.compare().columns
 
