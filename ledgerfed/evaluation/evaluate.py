@@ -69,7 +69,8 @@ def do(trial: tuple[str, str, int, int | None], *, baselines: bool = True) -> di
         for panels in table.values()
         for panel in panels[:most]
     ]
-    worth = simulate(pd.concat(rows, ignore_index=True), case.h).worth(baselines=baselines)
+    table = pd.concat(rows, ignore_index=True)
+    worth = simulate(table, case.h, keep_unusual=True).worth(baselines=baselines)  # all true values count
     return {
         "series": [
             {

@@ -5,7 +5,8 @@ Rules:
 - it looks incomplete if it lacks 30 % or more of that, which is far beyond the series' usual errors, and if
   hardly any earlier value fell nearly as short. So the holidays or zeros of a series do not;
 - only if no earlier value did is it unheard of;
-- a series with negative values is no sum, and a row that a column of 0 and 1 marks may be unlike others.
+- a series with negative values is no sum, and a row that a column of 0 and 1 marks may be unlike others;
+- rows less than an hour apart, or counted, are taken for readings: a machine that has just stopped is news.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ import numpy as np
 
 from ledgerfed.exchange.imputation import seasonal_mean
 from ledgerfed.series.arrays import Floats, Integers
-from ledgerfed.series.frequency import Frequency
+from ledgerfed.series.frequency import HOUR, Frequency
 from ledgerfed.tables.series_rows import SeriesRows
 
 MOST_SHARE: Final = 0.7
@@ -49,7 +50,7 @@ class Shortfall:
 def incomplete(rows: SeriesRows, frequency: Frequency) -> Shortfall | None:
     """Return the shortfall of a series' last value, if it looks incomplete."""
     known = ~np.isnan(rows.target)
-    if known.sum() <= _FEWEST or rows.target[known].min() < 0:
+    if frequency.period < HOUR or known.sum() <= _FEWEST or rows.target[known].min() < 0:
         return None
     places = frequency.rows(rows.times[0], rows.times[known])
     recent = places > places[-1] - _MOST_ROWS

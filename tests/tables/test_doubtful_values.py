@@ -160,3 +160,9 @@ def test_the_first_rows_after_a_weekend_or_an_outage_have_the_right_date():
     outage = np.delete(dates(600, "5min"), range(400, 599))
     for times in (working, outage, np.repeat(dates(5), 4), np.repeat(dates(1), 20)):
         assert far_away(SeriesRows("a", times, np.ones(len(times)), {})) == []
+
+
+def test_the_last_reading_of_a_machine_that_has_just_stopped_is_used():
+    power = np.append(np.random.default_rng(0).normal(100, 2, 200), 8.0)
+    table = pd.DataFrame({"ds": pd.date_range("2025-01-06", periods=201, freq="min"), "y": power})
+    assert lf.simulate(table, 1).notes[0].startswith("201 values")
