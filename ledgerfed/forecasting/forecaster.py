@@ -163,7 +163,7 @@ class Forecaster:
         return forecast_in_unit(values, self.prepared.whole.basis, self.prepared.scale)
 
 
-def trained(panel: Panel, basis: Basis, ahead: int, model: GlobalModel) -> Forecaster:
+def trained(panel: Panel, basis: Basis, ahead: int, model: GlobalModel, family: str = "auto") -> Forecaster:
     """Return a member's models, trained on all but the last `ahead` rows of its panel, and the shared model.
 
     InvalidValueError: the panel does not fit the basis, or has too few rows.

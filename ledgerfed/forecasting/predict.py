@@ -11,7 +11,7 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Executor
 from functools import partial
 from typing import Final
@@ -28,6 +28,7 @@ from ledgerfed.forecasting.one_series import forecast as forecast
 from ledgerfed.forecasting.parallel import each, require_executor
 from ledgerfed.forecasting.plugins import NONE, AddedModels
 from ledgerfed.forecasting.result import Forecast, Forecasts
+from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.limits import checked_horizon
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
@@ -47,6 +48,7 @@ def forecast_all(
     after: np.datetime64 | None = None,
     added: AddedModels = NONE,
     *,
+    family: str | Mapping[str, str] = AUTO,  # noqa: ARG001
     executor: Executor | None = None,
     on_progress: Callable[[str], None] = lambda _: None,
 ) -> Forecasts:
@@ -54,6 +56,7 @@ def forecast_all(
 
     The rows begin after the time `after`, by default the newest value of all panels. The `added` models take
     part in each forecast. The panels are spread over the `executor`, and `on_progress` is called for each.
+    `family` names the members' own model, for all series or by series; one that it lacks has AUTO.
     InvalidValueError: a level is not between 1 and 100, `steps` is beyond the limits, or no panel can be
     forecast.
     """

@@ -27,6 +27,23 @@ class ModelForecast:
     bands: Bands | None = None
 
 
+@dataclass(frozen=True, slots=True)
+class Part:
+    """A model that was tried for a forecast: a family by its name, or `global`, `chronos-2` or `own`.
+
+    `weight` is its share of the forecast and `alone` that of the forecast without the federation, both as
+    means over the horizons. `error` is its RMSE in rolling-origin validation, in the target's unit; None if
+    it was not validated. `chosen` marks the family that makes the update.
+    """
+
+    name: str
+    weight: float
+    alone: float
+    error: float | None = None
+    parameters: Mapping[str, float] = field(default_factory=dict)
+    chosen: bool = False
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class Forecast:
     """Forecasts of the next rows of one series: `times` [h], `mean` float64 [h] in the target's unit.
@@ -38,7 +55,8 @@ class Forecast:
     the series is too short for a model of its own, else it is empty. `closed` are the times between that are
     left out, since the series never has values there.
 
-    If the series has a `zone`, all times are instants in UTC. `rule` is that of its frequency.
+    If the series has a `zone`, all times are instants in UTC. `rule` is that of its frequency. `parts` are the
+    models that were tried, the heaviest first.
     """
 
     series: str
@@ -53,6 +71,7 @@ class Forecast:
     closed: Times = field(default_factory=lambda: np.array([], "datetime64[s]"))
     zone: Zone | None = None
     rule: Rule = Rule.SECONDS
+    parts: tuple[Part, ...] = ()
 
     def dated(self, times: Times) -> list[datetime] | list[int]:
         """Return times of this forecast as a table holds them.

@@ -60,6 +60,36 @@ class Iterated(Protocol):
 
 
 @runtime_checkable
+class Forecasting(Protocol):
+    """A fitted model that forecasts all horizons at once; `models.paths` adapts those that do not."""
+
+    def paths(self, design: Design, steps: int) -> Floats:
+        """Return forecasts of `design.y` made 1 to `steps` rows before each row, float64 [steps, T].
+
+        `design` begins at the same row as in the fit, and may be longer. Entry [h - 1, t] uses the fitted
+        parameters, y up to row t - h and the columns that are known ahead. It is NaN only where the past is
+        too short, or was not filtered since it is long ago. Rows without a value get forecasts, too.
+        """
+        ...
+
+    def described(self) -> dict[str, float]:
+        """Return the orders and main parameters by name, for people."""
+        ...
+
+
+@runtime_checkable
+class Selectable(Protocol):
+    """A family that `family = "auto"` may try."""
+
+    def work(self, design: Design) -> float:
+        """Return the expected work of one fit and its paths; infinite if the family does not suit the rows.
+
+        The unit is about a millisecond of CPU. It follows from the rows alone, never from a clock.
+        """
+        ...
+
+
+@runtime_checkable
 class Family(Protocol):
     """A kind of local model; `exchange_weight` is λ of `exchange.information`."""
 

@@ -32,7 +32,7 @@ class PreparedSeries:
 
     `train` are the rows to fit on, with filled-in closed times (`series.closed_days`), `holdout` those to
     score other members' updates on, `whole` all rows. With `only_informed`, rows that lack an observed
-    covariate count in none of them.
+    covariate count in none of them. `panel` is the series that they were made from.
     """
 
     whole: Design
@@ -41,6 +41,7 @@ class PreparedSeries:
     scale: Standardisation
     name: str = ""
     only_informed: bool = False
+    panel: Panel | None = None
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -111,10 +112,11 @@ def prepare(
     rows = whole if lived is panel else _repeating(with_targets(whole, lived, scale), whole)
     train, holdout = rows.within(windows.train), whole.within(windows.holdout)
     if not _blind_rows_spoil(train):
-        return PreparedSeries(whole, train, holdout, scale, panel.name)
+        return PreparedSeries(whole, train, holdout, scale, panel.name, panel=panel)
     had = [column for column in basis.observed if train.present[column]]
     whole, train, fewer = (rows.where_standing(had) for rows in (whole, train, holdout))
-    return PreparedSeries(whole, train, fewer if fewer.rows.any() else holdout, scale, panel.name, True)
+    holdout = fewer if fewer.rows.any() else holdout
+    return PreparedSeries(whole, train, holdout, scale, panel.name, True, panel)
 
 
 def _repeating(filled: Design, whole: Design) -> Design:
