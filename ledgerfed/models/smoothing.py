@@ -16,11 +16,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import product
-from typing import Final
+from typing import ClassVar, Final
 
 import numpy as np
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.exchange.design import Design
 from ledgerfed.series.arrays import Floats
 
 MOST_ROWS: Final = 2_000
@@ -140,6 +141,55 @@ class _Course:
     trend: Floats
     error: Floats
     patterns: tuple[Floats, ...]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class FittedSmoothing:
+    """A `Smoothing` as the fitted model of a family."""
+
+    model: Smoothing
+    family: ClassVar[str] = "smoothing"
+
+    @property
+    def parameters(self) -> tuple[float, ...]:
+        """The mean of each share over the combinations."""
+        return tuple(self.model.shares.mean(axis=1).tolist())
+
+    def described(self) -> dict[str, float]:
+        """Return the mean shares by name."""
+        names = ("level", "error", "trend", *(f"season {len(pattern)}" for pattern in self.model.patterns))
+        return dict(zip(names, self.parameters, strict=True))
+
+    def one_step(self, design: Design) -> Floats:
+        """Return the forecasts one row ahead, float64 [T]; older rows than a fit reads are smoothed, too."""
+        model = self.model
+        patterns = tuple(np.roll(pattern, model.first) for pattern in model.patterns)
+        found = replace(model, patterns=patterns, first=0).paths(design.y, 1)[0]
+        return np.asarray(np.concatenate([[model.level], found[1:]]))
+
+    def paths(self, design: Design, steps: int) -> Floats:
+        """Return `Smoothing.paths` of the target."""
+        return self.model.paths(design.y, steps)
+
+
+@dataclass(frozen=True, slots=True)
+class ExponentialSmoothing:
+    """Exponential smoothing: a level, a damped trend, and up to two seasons."""
+
+    name: ClassVar[str] = "smoothing"
+    exchange_weight: ClassVar[float] = 0.0
+    univariate: ClassVar[bool] = True
+
+    def work(self, design: Design) -> float:
+        """Return the expected work of a fit, which grows with the rows."""
+        return 2 + min(len(design.y), MOST_ROWS) / 40
+
+    def fit(self, design: Design) -> FittedSmoothing:
+        """Return the best combinations of shares; FitError: the newest rows have no value."""
+        try:
+            return FittedSmoothing(fit_smoothing(design.y, design.basis.frequency.cycles))
+        except InvalidValueError as error:
+            raise FitError(f"{self.name!r} cannot be fitted: {error}") from error
 
 
 def fit_smoothing(values: Floats, cycles: Sequence[int] = ()) -> Smoothing:
