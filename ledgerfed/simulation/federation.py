@@ -56,11 +56,23 @@ class Member:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class TaskMember:
-    """A node to simulate with any task; it sits out the rounds in which `task.update` raises."""
+    """A node to simulate with any task; it sits out the rounds in which `task.update` raises.
+
+    A `silent` one follows the rounds and neither sends nor scores, as a node without rows to train on does.
+    """
 
     name: str
     task: Task
     signer: Signer
+    silent: bool = False
+
+
+class _Silent(EveryRound):
+    def may_send(self) -> bool:
+        return False
+
+    def may_score(self) -> bool:
+        return False
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -135,9 +147,9 @@ def simulated_tasks(
     """Yield the federation of a workspace whose members bring their tasks; otherwise as `simulated_nodes`."""
 
     def agent(index: int, ports: Ports, deployed_in: int) -> NodeAgent:
-        task = members[index].task
+        task, kind = members[index].task, _Silent if members[index].silent else EveryRound
         return NodeAgent.for_task(
-            config, index, ports, lambda node: EveryRound(node.chain, task), deployed_in, on_progress
+            config, index, ports, lambda node: kind(node.chain, task), deployed_in, on_progress
         )
 
     named = [(member.name, member.signer) for member in members]

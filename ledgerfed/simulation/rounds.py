@@ -2,8 +2,10 @@
 
 Rules:
 - a member has one series or several, and sends the sum of their updates, as a deployed node does;
-- a series with too few rows for a model of its own, or whose fit fails, is left out; so is a member that has
-  no other. As on real nodes, three members certify rounds beside a fourth that cannot train yet.
+- a series with too few rows for a model of its own, or whose fit fails, is left out with a note; so is a
+  member that has no other. As on real nodes, three members certify rounds beside a fourth that cannot train
+  yet;
+- a series that its member's named family does not fit gets the selected one, with a note.
 """
 
 from __future__ import annotations
@@ -11,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Executor
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property, partial
 from pathlib import Path
 from time import time
@@ -25,7 +27,9 @@ from ledgerfed.exchange import Basis, model_to_theta
 from ledgerfed.exchange.random_effects import add_up
 from ledgerfed.forecasting.cold_start import fewest_values
 from ledgerfed.forecasting.forecaster import Forecaster, trained
+from ledgerfed.forecasting.named_fit import cause_of, fit_or_select
 from ledgerfed.forecasting.parallel import each, one_thread
+from ledgerfed.forecasting.selection import AUTO, named_family
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, FederationConfig
@@ -36,7 +40,7 @@ from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.series import Panel
 from ledgerfed.simulation.dry_run import TaskRun
 from ledgerfed.training.forecast_task import ForecastTask
-from ledgerfed.training.local import LocalModel, PreparedSeries, own_family, prepare_and_fit, windows
+from ledgerfed.training.local import LocalModel, PreparedSeries, prepare, windows
 from ledgerfed.training.task import RoundStart
 from ledgerfed.training.update import UpdateMaker, honest_update
 
@@ -52,7 +56,8 @@ class Played:
 
     `model` is the last certified model, on the columns of `basis`. `names` are the members that took part, by
     registry index, and `panels` the series that were trained on, without their last `ahead` rows. `decided`
-    are the manifests of the certified rounds; `given_up` has the reason for each aborted round.
+    are the manifests of the certified rounds; `given_up` has the reason for each aborted round. `families`
+    has the name of each series' family, and `notes` say which series were not trained on as asked, and why.
     """
 
     names: tuple[str, ...]
@@ -62,6 +67,12 @@ class Played:
     model: GlobalModel
     decided: tuple[Manifest, ...]
     given_up: tuple[str, ...]
+    families: Mapping[str, str] = field(default_factory=dict)
+    notes: tuple[str, ...] = ()
+
+    def family_of(self, series: str) -> str:
+        """Return the name of a series' family; AUTO if it has none."""
+        return self.families.get(series, AUTO)
 
     @property
     def together(self) -> bool:
@@ -71,7 +82,10 @@ class Played:
     @cached_property
     def members(self) -> tuple[Forecaster, ...]:
         """The models of each of the `panels`."""
-        return tuple(trained(panel, self.basis, self.ahead, self.model) for panel in self.panels)
+        return tuple(
+            trained(panel, self.basis, self.ahead, self.model, self.family_of(panel.name))
+            for panel in self.panels
+        )
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -113,6 +127,8 @@ def play(
     *,
     owners: Sequence[str] | None = None,
     executor: Executor | None = None,
+    families: Mapping[str, str] | None = None,
+    steps: int = 1,
 ) -> Played:
     """Return the shared model after `rounds` rounds on all but the last `ahead` rows of the panels.
 
@@ -123,33 +139,47 @@ def play(
         workspace: a new directory. The rounds run on a chain in it, and it can be served and audited.
         owners: the member of each panel; by default each panel is one.
         executor: fits the series.
+        families: the family that makes a series' update, by its name; by default AUTO.
+        steps: the horizon for which AUTO selects.
     Raises:
-        InvalidValueError: no panel has enough rows for any forecast, or fewer than four members for a chain.
+        InvalidValueError: no panel has enough rows for any forecast, or too few members for a chain.
         ConfigurationError: the workspace is not empty.
     """
     if workspace is not None and workspace.exists() and any(workspace.iterdir()):
         raise ConfigurationError(f"{workspace} is not empty; choose another directory")
-    fits = _who_trains(panels, basis, ahead, on_progress, executor)
+    families = families or {}
+    named = [(panel, families.get(panel.name, AUTO)) for panel in panels]
+    fits, notes = _who_trains(named, basis, ahead, steps, on_progress, executor)
     keys: Sequence[object] = range(len(panels)) if owners is None else owners
     places = {key: place for place, key in enumerate(dict.fromkeys(keys))}
     held: dict[int, list[int]] = {}
     for index in sorted(fits, key=lambda index: places[keys[index]]):
         held.setdefault(places[keys[index]], []).append(index)
-    names = tuple(panels[own[0]].name if owners is None else owners[own[0]] for own in held.values())
-    members = [*zip(names, held.values(), (attacks.get(place, honest_update) for place in held), strict=True)]
+    everybody = [panel.name for panel in panels] if owners is None else [*dict.fromkeys(owners)]
+    names = tuple(everybody[place] for place in held)
+    tasks = [
+        _Task(
+            [fits[index] for index in own],
+            attacks.get(place, honest_update),
+            partial(on_progress, f"{everybody[place]} sends its update"),
+        )
+        for place, own in held.items()
+    ]
     config = configuration(NAME, basis, max(len(held), FEWEST_MEMBERS))
+    possible = len(places) >= FEWEST_MEMBERS and len(held) >= config.min_updates
     with one_thread():
-        if workspace is not None:
-            nodes = [(name, [panels[index] for index in own], maker) for name, own, maker in members]
-            decided = _on_ledger(workspace, config, nodes, basis, ahead, rounds, on_progress)
-        else:
-            tasks = [
-                _Task([fits[index] for index in own], maker, partial(on_progress, f"{name} sends its update"))
-                for name, own, maker in members
-            ]
-            possible = len(places) >= FEWEST_MEMBERS and len(held) >= config.min_updates
+        if workspace is None:
             decided = _in_memory(_Run(config, tasks), rounds * possible, on_progress)
-    return Played(names, tuple(panels[index] for index in fits), ahead, basis, *decided)
+        elif possible:
+            young = [name for place, name in enumerate(everybody) if place not in held]
+            decided = _on_ledger(workspace, config, [*names, *young], tasks, rounds, on_progress)
+        else:
+            raise InvalidValueError(
+                f"only {len(held)} of {len(places)} members have enough rows for a model of their own; a "
+                f"federation on a ledger needs {config.min_updates} of at least {FEWEST_MEMBERS}"
+            )
+    trained_on = tuple(panels[index] for index in fits)
+    return Played(names, trained_on, ahead, basis, *decided, families, notes if rounds else ())
 
 
 def steps_of(series: int, members: int, rounds: int) -> int:
@@ -172,29 +202,24 @@ def _in_memory(run: TaskRun, rounds: int, on_progress: Callable[[str], None]) ->
 def _on_ledger(
     workspace: Path,
     config: FederationConfig,
-    nodes: Sequence[tuple[str, Sequence[Panel], UpdateMaker]],
-    basis: Basis,
-    ahead: int,
+    names: Sequence[str],
+    tasks: Sequence[_Task],
     rounds: int,
     on_progress: Callable[[str], None],
 ) -> _Decided:
+    """Run the rounds on a chain; members beyond the `tasks` fill its seats, and stay silent."""
     from ledgerfed.ledger.keys import demo_key
     from ledgerfed.runtime.devnet import own_chain
-    from ledgerfed.simulation.federation import Member, simulated_nodes
+    from ledgerfed.simulation.federation import TaskMember, simulated_tasks
 
-    if len(nodes) < FEWEST_MEMBERS:
-        raise InvalidValueError(
-            f"only {len(nodes)} members have enough rows for a model of their own; a federation on a ledger "
-            f"needs {FEWEST_MEMBERS}"
-        )
-    family, split = own_family(basis).name, partial(windows, basis=basis, ahead=ahead)
-    members = tuple(
-        Member(own[0], family, demo_key(0, place), maker, more=tuple(own[1:]), name=name)
-        for place, (name, own, maker) in enumerate(nodes)
-    )
+    seats = [*tasks, *[_Task([])] * (FEWEST_MEMBERS - len(tasks))]
+    members = [
+        TaskMember(names[place], task, demo_key(0, place), silent=not task.fits)
+        for place, task in enumerate(seats)
+    ]
     with (
         own_chain(workspace, clock=lambda: int(time())) as url,
-        simulated_nodes(workspace, url, config, members, basis, split) as federation,
+        simulated_tasks(workspace, url, config, members) as federation,
     ):
         for number in range(1, rounds + 1):
             federation.run(number)
@@ -207,34 +232,43 @@ def _on_ledger(
 
 
 def _who_trains(
-    panels: Sequence[Panel],
+    named: Sequence[tuple[Panel, str]],
     basis: Basis,
     ahead: int,
+    steps: int,
     on_progress: Callable[[str], None],
     executor: Executor | None,
-) -> dict[int, _Fit]:
-    """Return the prepared rows and own model of each panel with enough rows, by its position.
+) -> tuple[dict[int, _Fit], tuple[str, ...]]:
+    """Return the prepared rows and own model of each panel with enough rows, by its position, and the notes.
 
     Raises:
         InvalidValueError: none has enough for any forecast.
     """
-    able: dict[int, _Fit] = {}
-    for index, fit in enumerate(each(partial(_fit, basis=basis, ahead=ahead), panels, executor)):
+    able, notes, panels = dict[int, _Fit](), list[str](), [panel for panel, _ in named]
+    work = partial(_fit, basis=basis, ahead=ahead, steps=steps)
+    for index, (fit, note) in enumerate(each(work, named, executor)):
         if fit is not None:
             able[index] = fit
+        notes.append(note)
         on_progress(f"fitting {panels[index].name}")
     most = max(int((~np.isnan(panel.target[: max(0, len(panel) - ahead)])).sum()) for panel in panels)
     if not able and most < (fewest := fewest_values(panels[0].frequency)):
         raise InvalidValueError(
             f"a series needs {fewest} values to be forecast, and none has more than {most}"
         )
-    return able
+    return able, tuple(filter(None, notes))
 
 
-def _fit(panel: Panel, basis: Basis, ahead: int) -> _Fit | None:
+def _fit(named: tuple[Panel, str], basis: Basis, ahead: int, steps: int) -> tuple[_Fit | None, str]:
+    """Return a series' rows and the model that makes its update, if it has one, and a note or nothing."""
+    panel, family = named
     try:
-        prepared, local = prepare_and_fit(panel, basis, ahead)
-    except Exception:  # noqa: BLE001  the others train without it, and the note on its forecast has the reason
-        return None
-    least = SAMPLES_PER_COLUMN * prepared.train.basis.width  # gate V5 refuses an update of fewer rows
-    return (prepared, local) if prepared.train.rows.sum() >= least else None
+        prepared = prepare(panel, windows(panel, basis, ahead), basis)
+        rows, least = int(prepared.train.rows.sum()), SAMPLES_PER_COLUMN * prepared.train.basis.width
+        if rows >= least:  # gate V5 refuses an update of fewer rows
+            local, note = fit_or_select(prepared, named_family(family), steps)
+            return (prepared, local), note
+        cause = f"it has {rows} rows to train on, and an update needs {least}"
+    except Exception as error:  # noqa: BLE001  the others train without it, and the note has the cause
+        cause = cause_of(error)
+    return None, f"{panel.name!r} is left out of training: {cause}"

@@ -1,0 +1,381 @@
+"""What a user can ask of a simulated federation: forecasts, their errors, and the models behind them."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Iterable, Mapping, Sequence
+from concurrent.futures import Executor
+from dataclasses import replace
+from functools import cached_property, partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from ledgerfed.display.text import visible
+from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.files import require_spared
+from ledgerfed.forecasting.frame import forecast_columns
+from ledgerfed.forecasting.notes import condensed
+from ledgerfed.forecasting.plugins import added_models, model_files
+from ledgerfed.forecasting.predict import checked_levels, forecast_all, newest
+from ledgerfed.forecasting.result import Forecasts
+from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.limits import MOST_FORECASTS, checked_count, checked_horizon, require_at_most
+from ledgerfed.membership.defaults import fewest_updates
+from ledgerfed.membership.log_transform import in_logarithms, suits_logarithm
+from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.series import Panel
+from ledgerfed.series.frequency import Frequency
+from ledgerfed.simulation.backtest import backtest_all, most_tested, windows
+from ledgerfed.simulation.comparison import Worth, against_rivals, places
+from ledgerfed.simulation.covariates import Modalities, chosen_basis, usage
+from ledgerfed.simulation.frames import Frames
+from ledgerfed.simulation.gains import Errors, by_member, gains, refusals, setbacks, with_gain
+from ledgerfed.simulation.members import UNGROUPED, Grouping
+from ledgerfed.simulation.progress import progress_bar
+from ledgerfed.simulation.rounds import Played, play, steps_of
+from ledgerfed.tables.dataframe import Columns, SeriesTable, read_series
+from ledgerfed.tables.timing import Timing
+from ledgerfed.training.modalities import read_tables
+from ledgerfed.training.update import UpdateMaker
+
+if TYPE_CHECKING:
+    from matplotlib.figure import Figure
+
+
+class Simulation:
+    """A trained federation, from which members get forecasts and comparisons; made by `simulate`.
+
+    Every table is of the kind that was given, pandas for instance. `notes` say what of the table was used,
+    and `member_of` whose each series is. `executor` may be replaced, by None for instance when it has closed.
+    """
+
+    def __init__(
+        self,
+        rows: Any,
+        frames: Frames,
+        table: SeriesTable,
+        h: int,
+        attacks: Mapping[int, UpdateMaker],
+        rounds: int,
+        workspace: Path | None,
+        *,
+        keep_unusual: bool,
+        modalities: Modalities | None = None,
+        timing: Timing = Timing(),
+        grouping: Grouping = UNGROUPED,
+        executor: Executor | None = None,
+        families: Mapping[str, str] | None = None,
+    ) -> None:
+        self._timing, self._grouping, self.executor = timing, grouping, executor
+        self._of_members = grouping.of_members(frames)
+        self._modalities = modalities or Modalities()
+        self._logarithm = suits_logarithm(table.panels)
+        self.h = h
+        self.member_of = grouping.owners(frames, [panel.name for panel in table.panels])
+        self.members = tuple(dict.fromkeys(self.member_of.values()))
+        self._families = {s: (families or {}).get(member, AUTO) for s, member in self.member_of.items()}
+        self.notes = (*condensed(table.notes), *grouping.notes(frames, self.member_of))
+        self.notes += (in_logarithms(frames.names.target),) * self._logarithm
+        self._rows, self._table, self._frames, self._names = rows, table, frames, frames.names
+        self._attacks, self._rounds, self._keep_unusual = attacks, rounds, keep_unusual
+        self._earlier: dict[int, Played] = {}
+        self._played = self._play(h, workspace)
+        self.notes += tuple(usage(table, self._played.basis, self._modalities.encodings))
+        self.notes += condensed(self._played.notes)
+        if self._rounds and not self._played.together:
+            self._rounds, able = 0, len(self._played.names)
+            few = f"a round needs {fewest_updates(FEWEST_MEMBERS)} members that can train, and {able} can"
+            self.notes += (f"{few}: each series was forecast alone",)
+
+    def __repr__(self) -> str:
+        return "\n".join(map(visible, [*self.summary(), *self.notes]))
+
+    @property
+    def model(self) -> str:
+        """The hash of the last certified model."""
+        return to_hex(self._played.model.hash())
+
+    @property
+    def trained_together(self) -> bool:
+        """Whether there were members enough for a federation; otherwise each series was forecast alone."""
+        return self._rounds > 0
+
+    @property
+    def season(self) -> int:
+        """The number of rows in the season that the naive forecast repeats."""
+        return self.frequency.season
+
+    @property
+    def frequency(self) -> Frequency:
+        """The calendar rule of all series."""
+        return self._table.frequency
+
+    @property
+    def columns(self) -> Columns:
+        """The names of the columns of series, time and target."""
+        return self._names
+
+    def with_keys(self, columns: Mapping[str, Sequence[Any]]) -> dict[str, list[Any]]:
+        """Return table columns in which that of the series' names is split into the user's key columns."""
+        keys, series = self._names.keys, self._names.series
+        if not keys or series not in columns:
+            return {name: list(cells) for name, cells in columns.items()}
+        parts = {name: self._frames.parts(name) for name in set(columns[series])}
+        split = {key: [parts[name][place] for name in columns[series]] for place, key in enumerate(keys)}
+        return split | {name: list(cells) for name, cells in columns.items() if name != series}
+
+    def summary(self) -> list[str]:
+        """Return sentences on the average gain from joining, and on refused members and the reasons."""
+        if not self._rounds:
+            return []
+        errors = by_member(self._tested, self.member_of)
+        if not errors:
+            return ["too few rows to say whether joining helps", *setbacks(self._played)]
+        said = gains(errors, self.members, self.h, self.tested_rows, self.frequency)
+        return [*said, *setbacks(self._played)]
+
+    def forecast(
+        self,
+        h: int | None = None,
+        df: Any = None,
+        X_df: Any = None,
+        level: Iterable[float] | None = None,
+        modalities: Mapping[str, Any] | None = None,
+    ) -> Any:
+        """Return the next rows of each series: `unique_id`, `ds`, `ledgerfed`.
+
+        For every `level`, such as 80, also `ledgerfed-lo-80` and `ledgerfed-hi-80`, a band that should
+        contain 80 % of the true values. The shared model is not trained again.
+        Args:
+            h: how many rows; by default the `h` given to `simulate`.
+            df: newer rows, of all series or of some; then only these are forecast.
+            X_df: the rows to come, with the columns that are known ahead.
+            modalities: newer rows of modalities that were given to `simulate`, by name.
+        Raises:
+            InvalidValueError: a frame cannot be used, or a level is not between 1 and 100.
+            NotFoundError: `simulate` was given no such modality.
+        """
+        found = self.forecasts(h, df, X_df, level, modalities)
+        for note in found.notes:
+            warnings.warn(note, stacklevel=2)
+        return self._frames.made(forecast_columns(found.found, self._names.series, self._names.time))
+
+    def forecasts(
+        self,
+        h: int | None = None,
+        df: Any = None,
+        X_df: Any = None,
+        level: Iterable[float] | None = None,
+        modalities: Mapping[str, Any] | None = None,
+    ) -> Forecasts:
+        """Like `forecast`, but return a `Forecasts` object, with the warnings as notes."""
+        steps = checked_horizon(self.h if h is None else h, len(self._table.panels) if df is None else 1)
+        table = self._rows_now(steps, df, X_df, {} if modalities is None else modalities)
+        found = self._forecast(table.panels, steps, level or (), table.newest)
+        known = set(self._table.doubts)
+        doubts = condensed([doubt for doubt in table.doubts if doubt not in known])
+        found = replace(found, notes=(*doubts, *found.notes))
+        unused = [] if X_df is None else sorted(self._frames.others(X_df) - set(self._table.known))
+        if not unused:
+            return found
+        note = f"{', '.join(unused)}: not used, since the federation trained without; give X_df to simulate"
+        return replace(found, notes=(note, *found.notes))
+
+    def compare(self, *, rivals: bool = False, per_series: bool = False) -> Any:
+        """Return each member's errors on its newest rows, forecast by models that were not trained on them.
+
+        `naive` repeats the last season, `alone` are the member's own models in ledgerfed, `together` is the
+        federation's forecast; without a federation there are only `naive` and `alone`. Root mean squared
+        errors over all horizons up to `h`, in the unit of the target; `gain` is how much smaller the error is
+        together than alone, in per cent. A member's errors are the root mean squares of its series'.
+        Args:
+            rivals: compare also with the best models outside ledgerfed, which takes minutes and the extra
+                `compare`. `best own` is the error of the model named in `own`, `pooled` that of one LightGBM
+                on all members' rows, and `gain` is relative to `best own`. All are fitted again for each
+                forecast. There is a row for each series.
+            per_series: give a row for each series, also where members have several.
+        Raises:
+            ConfigurationError: the extra `compare` is not installed.
+            InvalidValueError: no series has rows enough.
+        """
+        rows = self.compare_rows(per_series=per_series) if not rivals else self.worth_rows(self.worth())
+        if not rows:
+            raise InvalidValueError("too few rows to compare models on; give longer histories")
+        frames = self._frames if rivals or per_series else self._of_members
+        return frames.made({name: [row[name] for row in rows] for name in rows[0]})
+
+    def compare_rows(self, *, per_series: bool = False) -> list[dict[str, Any]]:
+        """Return the table of `compare` as one mapping for each member, or for each series."""
+        heading = self._names.series if per_series else self._of_members.names.series
+        errors = self._tested if per_series else by_member(self._tested, self.member_of)
+        return [{heading: name, **with_gain(e, together=self.trained_together)} for name, e in errors.items()]
+
+    def worth(self, *, baselines: bool = True) -> tuple[Worth, ...]:
+        """Return each series' errors with the federation and with the best models that its member has alone.
+
+        Args:
+            baselines: whether to measure `best own` and `pooled`, which need the extra `compare`.
+        Raises:
+            ConfigurationError: the extra `compare` is not installed.
+            InvalidValueError: too few rows are left to train on.
+        """
+        cutoffs = places(self.tested_rows, self.h)
+        played, panels = self._without(cutoffs[0]), self._table.panels
+        with progress_bar(len(panels) * len(cutoffs)) as tell:
+            return against_rivals(
+                panels,
+                played.basis,
+                played.model,
+                cutoffs,
+                self.h,
+                tell,
+                baselines=baselines,
+                executor=self.executor,
+            )
+
+    def worth_rows(self, found: Iterable[Worth]) -> list[dict[str, Any]]:
+        """Return the results of `worth` as one mapping for each series."""
+        return [
+            {self._names.series: w.series, **w.errors, "own": w.own, "gain": 100 * (1 - w.ratio())}
+            for w in found
+        ]
+
+    def cross_validation(
+        self,
+        h: int | None = None,
+        n_windows: int | None = None,
+        step_size: int | None = None,
+        level: Iterable[float] | None = None,
+    ) -> Any:
+        """Return forecasts of rows whose values are known, by a federation trained without them.
+
+        The columns are those of `forecast`, and `cutoff`, the last row that a forecast was made from, the
+        target, `alone` (the member's own models) and `naive` (the last season repeated).
+        Args:
+            h: how many rows a window has; by default the `h` given to `simulate`.
+            n_windows: how many windows; by default as many as `compare` tests.
+            step_size: how many rows lie between two cutoffs; by default `h`.
+        Raises:
+            InvalidValueError: too few rows are left to train on.
+        """
+        panels, steps = self._table.panels, checked_horizon(self.h if h is None else h)
+        stride = steps if step_size is None else checked_count("step_size", step_size)
+        fitting = 1 + max(0, self.tested_rows - steps) // stride
+        count = fitting if n_windows is None else checked_count("n_windows", n_windows)
+        what = f"{len(panels):,} series, {steps:,} rows ahead in {count:,} windows, make {{}} forecasts"
+        require_at_most(what, len(panels) * steps * count, MOST_FORECASTS, "ask for fewer windows")
+        cutoffs = [steps + stride * number for number in reversed(range(count))]
+        levels, warn = checked_levels(level or ()), partial(warnings.warn, stacklevel=4)
+        played = self._without(max(cutoffs[0], self.tested_rows))
+        given = panels, played.basis, played.model, cutoffs, steps, levels, self._names, warn
+        with progress_bar(len(panels) * count) as tell:
+            return self._frames.made(windows(*given, executor=self.executor, on_progress=tell))
+
+    @property
+    def refused(self) -> Any:
+        """The refused members, with round and reason in words; a frame of the kind that was given."""
+        names, found = (self._of_members.names.series, "round", "reason"), refusals(self._played)
+        return self._of_members.made(
+            {name: [row[place] for row in found] for place, name in enumerate(names)}
+        )
+
+    def plot(self, path: str | Path | None = None, level: float = 80, members: int = 8) -> Figure:
+        """Return a figure of the first series' forecasts, and write it to `path` if given.
+
+        ConfigurationError: `path` is the file of a model that the forecasts use.
+        """
+        from ledgerfed.simulation.plots import draw, saved_as
+
+        if isinstance(path, str | Path):  # matplotlib takes open files, too
+            require_spared(model_files(), [saved_as(Path(path))])
+        panels = self._table.panels[:members]
+        found = self._forecast(panels, self.h, (level,), self._table.newest).found
+        by_name = {panel.name: panel for panel in panels}
+        figure = draw([by_name[forecast.series] for forecast in found], found, together=self.trained_together)
+        if path is not None:
+            figure.savefig(path, dpi=110)
+        return figure
+
+    def _forecast(
+        self, panels: Sequence[Panel], steps: int, levels: Iterable[float], after: np.datetime64 | None
+    ) -> Forecasts:
+        given = panels, self._played.basis, self._played.model, steps, levels, after, added_models()
+        with progress_bar(len(panels)) as tell:
+            return forecast_all(*given, family=self._families, executor=self.executor, on_progress=tell)
+
+    @cached_property
+    def _tested(self) -> Errors:
+        """The errors by series and model; none where too few rows are left to train on."""
+        panels, rows = self._table.panels, self.tested_rows
+        try:
+            played = self._without(rows)
+        except InvalidValueError:
+            return {}
+        if self.trained_together and not played.together:
+            return {}
+        with progress_bar(len(panels)) as tell:
+            return backtest_all(panels, played, self.h, rows, self.executor, tell)
+
+    @property
+    def tested_rows(self) -> int:
+        return most_tested(self._table.panels, self.h)
+
+    def _without(self, rows: int) -> Played:
+        """Return the federation trained without the newest `rows` values of all members."""
+        if (longest := max(map(len, self._table.panels)) - self.h) <= rows:
+            raise InvalidValueError(
+                f"the test needs the newest {rows:,} rows, and the longest series has {longest:,}; choose a "
+                "shorter horizon, or fewer windows"
+            )
+        if rows not in self._earlier:
+            self._earlier[rows] = self._play(self.h + rows)
+        return self._earlier[rows]
+
+    def _rows_now(self, steps: int, df: Any, X_df: Any, modalities: Mapping[str, Any]) -> SeriesTable:
+        """Return the rows of the series to be forecast, including newly given ones."""
+        newer = read_tables(modalities, self._names)
+        if unknown := sorted(newer.keys() - self._modalities.tables.keys()):
+            raise NotFoundError(
+                f"the federation trained without a modality {unknown[0]!r}; give it to simulate"
+            )
+        if df is None and X_df is None and not newer and steps <= self.h:
+            return self._table
+        frames, known = self._frames, self._table.known
+        rows = frames.joined(self._rows, df, X_df)
+        asked = set() if df is None else {str(name) for name in frames.series(df)}
+        series = [*{*frames.known, *asked}]
+        checked_horizon(steps, len(asked or series))
+        with progress_bar(None) as tell:
+            tell(f"reading {len(series):,} series")
+            table = read_series(
+                *(rows, steps, self._names, known),
+                keep_unusual=self._keep_unusual,
+                ignore=frames.others(rows) - {*known, *self._table.past},
+                timing=self._grouping.by_series(self._timing, frames, series),
+                frequency=self.frequency,
+            )
+        used = replace(self._modalities, encodings=self._played.basis.encodings)
+        table, _ = used.followed_by(newer).added_to(table)
+        if df is None:
+            return table
+        panels = tuple(panel for panel in table.panels if panel.name in asked)
+        return replace(table, panels=panels, newest=newest(panels))
+
+    def _play(self, ahead: int, workspace: Path | None = None) -> Played:
+        """Train without the last `ahead` rows, empty future rows included."""
+        table = self._table
+        basis = chosen_basis(table, ahead, self._modalities.encodings, logarithm=self._logarithm)
+        given, owners = (table.panels, basis, ahead, self._attacks, self._rounds), [*self.member_of.values()]
+        with progress_bar(steps_of(len(owners), len(self.members), self._rounds)) as tell:
+            return play(
+                *given,
+                tell,
+                workspace,
+                owners=owners,
+                executor=self.executor,
+                families=self._families,
+                steps=self.h,
+            )
