@@ -229,8 +229,12 @@ def target_in_unit(values: Floats, basis: Basis, scale: Standardisation) -> Floa
 
 def standardised_target(panel: Panel, basis: Basis, scale: Standardisation) -> Floats:
     """Return the target in the standardised units of a design, float64 [T]."""
-    target = panel.target if scale.bend is None else np.arcsinh(panel.target / scale.bend)
-    return _in_units(scale, TARGET, target, basis)
+    return standardised_values(panel.target, basis, scale)
+
+
+def standardised_values(values: Floats, basis: Basis, scale: Standardisation) -> Floats:
+    """Convert values in the target's unit to the standardised units of a design."""
+    return _in_units(scale, TARGET, values if scale.bend is None else np.arcsinh(values / scale.bend), basis)
 
 
 def forecast_in_unit(values: Floats, basis: Basis, scale: Standardisation) -> Floats:

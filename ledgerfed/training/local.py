@@ -106,10 +106,7 @@ def prepare(
     InvalidValueError: the panel does not fit the basis, or a window holds no complete row.
     """
     scale = scale or standardisation(align(panel), windows.train, logarithm=basis.logarithm)
-    whole = bridged_design(panel, basis, scale)
-    real = basis.ahead or (panel.frequency.within_day and not sent)
-    lived = panel if real else without_breaks(panel, windows.train.stop)
-    rows = whole if lived is panel else _repeating(with_targets(whole, lived, scale), whole)
+    whole, rows = _designs(panel, windows.train.stop, basis, scale, sent=sent)
     train, holdout = rows.within(windows.train), whole.within(windows.holdout)
     if not _blind_rows_spoil(train):
         return PreparedSeries(whole, train, holdout, scale, panel.name, panel=panel)
@@ -117,6 +114,29 @@ def prepare(
     whole, train, fewer = (rows.where_standing(had) for rows in (whole, train, holdout))
     holdout = fewer if fewer.rows.any() else holdout
     return PreparedSeries(whole, train, holdout, scale, panel.name, True, panel)
+
+
+def prepare_all(panel: Panel, seen: int, basis: Basis, scale: Standardisation) -> PreparedSeries:
+    """Return the rows for a member's own models, which train on all of the first `seen` and hold none out.
+
+    It may be that none of them is complete.
+    """
+    whole, rows = _designs(panel, seen, basis, scale, sent=False)
+    train = replace(rows, rows=rows.rows & (np.arange(len(panel)) < seen))
+    spoiled = train.rows.any() and _blind_rows_spoil(train)
+    had = [column for column in basis.observed if spoiled and train.present[column]]
+    whole, train = (found.where_standing(had) for found in (whole, train))
+    return PreparedSeries(whole, train, train, scale, panel.name, bool(spoiled), panel)
+
+
+def _designs(
+    panel: Panel, seen: int, basis: Basis, scale: Standardisation, *, sent: bool
+) -> tuple[Design, Design]:
+    """Return a panel's regression rows, and the same with stand-ins as the targets of closed times."""
+    whole = bridged_design(panel, basis, scale)
+    real = basis.ahead or (panel.frequency.within_day and not sent)
+    lived = panel if real else without_breaks(panel, seen)
+    return whole, whole if lived is panel else _repeating(with_targets(whole, lived, scale), whole)
 
 
 def _repeating(filled: Design, whole: Design) -> Design:
