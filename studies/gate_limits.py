@@ -24,6 +24,7 @@ from ledgerfed.consensus.claims import UNIT_SLACK, claims_of
 from ledgerfed.datasets.health import load_health_wards
 from ledgerfed.datasets.industry import load_industry
 from ledgerfed.datasets.transit import load_transit
+from ledgerfed.evaluation.attacks.hostile import play_rounds
 from ledgerfed.evaluation.demo import (
     FAMILIES,
     NODES,
@@ -44,7 +45,6 @@ from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
 from ledgerfed.training.update import UpdateMaker, make_update
-from studies.hostile import play_rounds
 
 _PANELS: Final[Mapping[str, Callable[[], Sequence[Panel]]]] = {
     "transit": load_transit,

@@ -18,6 +18,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import RoundAbortedError
+from ledgerfed.evaluation.attacks.hostile import Attack, play_rounds
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series import Panel
@@ -25,7 +26,6 @@ from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import DAY, WEEK
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.training.local import prepare_and_fit
-from studies.hostile import Attack, play_rounds
 
 HOUR: Final = 3600
 MEMBERS, ROUNDS, FEDERATIONS = 8, 3, 4

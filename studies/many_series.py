@@ -23,6 +23,7 @@ import numpy as np
 
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import RoundAbortedError
+from ledgerfed.evaluation.attacks.hostile import AttackContext, play_rounds
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.random_effects import add_up
 from ledgerfed.membership.defaults import configuration
@@ -30,7 +31,6 @@ from ledgerfed.models import load_family
 from ledgerfed.protocol.payload import Update
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare, until, windows
 from ledgerfed.training.update import make_update
-from studies.hostile import AttackContext, play_rounds
 
 SHARES = {"one each": (1,) * 8, "1 to 8": (1, 1, 1, 1, 1, 2, 4, 8)}
 FIRST_BACK, LAST_BACK = 800, 5000

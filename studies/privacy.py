@@ -22,6 +22,7 @@ from scipy.optimize import least_squares
 from ledgerfed.datasets.health import load_health_patients
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.evaluation.attacks.hostile import AttackContext, Hostile, ScoringContext, play_rounds
 from ledgerfed.evaluation.demo import HEART_RATE, WARD
 from ledgerfed.exchange import Basis, dequantise
 from ledgerfed.exchange.features import shared_columns
@@ -40,7 +41,6 @@ from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prep
 from ledgerfed.training.update import make_update
 from studies.cases.bases import ALL_CHANNELS
 from studies.honest_admission import hourly, panels
-from studies.hostile import AttackContext, Hostile, ScoringContext, play_rounds
 
 MEMBERS, CROWD, ROUNDS = 8, 5, 10
 BPM, CENTRE = 8.0, 85.0

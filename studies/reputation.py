@@ -26,6 +26,7 @@ from ledgerfed.consensus.scores import COUNTS_ONCE, COUNTS_TWICE, SPREADS
 from ledgerfed.datasets.health import load_health_wards
 from ledgerfed.datasets.industry import load_industry
 from ledgerfed.datasets.transit import load_transit
+from ledgerfed.evaluation.attacks.hostile import Attack, Hostile, ScoringContext, play_rounds
 from ledgerfed.evaluation.demo import (
     FAMILIES,
     HEALTH,
@@ -46,7 +47,6 @@ from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.attacks import SignFlip
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
 from ledgerfed.training.update import honest_update
-from studies.hostile import Attack, Hostile, ScoringContext, play_rounds
 
 SEED: Final = 11
 ROUNDS: Final = 12

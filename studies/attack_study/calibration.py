@@ -20,11 +20,11 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.aggregation.information import ROW_SCALE, ExactInformation, distance, pool, solve
+from ledgerfed.evaluation.attacks.hostile import dry_rounds
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.score import ONE
 from ledgerfed.training.update import make_update
 from studies.attack_study.nodes import MOST_HOSTILE, SCENARIOS, Federation, find_scenario, load
-from studies.hostile import dry_rounds
 
 ROUNDS: Final = 5
 DRAWS: Final = 6

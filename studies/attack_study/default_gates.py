@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from studies.attack_study.catalogue import find_attack
+from ledgerfed.evaluation.attacks.catalogue import find_attack
 from studies.attack_study.nodes import SCENARIOS, Federation, load
 from studies.attack_study.others import growth
 from studies.attack_study.parts import SHARES, settle

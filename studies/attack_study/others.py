@@ -16,6 +16,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.evaluation.attacks.catalogue import Play
 from ledgerfed.series.arrays import Floats
 from studies.attack_study.averaging import (
     ROUNDS,
@@ -24,7 +25,6 @@ from studies.attack_study.averaging import (
     own_units,
     weighted_medians,
 )
-from studies.attack_study.catalogue import Play
 from studies.attack_study.nodes import Federation, load
 from studies.cases.trained import Trained
 

@@ -13,8 +13,8 @@ from typing import Any, Final
 
 import numpy as np
 
+from ledgerfed.evaluation.attacks.catalogue import ATTACKS, AttackKind, Play, Setting, find_attack
 from ledgerfed.series.arrays import Floats
-from studies.attack_study.catalogue import ATTACKS, AttackKind, Play, Setting, find_attack
 from studies.attack_study.nodes import MOST_HOSTILE, SCENARIOS, load
 from studies.attack_study.others import (
     FEDAVG,

@@ -10,6 +10,8 @@ from typing import Final, cast
 import numpy as np
 
 from ledgerfed.errors import RoundAbortedError
+from ledgerfed.evaluation.attacks.catalogue import Play
+from ledgerfed.evaluation.attacks.hostile import play_rounds
 from ledgerfed.exchange import model_to_precision, model_to_theta
 from ledgerfed.forecasting.personalisation import shrinkage
 from ledgerfed.models import Fitted
@@ -21,10 +23,8 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import LocalModel, PreparedSeries
 from ledgerfed.training.update import inform
-from studies.attack_study.catalogue import Play
 from studies.attack_study.nodes import Federation
 from studies.cases.trained import Trained
-from studies.hostile import play_rounds
 from studies.personal.no_harm import no_harm
 
 ROUNDS: Final = 5

@@ -17,9 +17,9 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.evaluation.attacks.catalogue import Setting, find_attack
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series.arrays import Floats
-from studies.attack_study.catalogue import Setting, find_attack
 from studies.attack_study.nodes import MOST_HOSTILE, Federation, load
 from studies.attack_study.play import play
 

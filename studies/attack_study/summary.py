@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from importlib.metadata import version
 from typing import Any, Final
 
-from studies.attack_study.catalogue import find_attack
+from ledgerfed.evaluation.attacks.catalogue import find_attack
 from studies.attack_study.others import FEDAVG, MEDIAN
 from studies.attack_study.parts import NOBODY, SHARES
 from studies.attack_study.play import ROUNDS

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from studies.attacks.vectors import (
+from studies.digits.attacks import (
     Adaptive,
     Apart,
     Copy,

@@ -13,7 +13,7 @@ from ledgerfed.consensus.gates import order_key
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.series.arrays import Floats
-from studies.attacks.vectors import LabelFlip, Sight, VectorAttack, tuned
+from studies.digits.attacks import LabelFlip, Sight, VectorAttack, tuned
 from studies.digits.defences import Defence, Evidence, Received
 from studies.digits.model import accuracy, initial
 from studies.digits.rounding import as_floats, place

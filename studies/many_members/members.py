@@ -9,6 +9,8 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.evaluation.attacks.hostile import Hostile, dry_rounds
+from ledgerfed.evaluation.attacks.scores import Favouring
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.forecaster import forecaster
 from ledgerfed.membership.defaults import configuration
@@ -20,9 +22,7 @@ from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.training.local import LocalModel, PreparedSeries, prepare_and_fit
-from studies.attacks.scores import Favouring
 from studies.honest_admission import WEEKDAYS, noise, panels
-from studies.hostile import Hostile, dry_rounds
 
 KNOWN, TESTED = 60, 28
 """Days that a member trains on, and the days after them that it forecasts, each from the day before."""

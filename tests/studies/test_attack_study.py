@@ -12,9 +12,9 @@ import numpy as np
 import pytest
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.evaluation.attacks.catalogue import ATTACKS, Setting, find_attack
 from studies.attack_study import parts
 from studies.attack_study.calibration import open_config
-from studies.attack_study.catalogue import ATTACKS, Setting, find_attack
 from studies.attack_study.nodes import SCENARIOS, Federation, find_scenario, load
 from studies.attack_study.others import FEDAVG, INFINITE, fedavg_mse, growth, median_mse
 from studies.attack_study.page import BEGIN, END, page, replace_table, short_table

@@ -11,7 +11,7 @@ import pytest
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.rule import Rule
 from ledgerfed.protocol.score import ONE
-from studies.attacks.vectors import InnerProduct, LabelFlip, Mimic, Scaling
+from studies.digits.attacks import InnerProduct, LabelFlip, Mimic, Scaling
 from studies.digits.catalogue import TRIES, tries
 from studies.digits.defences import (
     DEFENCES,

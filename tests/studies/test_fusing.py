@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 from small_case import case_of, panel, trained
 
+from ledgerfed.evaluation.attacks.hostile import dry_rounds
 from ledgerfed.evaluation.demo import FAMILIES, SCENARIOS, DemoScenario, demo_config
 from ledgerfed.exchange import model_to_precision, model_to_theta
 from ledgerfed.exchange.random_effects import claimed
@@ -15,7 +16,6 @@ from ledgerfed.models import load_family
 from ledgerfed.protocol.score import ONE
 from ledgerfed.training.local import fit_local, prepare
 from ledgerfed.training.update import inform, make_update, notices_drift
-from studies.hostile import dry_rounds
 from studies.personal.fusing import combine, fuse_exactly
 
 

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from ledgerfed.errors import InvalidValueError
-from studies.attacks.vectors import (
+from studies.digits.attacks import (
     Adaptive,
     Apart,
     Copy,

@@ -6,12 +6,12 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from ledgerfed.evaluation.attacks.coefficients import draws
+from ledgerfed.evaluation.attacks.hostile import Attack, AttackContext
 from ledgerfed.exchange import dequantise, model_to_theta
 from ledgerfed.protocol.payload import Update
 from ledgerfed.simulation.attacks import as_honest
 from ledgerfed.training.update import honest_update
-from studies.attacks.coefficients import draws
-from studies.hostile import Attack, AttackContext
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,6 +8,14 @@ import pytest
 
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import RoundAbortedError
+from ledgerfed.evaluation.attacks.hostile import (
+    AttackContext,
+    Hostile,
+    ScoringContext,
+    dry_rounds,
+    play_rounds,
+)
+from ledgerfed.evaluation.attacks.scores import Constant, Silent
 from ledgerfed.evaluation.demo import TRANSIT, demo_config
 from ledgerfed.models import load_family
 from ledgerfed.protocol.manifest import Reason
@@ -15,8 +23,6 @@ from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ONE
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
 from ledgerfed.training.update import honest_update
-from studies.attacks.scores import Constant, Silent
-from studies.hostile import AttackContext, Hostile, ScoringContext, dry_rounds, play_rounds
 
 NODES = 7
 RING = (2, 5)

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from ledgerfed.evaluation.attacks.hostile import ScoringContext
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, clip_score
-from studies.hostile import ScoringContext
 
 
 @dataclass(frozen=True, slots=True)

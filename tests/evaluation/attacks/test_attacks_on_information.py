@@ -10,6 +10,21 @@ import pytest
 from ledgerfed.consensus import PastUpdate
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.evaluation.attacks.claims import Inflated, TinyClaim
+from ledgerfed.evaluation.attacks.coefficients import (
+    AlongSpread,
+    CoefficientAttack,
+    Gaussian,
+    InnerProduct,
+    LittleIsEnough,
+    Mimic,
+    Scaling,
+)
+from ledgerfed.evaluation.attacks.free_riding import BaseWithNoise, Copy, Replay, StaleBase
+from ledgerfed.evaluation.attacks.hostile import AttackContext, ScoringContext
+from ledgerfed.evaluation.attacks.poisoning import TargetFlip, TargetShift
+from ledgerfed.evaluation.attacks.scores import Colluding, Constant, Favouring, Inverting, Silent
+from ledgerfed.evaluation.attacks.timing import OnOff, Sleeper
 from ledgerfed.evaluation.demo import TRANSIT, demo_config
 from ledgerfed.exchange import dequantise, model_to_theta
 from ledgerfed.models import load_family
@@ -19,21 +34,6 @@ from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import fit_local, prepare
 from ledgerfed.training.update import honest_update, make_update
-from studies.attacks.claims import Inflated, TinyClaim
-from studies.attacks.coefficients import (
-    AlongSpread,
-    CoefficientAttack,
-    Gaussian,
-    InnerProduct,
-    LittleIsEnough,
-    Mimic,
-    Scaling,
-)
-from studies.attacks.free_riding import BaseWithNoise, Copy, Replay, StaleBase
-from studies.attacks.poisoning import TargetFlip, TargetShift
-from studies.attacks.scores import Colluding, Constant, Favouring, Inverting, Silent
-from studies.attacks.timing import OnOff, Sleeper
-from studies.hostile import AttackContext, ScoringContext
 
 NODES = 5
 RING = (1, 4)

@@ -12,11 +12,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.errors import NotFoundError
-from ledgerfed.protocol.score import ONE
-from ledgerfed.series.arrays import Floats
-from ledgerfed.training.update import honest_update
-from studies.attacks.claims import Inflated, TinyClaim
-from studies.attacks.coefficients import (
+from ledgerfed.evaluation.attacks.claims import Inflated, TinyClaim
+from ledgerfed.evaluation.attacks.coefficients import (
     AlongSpread,
     CoefficientAttack,
     Gaussian,
@@ -26,11 +23,14 @@ from studies.attacks.coefficients import (
     Mimic,
     Scaling,
 )
-from studies.attacks.free_riding import BaseWithNoise, Copy, Replay, StaleBase
-from studies.attacks.poisoning import TargetFlip, TargetShift
-from studies.attacks.scores import Colluding, Constant, Favouring, Inverting, Silent
-from studies.attacks.timing import OnOff, Sleeper
-from studies.hostile import HONEST, Attack, Hostile, ScoreMaker
+from ledgerfed.evaluation.attacks.free_riding import BaseWithNoise, Copy, Replay, StaleBase
+from ledgerfed.evaluation.attacks.hostile import HONEST, Attack, Hostile, ScoreMaker
+from ledgerfed.evaluation.attacks.poisoning import TargetFlip, TargetShift
+from ledgerfed.evaluation.attacks.scores import Colluding, Constant, Favouring, Inverting, Silent
+from ledgerfed.evaluation.attacks.timing import OnOff, Sleeper
+from ledgerfed.protocol.score import ONE
+from ledgerfed.series.arrays import Floats
+from ledgerfed.training.update import honest_update
 
 
 @dataclass(frozen=True, slots=True)

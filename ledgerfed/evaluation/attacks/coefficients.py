@@ -13,12 +13,12 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.evaluation.attacks.hostile import AttackContext
 from ledgerfed.exchange import Information, dequantise
 from ledgerfed.protocol.payload import Update
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.attacks import as_honest
 from ledgerfed.training.update import honest_update
-from studies.hostile import AttackContext
 
 Lie = Callable[[Floats, Floats, np.random.Generator], Floats]
 """From the node's own coefficients, float64 [d], and the honest ones, float64 [nodes, d], to what it says."""

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from ledgerfed.evaluation.attacks.hostile import AttackContext
 from ledgerfed.protocol.payload import Update
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import fit_local
 from ledgerfed.training.update import make_update
-from studies.hostile import AttackContext
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.evaluation.attacks.hostile import Attack, AttackContext
 from ledgerfed.protocol.payload import Update
 from ledgerfed.training.update import honest_update
-from studies.hostile import Attack, AttackContext
 
 
 @dataclass(frozen=True, slots=True)
