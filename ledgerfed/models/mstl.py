@@ -1,0 +1,197 @@
+"""Multiple seasonal decomposition by loess (Bandara et al. 2021, arXiv 2107.13462), with statsmodels' STL.
+
+STL splits off one season for each cycle of the frequency, such as the day and the week. The rest is forecast
+by a smoothed level, a damped trend, and an error that fades.
+
+Rules:
+- only the newest cycles are decomposed, and loess skips rows, so that five-minute rows stay cheap;
+- STL looks both ways. So a fitted origin forecasts with the seasons that STL's window gives if it ends there,
+  and a later origin with those of the last fitted cycle;
+- a season is shrunk towards 0 by the share of noise in it; one that the rows do not cover twice is left out;
+- gaps are filled for STL only.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from itertools import product
+from typing import ClassVar, Final
+
+import numpy as np
+
+from ledgerfed.exchange.design import Design, back
+from ledgerfed.models.univariate import (
+    MOST_ORIGINS,
+    TINY,
+    FromOrigins,
+    by_cycle,
+    counted,
+    held,
+    lagged,
+    likelihood_weights,
+    repeated,
+    rounded,
+    smoothed,
+    span,
+    weighted_mean,
+)
+from ledgerfed.series.arrays import Floats
+
+_MOST_ROWS: Final = 6_100
+"""The most rows that are decomposed, unless three of the longest cycles are more."""
+_WINDOWS: Final = (11, 15)
+"""The cycles in the seasonal smoother's window, for the shorter and the longer cycle, as in the paper."""
+_ALPHAS: Final = (0.005, 0.02, 0.06, 0.15, 0.3, 0.55, 0.9)
+_BETAS: Final = (0.0, 0.01, 0.1)
+_ERROR_STAYS: Final = (0.0, 0.5, 0.8, 0.95)
+_DAMPING: Final = 0.97
+_TOGETHER: Final = 6
+_NO_SEASON: Final = 4
+"""How far ahead a series without a season is tried."""
+
+
+@dataclass(frozen=True, slots=True)
+class Season:
+    """`known` is the season at each fitted row's phase, as estimated after that row."""
+
+    cycle: int
+    known: tuple[float, ...] = field(repr=False)
+
+    def course(self, rows: int) -> Floats:
+        """Return `known` for so many rows, float64 [rows]; the last fitted cycle repeats."""
+        known = np.array(self.known)
+        return np.concatenate([known, np.resize(known[-self.cycle :], max(0, rows - len(known)))])[:rows]
+
+
+@dataclass(frozen=True, slots=True)
+class FittedMSTL(FromOrigins):
+    """The seasons, and the models of the rest: each a weight, α, β, and how much of an error stays."""
+
+    seasons: tuple[Season, ...]
+    smoothers: tuple[tuple[float, ...], ...]
+    family: ClassVar[str] = "mstl"
+
+    def described(self) -> dict[str, float]:
+        """Return the rows in each season, and the weighted means of the smoothing parameters."""
+        table = np.array(self.smoothers)
+        means = zip(("alpha", "beta", "error_stays"), rounded(table[:, 0] @ table[:, 1:]), strict=True)
+        return {f"season_{n}": float(s.cycle) for n, s in enumerate(self.seasons, 1)} | dict(means)
+
+    def from_origins(self, values: Floats, steps: int, first: int) -> Floats:
+        """Return the forecasts that each row from `first` on makes, float64 [steps, T - first]."""
+        rest, horizons = _adjusted(values, self.seasons), np.arange(1.0, steps + 1)
+        states = np.concatenate([_states(rest, alpha, beta) for _, alpha, beta, _ in self.smoothers])
+        loadings = np.hstack([weight * _loadings(horizons, stays) for weight, *_, stays in self.smoothers])
+        found = loadings @ states[:, first:]
+        for season in self.seasons:
+            found += repeated(season.course(len(values)), season.cycle, steps, first)
+        return np.asarray(found)
+
+
+@dataclass(frozen=True, slots=True)
+class MSTL:
+    """Seasons by STL, and a damped trend for the rest."""
+
+    name: ClassVar[str] = "mstl"
+    exchange_weight: ClassVar[float] = 0.0
+    univariate: ClassVar[bool] = True
+
+    def work(self, design: Design) -> float:
+        """Return the expected milliseconds of a fit and its paths; infinite without two cycles of rows."""
+        cycles = _cycles(design)
+        return 4 + len(cycles) * _decomposed_rows(span(design), cycles) / 300 if cycles else np.inf
+
+    def fit(self, design: Design) -> FittedMSTL:
+        """Return the fitted model; raises FitError when there are too few rows."""
+        values, cycles = counted(design, self.name), _cycles(design)
+        seasons = _seasons(values, cycles, _decomposed_rows(span(design), cycles)) if cycles else ()
+        return FittedMSTL(len(values), seasons, _smoothers(values, seasons))
+
+
+def _cycles(design: Design) -> tuple[int, ...]:
+    return tuple(cycle for cycle in design.basis.frequency.cycles if 2 * cycle <= span(design))
+
+
+def _decomposed_rows(rows: int, cycles: tuple[int, ...]) -> int:
+    wanted = MOST_ORIGINS + _WINDOWS[-1] // 2 * cycles[-1]
+    return min(rows, max(min(wanted, _MOST_ROWS), 3 * cycles[-1]))
+
+
+def _seasons(values: Floats, cycles: tuple[int, ...], rows: int) -> tuple[Season, ...]:
+    """Return the seasons of the newest `rows` values; older rows get those of the first cycle."""
+    recent, found = values[-rows:], []
+    parts, remainder = _decomposed(_filled(recent, cycles[-1]), cycles)
+    noise = np.mean(remainder[~np.isnan(recent)] ** 2)
+    for cycle, window, part in zip(cycles, _WINDOWS, parts, strict=False):
+        tricube = (1 - (np.arange(window) / window) ** 3) ** 3
+        known = weighted_mean(lagged(part + remainder, cycle, window), tricube[:, None])
+        repeats = min(rows / cycle, tricube.sum() ** 2 / (tricube**2).sum())
+        share = max(0.0, 1 - noise / (repeats - 1) / (np.var(known[-cycle:]) + TINY))
+        older = part[np.arange(rows - len(values), 0) % cycle]
+        found.append(Season(cycle, rounded(share * np.concatenate([older, known]))))
+    return tuple(found)
+
+
+def _filled(values: Floats, cycle: int) -> Floats:
+    """Return the values with each gap at the mean of its phase, plus the distance from it around the gap."""
+    rows, there = np.arange(len(values)), ~np.isnan(values)
+    usual = np.resize(weighted_mean(by_cycle(values, cycle)), len(values))
+    usual = np.interp(rows, rows[~np.isnan(usual)], usual[~np.isnan(usual)])
+    return np.asarray(usual + np.interp(rows, rows[there], (values - usual)[there]))
+
+
+def _decomposed(values: Floats, cycles: tuple[int, ...]) -> tuple[Floats, Floats]:
+    """Return the seasons [cycles, T] and the remainder [T].
+
+    statsmodels' own MSTL gives every cycle the same jumps, which is slow for a week or coarse for a day.
+    """
+    from statsmodels.tsa.seasonal import STL
+
+    parts = np.zeros((len(cycles), len(values)))
+    for place in [*range(len(cycles))] * len(cycles):
+        cycle, rest = cycles[place], values - parts.sum(axis=0) + parts[place]
+        jump = -(-cycle // 6)
+        found = STL(rest, cycle, _WINDOWS[place], seasonal_deg=0, trend_jump=jump, low_pass_jump=jump).fit(2)
+        parts[place] = found.seasonal
+    return parts, found.resid
+
+
+def _adjusted(values: Floats, seasons: tuple[Season, ...]) -> Floats:
+    return values - sum((season.course(len(values)) for season in seasons), np.zeros(len(values)))
+
+
+def _states(rest: Floats, alpha: float, beta: float) -> Floats:
+    """Return level, trend and error after each row, float64 [3, T]; β of 0 means no trend."""
+    level, trend = smoothed(rest, alpha), np.zeros(len(rest))
+    if beta:
+        trend = np.nan_to_num(smoothed(np.where(np.isnan(rest), np.nan, level - back(level, 1)), beta))
+        level = level + trend * _damped(1 / alpha - 1)
+    return np.array([level, trend, held(rest - level)])
+
+
+def _damped(rows: Floats | float) -> Floats:
+    return np.asarray(_DAMPING * (1 - _DAMPING**rows) / (1 - _DAMPING))
+
+
+def _loadings(horizons: Floats, stays: float) -> Floats:
+    """Return what level, trend and error add to a forecast at each horizon, float64 [horizons, 3]."""
+    return np.column_stack([np.ones(len(horizons)), _damped(horizons), stays**horizons])
+
+
+def _smoothers(values: Floats, seasons: tuple[Season, ...]) -> tuple[tuple[float, ...], ...]:
+    """Return the best few models of the rest, judged one row, a third of a season and a season ahead."""
+    reach = seasons[0].cycle if seasons else _NO_SEASON
+    rest = _adjusted(values, seasons)[-MOST_ORIGINS:]
+    origins = np.arange(np.argmax(~np.isnan(rest)), len(rest))
+    horizons = np.array(sorted({1, -(-reach // 3), reach}))
+    truth = np.concatenate([rest, np.full(reach, np.nan)])[origins + horizons[:, None]]
+    there = ~np.isnan(truth)
+    loadings = np.array([_loadings(horizons.astype(float), stays) for stays in _ERROR_STAYS])
+    errors = []
+    for alpha, beta in product(_ALPHAS, _BETAS):
+        missed = np.where(there, truth - loadings @ _states(rest, alpha, beta)[:, origins], 0.0)
+        errors.append(np.exp(np.log((missed**2).sum(axis=2) + TINY).mean(axis=1)))
+    best = np.argsort(np.round(np.log(errors).ravel(), 9), kind="stable")[:_TOGETHER]
+    weights = likelihood_weights(np.ravel(errors)[best], len(origins) / reach)
+    grid = np.array(list(product(_ALPHAS, _BETAS, _ERROR_STAYS)))
+    return tuple(map(rounded, np.column_stack([weights, grid[best]])))
