@@ -73,6 +73,11 @@ def _from_files(weights: Path | None, own: str | None) -> AddedModels:
     return AddedModels(read_if_there(weights), _read(own) if own else None, (weights, own))
 
 
+def own_model() -> OwnModel | None:
+    """Return the member's own model, if it has one; ConfigurationError: its file cannot be used."""
+    return _from_files(None, os.environ.get(VARIABLE)).own
+
+
 def model_files() -> list[Path]:
     """Return the files that `added_models` reads."""
     return [Path(place) for place in (os.environ.get(VARIABLE), pretrained_place()) if place]
