@@ -125,7 +125,7 @@ class InnovationsForm:
 def innovations_form(ar_polynomial: Floats, ma_polynomial: Floats) -> InnovationsForm:
     """Return the form of a stationary ARMA from its polynomials in B, which begin with 1."""
     m = max(len(ar_polynomial), len(ma_polynomial), 2) - 1
-    ar, ma = (np.pad(p, (0, m + 1 - len(p)))[1:] for p in (ar_polynomial, ma_polynomial))
+    ar, ma = (np.concatenate([p[1:], np.zeros(m + 1 - len(p))]) for p in (ar_polynomial, ma_polynomial))
     F = np.eye(m, k=1)
     F[:, 0] -= ar
     K = ma - ar

@@ -67,13 +67,13 @@ class Estimates:
     opening: float
 
 
-def fit_likelihood(y: Floats, order: Order) -> Estimates:
+def fit_likelihood(y: Floats, order: Order, tolerance: float = TOLERANCE) -> Estimates:
     """Return the ARIMA of this order of a series y float64 [T], NaN where a value is missing.
 
     Raises:
         FitError: too few values in a row, no variation, or the search did not converge.
     """
-    return _Likelihood(runs_of(y, order), order).maximise()
+    return _Likelihood(runs_of(y, order), order).maximise(tolerance)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -116,7 +116,7 @@ class _Likelihood:
         self.limit = np.full(order.size, _FURTHEST)
         self.limit[: self.first] = np.inf
 
-    def maximise(self) -> Estimates:
+    def maximise(self, tolerance: float) -> Estimates:
         """Return the maximum; raises FitError when the search does not reach it."""
         point = self._at(self._start())
         if not point.sse > _NOTHING * float(np.vdot(self.runs.w, self.runs.w)):
@@ -127,7 +127,7 @@ class _Likelihood:
             step = np.zeros(self.order.size)
             step[free] = -np.linalg.solve(hessian[np.ix_(free, free)], gradient[free])
             promised = -float(step @ gradient) / 2
-            if promised < TOLERANCE:
+            if promised < tolerance:
                 return self._result(point)
             nearer = self._along(point, step, 2 * promised)
             if nearer is None:

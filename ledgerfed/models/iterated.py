@@ -1,11 +1,14 @@
 """Iterates linear one-step equations on a basis to predictions further ahead.
 
 A column that is younger than the horizon is not known yet: the prediction of its variable replaces it.
+A channel that
+no equation predicts is expected to return from its newest value to its mean (`columns_known`).
 Lütkepohl, New Introduction to Multiple Time Series Analysis, 2005, 2.2.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -14,6 +17,7 @@ from numpy.typing import ArrayLike
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.basis import MAX_LAG, Basis, ChannelTerm
 from ledgerfed.exchange.design import Design, back
+from ledgerfed.exchange.direct import columns_ahead
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.series.arrays import Floats
 
@@ -71,12 +75,66 @@ def iterate(design: Design, equations: ArrayLike, steps: int) -> Floats:
         raise InvalidValueError(
             f"a basis for every horizon has no lags to iterate {steps} steps; use a basis with lags"
         )
-    system, weights = system_of(design.basis), np.array(equations, dtype=np.float64).T
+    return iterated_paths(design.basis, [design.X] * steps, equations)[-1]
+
+
+def iterated_paths(
+    basis: Basis, columns: Iterable[Floats], equations: ArrayLike, added: Floats | None = None
+) -> Floats:
+    """Return the target's forecasts made 1, 2, … rows before each row, float64 [steps, T].
+
+    Args:
+        columns: for each horizon the columns of the basis, float64 [T, d].
+        equations: the coefficients of the first variables of the system, [variables, d].
+        added: what is added to the target's equation at each horizon, float64 [steps, T].
+    """
+    system, weights = system_of(basis), np.array(equations, dtype=np.float64).T
     found: list[Floats] = []
-    for h in range(1, steps + 1):
-        X = design.X.copy()
+    for h, known in enumerate(columns, 1):
+        X = known.copy()
         for column, (variable, lag) in enumerate(zip(system.variable, system.lag, strict=True)):
-            if variable >= 0 and lag < h:
+            if 0 <= variable < weights.shape[1] and lag < h:
                 X[:, column] = back(found[h - 1 - lag][:, variable], lag)
         found.append(X @ weights)
-    return found[-1][:, 0]
+        if added is not None:
+            found[-1][:, 0] += added[h - 1]
+    return np.array([variables[:, 0] for variables in found])
+
+
+def columns_known(design: Design, steps: int) -> Iterator[Floats]:
+    """Yield the columns of each row as they are expected 1 to `steps` rows before it, each float64 [T, d].
+
+    A value that is missing or not known so early is forecast from the column's older values. Lags of the
+    target that are younger than the horizon are left for the caller to replace.
+    """
+    require_steps(steps)
+    system, basis = system_of(design.basis), design.basis
+    lagged = {column: system.lag[column] for column, variable in enumerate(system.variable) if variable > 0}
+    lacking = np.flatnonzero(np.isnan(design.X).any(axis=0)).tolist()
+    courses = {column: _reversion(design.X[:, column]) for column in {*lagged, *lacking}}
+    filled = design.X.copy()
+    for column in lacking:
+        mean, away, _ = courses[column]
+        filled[:, column] = np.where(np.isnan(filled[:, column]), mean + away, filled[:, column])
+    for h in range(1, steps + 1):
+        X = filled.copy()
+        if basis.ahead:
+            X[:, : basis.past] = columns_ahead(design.y, np.full(len(X), h), basis.ahead)
+        for column, lag in lagged.items():
+            if lag < h:
+                mean, away, stays = courses[column]
+                X[:, column] = back(mean + away * stays ** (h - lag), h - lag)
+        yield X
+
+
+def _reversion(values: Floats) -> tuple[Floats, Floats, Floats]:
+    """Return an AR(1) of the values up to each row: mean, distance from it, and coefficient; each [T].
+
+    They are NaN before the first value. The distance at a missing value is the expected one.
+    """
+    seen, rows = ~np.isnan(values), np.arange(len(values))
+    mean = np.nancumsum(values) / np.where(seen.cumsum() > 0, seen.cumsum(), np.nan)
+    away = values - mean
+    stays = np.clip(np.nancumsum(away * back(away, 1)) / np.maximum(np.nancumsum(away**2), 1e-12), 0.0, 1.0)
+    last = np.maximum.accumulate(np.where(seen, rows, 0))
+    return mean, away[last] * stays ** (rows - last), stays

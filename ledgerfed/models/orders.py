@@ -34,16 +34,18 @@ class Order:
     """The order (p, d, q) of an ARIMA.
 
     With a `season` above 0, it describes the seasonal difference, and has a moving average at the season.
+    With `drift`, the differences have a mean.
     """
 
     p: int = 0
     d: int = 0
     q: int = 0
     season: int = 0
+    drift: bool = False
 
     def __str__(self) -> str:
         seasonal = f"(0,1,1)_{self.season}" if self.season else ""
-        return f"({self.p},{self.d},{self.q}){seasonal}"
+        return f"({self.p},{self.d},{self.q}){seasonal}{' with drift' * self.drift}"
 
     @property
     def lost(self) -> int:
@@ -60,12 +62,12 @@ class Order:
 
     @property
     def has_mean(self) -> bool:
-        """Whether there is a mean to estimate: where nothing is differenced."""
-        return not self.lost
+        """Whether there is a mean to estimate: where nothing is differenced, or the series drifts."""
+        return self.drift or not self.lost
 
     @property
     def size(self) -> int:
-        """The number of coefficients, with the mean where nothing is differenced."""
+        """The number of coefficients, with the mean if there is one."""
         return self.p + self.q + (self.season > 0) + self.has_mean
 
 
@@ -80,12 +82,17 @@ def season_of(basis: Basis) -> int:
     return season if speaks else 0
 
 
-def grid(p: int, q: int, season: int, differences: Iterable[int] = (0,)) -> tuple[Order, ...]:
-    """Return the orders up to these with p + q at most LARGEST, the smallest first."""
+def grid(
+    p: int, q: int, season: int, differences: Iterable[int] = (0,), drift: bool = False
+) -> tuple[Order, ...]:
+    """Return the orders up to these with p + q at most LARGEST, the smallest first.
+
+    With `drift`, those with exactly one difference come with a drift too.
+    """
     found = [
-        Order(i, d, j, season)
-        for d, i, j in product(differences, range(p + 1), range(q + 1))
-        if i + j <= LARGEST
+        Order(i, d, j, season, drifts)
+        for d, i, j, drifts in product(differences, range(p + 1), range(q + 1), (False, True))
+        if i + j <= LARGEST and (not drifts or (drift and d + (season > 0) == 1))
     ]
     return tuple(sorted(found, key=lambda order: (order.size, order.d, order.p)))
 

@@ -69,7 +69,7 @@ def differenced(y: Floats, order: Order) -> Floats:
 def hannan_rissanen(runs: Runs, order: Order) -> Floats:
     """Return the start of a search: a constant and the partial autocorrelations of φ, −θ, −Θ.
 
-    The constant is there only if nothing is differenced. The residuals of a long autoregression stand in for
+    The constant is there only if the order has a mean. The residuals of a long autoregression stand in for
     the noise in a regression (Hannan & Rissanen 1982, Biometrika 69, 81-94). Cross terms of seasonal products
     are ignored; with too few rows the start is 0.
     """

@@ -3,6 +3,7 @@
 Rules:
 - a filter runs over the rows of the fit and the past they look back to: the reach of the basis, and at least
   two seasons for the states to settle. Least squares on the basis uses the same values;
+- a fit uses only the `newest` rows, as many as its family can afford;
 - a gap longer than every lag of the basis, held values included, ends an episode (a batch, a patient): the
   next value starts anew;
 - every episode has a model of its own, whose states start anew; all of them share the parameters, and the fit
@@ -18,17 +19,21 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 import numpy as np
 from numpy.typing import ArrayLike
 
 from ledgerfed.errors import FitError
-from ledgerfed.exchange.design import Design, back
+from ledgerfed.exchange.design import Design
 from ledgerfed.series.arrays import Booleans, Floats
 
 _GRID: Final = 20
+_WEEK: Final = 7
+"""How many days the columns of a basis for every horizon look back."""
+_STEP: Final = 3e-6
+"""The step of central differences, relative to a parameter of at least 0.1."""
 _ITERATIONS: Final = 200
 _FLAT: Final = 1e-7
 """The search ends where the log-likelihood of each value changes by less than this with any parameter."""
@@ -71,8 +76,13 @@ def stretch(design: Design, season: int = 0) -> Stretch:
     first = int(np.argmax(design.rows))
     span = slice(max(0, first - max(design.basis.reach, 2 * season)), len(design.y))
     y = design.y[span]
-    gap = max((1, *design.basis.lags)) + design.basis.hold
+    gap = max((1, season, _WEEK * design.basis.ahead, *design.basis.lags)) + design.basis.hold
     return Stretch(span, len(design.y), y, restarts(y, gap))
+
+
+def newest(design: Design, most: int) -> Design:
+    """Return the design in which only the newest `most` of the rows that count do so."""
+    return replace(design, rows=design.rows & (np.cumsum(design.rows[::-1])[::-1] <= most))
 
 
 def restarts(y: Floats, gap: int) -> Booleans:
@@ -127,32 +137,46 @@ def maximise(
     Raises:
         FitError: no search ends at a maximum.
     """
-    from scipy.optimize import minimize
-    from statsmodels.tools.numdiff import approx_fprime
 
-    rows = sum(int(model.nobs) for model in models)
-
-    def loss(theta: Floats) -> float:
+    def loglike(theta: Floats) -> float:
         try:
-            total = sum(model.loglike(theta, transformed=False) for model in models)
+            return float(sum(model.loglike(theta, transformed=False) for model in models)) + prior(theta)
         except np.linalg.LinAlgError:  # the model reproduces a value exactly
-            return math.inf
-        return -(float(total) + prior(theta)) / rows  # so the first steps have the right size
+            return -math.inf
 
-    def slope(theta: Floats) -> Floats:
-        return np.asarray(approx_fprime(theta, loss, centered=True), dtype=np.float64)
+    def with_slope(theta: Floats) -> tuple[float, Floats]:
+        steps = _STEP * np.maximum(np.abs(theta), 0.1)
+        rises = [loglike(theta + step) - loglike(theta - step) for step in np.diag(steps)]
+        return loglike(theta), np.array(rises) / (2 * steps)
+
+    theta, value = climb(family, with_slope, starts, sum(int(model.nobs) for model in models))
+    return Maximum(theta, np.asarray(models[0].transform_params(theta)), value)
+
+
+def climb(
+    family: str, loglike: Callable[[Floats], tuple[float, Floats]], starts: Sequence[ArrayLike], rows: int
+) -> tuple[Floats, float]:
+    """Return place and height of the highest maximum that BFGS finds from any of `starts`.
+
+    `loglike` returns the log-likelihood of `rows` values and its gradient. FitError: no search ends at one.
+    """
+    from scipy.optimize import minimize
+
+    def loss(theta: Floats) -> tuple[float, Floats]:
+        value, slope = loglike(theta)
+        return -value / rows, -slope / rows  # so the first steps have the right size
 
     options = {"maxiter": _ITERATIONS, "gtol": _FLAT}
     best: Any = None
     with np.errstate(all="ignore"):
         for start in starts:
-            end = minimize(loss, start, jac=slope, options=options)
+            end = minimize(loss, start, jac=True, options=options)
             promised = float(end.jac @ end.hess_inv @ end.jac) / 2 * rows
             if promised < _NEAR and (best is None or end.fun < best.fun):
                 best = end
     if best is None:
         raise FitError(f"{family!r} found no maximum within {_ITERATIONS} steps; train on other rows")
-    return Maximum(best.x, np.asarray(models[0].transform_params(best.x)), -float(best.fun) * rows)
+    return best.x, -float(best.fun) * rows
 
 
 def whitened(models: Sequence[Any], parameters: ArrayLike) -> Floats:
@@ -176,13 +200,9 @@ def predictions(models: Sequence[Any], parameters: ArrayLike) -> Floats:
     return np.concatenate([filtered.forecasts[0] for filtered in _filtered(models, parameters)])
 
 
-def predictions_ahead(models: Sequence[Any], parameters: ArrayLike, steps: int) -> Floats:
-    """Return predictions made `steps` rows before, float64 [T], by models whose matrices are constant."""
-    found = []
-    for filtered in _filtered(models, parameters):
-        further = np.linalg.matrix_power(filtered.transition[:, :, 0], steps - 1)
-        found.append(filtered.design[0, :, 0] @ further @ filtered.predicted_state[:, :-1])
-    return back(np.concatenate(found), steps - 1)
+def predicted_states(models: Sequence[Any], parameters: ArrayLike) -> Floats:
+    """Return the expected state at each row given those before it in its episode, float64 [T, m]."""
+    return np.concatenate([filtered.predicted_state[:, :-1].T for filtered in _filtered(models, parameters)])
 
 
 def _filtered(models: Sequence[Any], parameters: ArrayLike) -> Iterator[Any]:

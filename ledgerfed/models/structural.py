@@ -1,11 +1,13 @@
 """Structural time series: level, trend and seasonal, each a random walk of its own variance.
 
-The models are statsmodels' `UnobservedComponents`. Which of trend and seasonal a node needs is chosen by AICc
-on its own values. Harvey, Forecasting, Structural Time Series Models and the Kalman Filter, 1989, chapter 2.
+The models are those of statsmodels' `UnobservedComponents`; `structural_likelihood` fits them. A seasonal is
+there only if the series shows one (`seasonality`), and AICc on the node's own values chooses between the
+components. Harvey, Forecasting, Structural Time Series Models and the Kalman Filter, 1989, chapter 2.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import product
@@ -15,21 +17,18 @@ import numpy as np
 
 from ledgerfed.errors import FitError
 from ledgerfed.exchange.design import Design
-from ledgerfed.models.iterated import require_steps
-from ledgerfed.models.orders import aicc, season_of
-from ledgerfed.models.state_space import (
-    Stretch,
-    maximise,
-    noisy,
-    on_grid,
-    predictions,
-    predictions_ahead,
-    stretch,
-)
+from ledgerfed.models.kalman import LinearGaussian
+from ledgerfed.models.orders import aicc
+from ledgerfed.models.paths import FromPaths
+from ledgerfed.models.seasonality import season_modelled, season_too_long
+from ledgerfed.models.state_space import Stretch, maximise, newest, noisy, on_grid, stretch
+from ledgerfed.models.structural_likelihood import contrasts
 from ledgerfed.series.arrays import Floats
 
 SEASONS: Final = 4
 """How many seasons a seasonal needs to show itself."""
+MOST_ROWS: Final = 1_000
+"""How many of the newest rows are fitted to."""
 _LEAST: Final = 8
 _NOISES: Final = (0.5,)
 _LEVELS: Final = (0.03, 0.3)
@@ -63,6 +62,17 @@ class Components:
         options = {"level": level, "seasonal": self.season or None, "use_exact_diffuse": True}
         return [UnobservedComponents(y, **options) for y in given.episodes(given.y)]
 
+    def system(self, variances: Sequence[float]) -> LinearGaussian:
+        """Return the model with the states level, slope and the last values of the seasonal."""
+        m, seasonal = self.undetermined, 1 + self.trend
+        F, z, moved = np.eye(m, k=-1), np.eye(m)[0], np.zeros(m)
+        F[:seasonal, :seasonal] = np.triu(np.ones((seasonal, seasonal)))
+        if self.season:
+            F[seasonal, :seasonal], F[seasonal, seasonal:], z[seasonal] = 0.0, -1.0, 1.0
+        moved[: len(variances) - 1] = variances[1:]
+        none = np.zeros(m)
+        return LinearGaussian(F, z, np.diag(moved), none, variances[0], none, np.diag(none), np.ones(m))
+
     def starts(self, scale: float) -> list[Floats]:
         """Return where searches start, for a series of this standard deviation."""
         kinds = (_NOISES, _LEVELS, *[_TRENDS] * self.trend, *[_SEASONALS] * (self.season > 0))
@@ -70,7 +80,7 @@ class Components:
 
 
 @dataclass(frozen=True, slots=True)
-class FittedStructural:
+class FittedStructural(FromPaths):
     """The chosen components and their variances."""
 
     components: Components
@@ -83,45 +93,59 @@ class FittedStructural:
         chosen = (float(self.components.trend), float(self.components.season))
         return self.variances if self.family == LocalLevel.name else (*chosen, *self.variances)
 
-    def one_step(self, design: Design) -> Floats:
-        """Return the filtered predictions, float64 [T]; NaN before the history, 0 (the mean) at its start."""
-        given = stretch(design, self.components.season)
-        return given.placed(predictions(self.components.models(given), self.variances))
+    def described(self) -> dict[str, float]:
+        """Return the season if there is one, and the variance of each component."""
+        trend, season = self.components.trend, self.components.season
+        names = ("noise", "level", *["trend"] * trend, *["seasonal"] * (season > 0))
+        found = {f"{name}_variance": value for name, value in zip(names, self.variances, strict=True)}
+        return {"season": season, **found} if season else found
 
-    def ahead(self, design: Design, steps: int) -> Floats:
-        """Return predictions made `steps` grid steps before, float64 [T]; NaN where the past is too short."""
-        require_steps(steps)
-        given = stretch(design, self.components.season)
-        return given.placed(predictions_ahead(self.components.models(given), self.variances, steps))
+    def paths(self, design: Design, steps: int) -> Floats:
+        """Return forecasts made 1 to `steps` rows before, float64 [steps, T]; an episode starts at 0."""
+        return self.components.system(self.variances).paths(stretch(design, self.components.season), steps)
 
 
 @dataclass(frozen=True, slots=True)
 class Structural:
-    """Level, or level and trend, each with or without the seasonal of the basis."""
+    """Level, or level and trend, each with or without a seasonal."""
 
     name: ClassVar[str] = "structural"
     exchange_weight: ClassVar[float] = 0.0
+    univariate: ClassVar[bool] = True
 
     def fit(self, design: Design) -> FittedStructural:
         """Return the maximum-likelihood fit of the best components; raises FitError when none converges."""
-        season = season_of(design.basis)
-        given = stretch(design, season)
-        # a season that the history does not show often enough must not take values from the others
-        seasons = (0, season) if season and given.values >= SEASONS * season else (0,)
+        given, season = _fitted_rows(design)
+        seasons = (0, season) if season else (0,)
         return fit_components(self.name, given, [Components(t, s) for s in seasons for t in (False, True)])
 
 
 @dataclass(frozen=True, slots=True)
 class LocalLevel:
-    """Random-walk level in noise, plus a stochastic seasonal of the basis' season."""
+    """Random-walk level in noise, plus a stochastic seasonal if the series shows one."""
 
     name: ClassVar[str] = "local_level"
     exchange_weight: ClassVar[float] = 0.0
+    univariate: ClassVar[bool] = True
 
     def fit(self, design: Design) -> FittedStructural:
         """Return the maximum-likelihood fit; raises FitError when it does not converge."""
-        season = season_of(design.basis)
-        return fit_components(self.name, stretch(design, season), [Components(False, season)])
+        given, season = _fitted_rows(design)
+        return fit_components(self.name, given, [Components(False, season)])
+
+    def work(self, design: Design) -> float:
+        """Return the work of a fit and its paths; infinite with too few rows, or too long a season."""
+        given, season = _fitted_rows(design)
+        if given.values < _LEAST or season_too_long(design):
+            return math.inf
+        return 6 + given.values * (1 + season) / 300 + len(design.y) * (1 + season / 20) / 100
+
+
+def _fitted_rows(design: Design) -> tuple[Stretch, int]:
+    """Return the rows of a fit, and their season; 0 if they do not show one often enough."""
+    rows, season = newest(design, MOST_ROWS), season_modelled(design)
+    given = stretch(rows, season)
+    return (given, season) if given.values >= SEASONS * season else (stretch(rows), 0)
 
 
 def fit_components(family: str, given: Stretch, choices: Sequence[Components]) -> FittedStructural:
@@ -148,11 +172,13 @@ def _estimate(
     """Return the AICc and the fit; the first `burn` values of an episode only start the states."""
     if given.values < components.needed:
         raise FitError(f"{family!r} needs {components.needed} values, got {given.values}; train on more")
-    models, n = components.models(given), 0
-    for model, y in zip(models, given.episodes(given.y), strict=True):
-        seen = np.cumsum(~np.isnan(y))
-        model.loglikelihood_burn = int((seen < burn).sum()) + 1
-        n += max(0, int(seen[-1]) - burn)
-    best = maximise(family, models, components.starts(given.scale(family)))
+    scale = given.scale(family)
+    model = contrasts(given, components.trend, components.season, burn)
+    if model is None:
+        raise FitError(f"{family!r} needs more than {burn} values between long gaps; fill the gaps")
+    start = max(components.starts(scale), key=lambda start: model.loglike(start, transformed=False))
+    best = maximise(family, [model], [start])
     variances = noisy(family, on_grid(best.parameters))
-    return aicc(-2 * best.loglike, n, len(variances)), FittedStructural(components, variances, family)
+    return aicc(-2 * best.loglike, model.nobs, len(variances)), FittedStructural(
+        components, variances, family
+    )

@@ -6,7 +6,9 @@ import numpy as np
 
 from ledgerfed.exchange import Basis, Design, design
 from ledgerfed.exchange.basis import ChannelTerm
+from ledgerfed.exchange.features import shared_columns
 from ledgerfed.series import Panel, Standardisation, align
+from ledgerfed.series.frequency import Frequency
 from ledgerfed.series.panel import Modality
 
 DAY, HOUR = 86_400, 3_600
@@ -20,11 +22,11 @@ def series_design(
     channels: np.ndarray | None = None,
 ) -> Design:
     """The design of y [T] on a basis; `channels` [T, c] are those of the modality m, by number."""
-    times = np.datetime64("2024-01-01", "s") + np.arange(len(y)) * np.timedelta64(basis.period, "s")
+    times = basis.frequency.grid(np.array(["2024-01-01"], "datetime64[s]"), np.arange(len(y)))
     readings = np.empty((len(y), 0)) if channels is None else channels
     names = tuple(str(i) for i in range(readings.shape[1]))
     modality = Modality("m", names, times, readings) if names else None
-    panel = Panel("p", basis.period, times, y, "y", "1", (modality,) if modality else ())
+    panel = Panel("p", basis.period, times, y, "y", "1", (modality,) if modality else (), rule=basis.rule)
     columns = ("target", *(f"m/{name}" for name in names))
     scale = Standardisation(dict.fromkeys(columns, (0.0, 1.0)))
     return design(align(panel), basis, scale)
@@ -44,3 +46,8 @@ def explained(y: np.ndarray, x: np.ndarray, lags: tuple[int, ...] = (1,)) -> Des
     """Days with channels x [T, c], each a lag-1 column."""
     terms = tuple(ChannelTerm("m", (str(i),), 1) for i in range(x.shape[1]))
     return series_design(y, Basis("y", "1", DAY, lags, terms), x)
+
+
+def shared(y: np.ndarray, frequency: Frequency, rows: int = 0) -> Design:
+    """The columns that a federation gets for so many rows of a frequency, by default all of y."""
+    return series_design(y, shared_columns("y", "1", frequency, rows or len(y)))

@@ -1,0 +1,107 @@
+"""The exact likelihood of a structural time series, by one banded Cholesky decomposition.
+
+Each value less the last one of the same phase and episode is free of the unknown first level and seasonal;
+with a trend, a multiple of the difference before it is subtracted too. These contrasts are short sums of
+disturbances, so their covariance is banded, and its Cholesky factor gives the innovations of a Kalman filter
+with a diffuse start (Ansley 1979, Biometrika 66, 59-65).
+"""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.models.state_space import Stretch
+from ledgerfed.series.arrays import Booleans, Floats, Integers
+
+_FURTHEST: Final = 8
+"""A value is not compared with one more seasons ago than this: the band would grow too wide."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Contrasts:
+    """Contrasts `w` float64 [n], of which those `counted` enter the likelihood; a model for `maximise`.
+
+    `bands` float64 [n, width, variances] hold what each variance adds to the diagonals of their covariance.
+    """
+
+    w: Floats
+    counted: Booleans
+    bands: Floats
+
+    @property
+    def nobs(self) -> int:
+        """The number of values in the likelihood."""
+        return int(self.counted.sum())
+
+    def transform_params(self, deviations: Floats) -> Floats:
+        """Return the variances of these standard deviations."""
+        return deviations**2
+
+    def loglike(self, parameters: Floats, transformed: bool = True) -> float:
+        """Return the log-likelihood of variances, or of standard deviations if not `transformed`."""
+        from scipy.linalg.lapack import dpbtrf, dtbtrs
+
+        variances = parameters if transformed else self.transform_params(parameters)
+        band = self.bands.reshape(-1, len(variances)).dot(variances).reshape(len(self.w), -1)
+        factor, singular = dpbtrf(band.T, lower=1, overwrite_ab=1)
+        if singular:
+            return -math.inf
+        white = dtbtrs(factor, self.w, uplo="L")[0][self.counted]
+        spread = np.log(factor[0][self.counted]).sum()
+        return -float(spread + (white.dot(white) + len(white) * math.log(2 * math.pi)) / 2)
+
+
+def contrasts(given: Stretch, trend: bool, season: int, burn: int) -> Contrasts | None:
+    """Return the contrasts for the variances of noise, level, trend and seasonal, the last two if present.
+
+    The first `burn` values of an episode do not count. None if no value is left.
+    """
+    from scipy.signal import lfilter
+
+    places = np.flatnonzero(~np.isnan(given.y))
+    episode = np.cumsum(given.restarts)[places]
+    later, earlier = _pairs(places, episode, season)
+    terms, signs = places[np.column_stack([later, earlier])], np.tile([1.0, -1.0], (len(later), 1))
+    if trend:
+        spans, same = terms[:, 0] - terms[:, 1], np.diff(episode[later]) == 0
+        signs = np.hstack([signs[1:], -signs[:-1] * (spans[1:] / spans[:-1])[:, None]])[same]
+        terms, later = np.hstack([terms[1:], terms[:-1]])[same], later[1:][same]
+    counted = later - np.searchsorted(episode, episode[later]) >= burn
+    if not counted.any():
+        return None
+    ages = terms[:, :1] - terms
+    weights = np.zeros((len(terms), ages.max() + 1))
+    np.add.at(weights, (np.arange(len(terms))[:, None], ages), signs)
+    sums = [[1.0], [1.0, -1.0], *[[1.0, -2.0, 1.0]] * trend, *[[1.0] * season] * (season > 0)]
+    inside = np.arange(weights.shape[1]) <= ages.max(axis=1)[:, None]
+    loadings = [lfilter([1.0], polynomial, weights, axis=1) for polynomial in sums]
+    return Contrasts((given.y[terms] * signs).sum(axis=1), counted, _bands(loadings, inside, terms[:, 0]))
+
+
+def _pairs(places: Integers, episode: Integers, season: int) -> tuple[Integers, Integers]:
+    """Return which values follow one of the same phase and episode, in order, and which one they follow."""
+    group = episode * season + places % season if season else episode
+    order = np.argsort(group, kind="stable")
+    follows = np.diff(group[order]) == 0
+    if season:
+        follows &= np.diff(places[order]) <= _FURTHEST * season
+    later, earlier = order[1:][follows], order[:-1][follows]
+    return np.sort(later), earlier[np.argsort(later)]
+
+
+def _bands(loadings: list[Floats], inside: Booleans, ends: Integers) -> Floats:
+    """Return `Contrasts.bands` from each contrast's loadings [n, ages] on the disturbances before its end."""
+    from scipy.sparse import csr_array, tril
+
+    rows, ages = np.nonzero(inside)
+    matrices = (csr_array((loading[inside], (rows, ends[rows] - ages))) for loading in loadings)
+    covariances = [tril(matrix @ matrix.T, format="coo") for matrix in matrices]
+    width = 1 + max(int((found.row - found.col).max(initial=0)) for found in covariances)
+    bands = np.zeros((len(ends), width, len(loadings)))
+    for kind, found in enumerate(covariances):
+        bands[found.col, found.row - found.col, kind] = found.data
+    return bands
