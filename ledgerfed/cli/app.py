@@ -24,6 +24,7 @@ from ledgerfed.cli.init import init
 from ledgerfed.cli.join import join
 from ledgerfed.cli.key import key_app
 from ledgerfed.cli.members import approve, invite, remove
+from ledgerfed.cli.models import models
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.peers import peers
 from ledgerfed.cli.predict import model, predict
@@ -63,7 +64,7 @@ app.add_typer(statement_app, name="statement")
 for command in (
     *(init, up, invite, join, approve, remove),
     *(peers, relay, backup, restore, upgrade),
-    *(forecast, accuracy, predict, model, pretrained, serve),
+    *(forecast, accuracy, models, predict, model, pretrained, serve),
     *(simulate, compare, evaluate, demo),
 ):
     app.command()(command)

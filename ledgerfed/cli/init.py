@@ -36,6 +36,7 @@ def init(
     timezone: options.Timezone = None,
     country: options.Country = None,
     sheet: options.Sheet = None,
+    family: options.Family = None,
 ) -> None:
     """Profile your table, and write federation.toml.
 
@@ -54,7 +55,7 @@ def init(
     from ledgerfed.tables.member import Source
 
     source = Source(table, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)
-    wanted = Wanted(task, named_places(modality), horizon, publish_units)
+    wanted = Wanted(task, named_places(modality), horizon, publish_units, family)
     written = write_task_settings(file, source, name, members, wanted, Teller(as_json=False))
     lines = [
         *written.table_notes,

@@ -22,9 +22,7 @@ def join(
     series: options.SeriesColumn = None,
     query: options.Query = None,
     keep_unusual: options.KeepUnusual = False,
-    family: Annotated[
-        str | None, typer.Option(help="The model family of your updates, not of forecasts; default: ar.")
-    ] = None,
+    family: options.Family = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     listen: Annotated[
         str | None,

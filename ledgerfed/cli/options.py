@@ -19,6 +19,9 @@ SeriesColumn = Annotated[
     str | None,
     typer.Option(help="The column that names the series, or several: shop,item. `columns`: each is one."),
 ]
+MemberColumn = Annotated[
+    str | None, typer.Option(help="The column that names the member; default: each series is one.")
+]
 Sheet = Annotated[str | None, typer.Option(help="The sheet of an Excel workbook; default: detected.")]
 Freq = Annotated[
     str | None, typer.Option(help="The frequency, such as D, B, MS or '15 minutes'; default: detected.")
@@ -36,6 +39,21 @@ Task = Annotated[
 Modalities = Annotated[
     list[str] | None,
     typer.Option("--modality", metavar="NAME=PATH", help="A modality's table, by name; repeatable."),
+]
+Family = Annotated[
+    str | None,
+    typer.Option(
+        help="Your own model, for updates and forecasts: a name of `ledgerfed models`; default: auto, "
+        "which selects one for each series."
+    ),
+]
+Families = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--family",
+        metavar="[MEMBER=]NAME",
+        help="The model family of all members, or of one; repeatable. Default: auto, which selects.",
+    ),
 ]
 Level = Annotated[float, typer.Option(help="The level of confidence intervals, in per cent.")]
 AsJson = Annotated[bool, typer.Option("--json", help="Print JSON, one object a line.")]

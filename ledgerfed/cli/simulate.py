@@ -2,60 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.jobs import default_jobs, pool
 from ledgerfed.cli.output import emit, shortened
+from ledgerfed.cli.simulation_input import Asked, Country, Ignored, Jobs, Members, countries, trained
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import require_spared
-from ledgerfed.limits import MOST_MEMBERS, checked_horizon, require_at_most, require_few_members
+from ledgerfed.limits import MOST_MEMBERS, checked_horizon, require_few_members
 
 if TYPE_CHECKING:
     from ledgerfed.simulation.simulated import Simulation
-    from ledgerfed.tables.dialect import Writing
-    from ledgerfed.tables.simulation_files import Found
 
 _PRETRAINED = ", and without the pretrained one, which makes half of the forecasts above"
-_Ignored = Annotated[
-    list[str] | None, typer.Option(metavar="COLUMN", help="A column that forecasts must not use; repeatable.")
-]
-_Members = Annotated[
-    int | None,
-    typer.Option("--members", min=1, help="Deal the series into so many members; or --member-col."),
-]
-_Country = Annotated[
-    str | None,
-    typer.Option(
-        help="Use this country's public holidays, such as DE or DE-BY; by member: north=DE,west=FR."
-    ),
-]
-_Jobs = Annotated[
-    int | None, typer.Option(min=1, max=61, help="Processes that fit series; default: by the table's size.")
-]
 _RIVALS_COST = 50
 """How many times as long a series takes with the baselines."""
 _ALL_ERRORS = "--json has all"
-
-
-@dataclass(frozen=True, slots=True)
-class _Asked:
-    """The options that say what to read, and `settings` for `lf.simulate`."""
-
-    files: Sequence[Path]
-    columns: tuple[str | None, str | None, str | None]
-    sheet: str | None
-    member_col: str | None
-    horizon: int
-    jobs: int | None
-    timing: Mapping[str, Any]
-    settings: Mapping[str, Any]
 
 
 def simulate(
@@ -92,14 +58,15 @@ def simulate(
     cases: Annotated[
         Path | None, typer.Option(help="Risk: a table of ids and times for which risks are wanted.")
     ] = None,
-    ignore: _Ignored = None,
+    ignore: Ignored = None,
     freq: options.Freq = None,
     agg: options.Agg = None,
     timezone: options.Timezone = None,
-    country: _Country = None,
+    country: Country = None,
     sheet: options.Sheet = None,
-    members: _Members = None,
-    jobs: _Jobs = None,
+    members: Members = None,
+    jobs: Jobs = None,
+    family: options.Families = None,
 ) -> None:
     """Simulate federated learning on your own tables.
 
@@ -117,15 +84,18 @@ def simulate(
     from ledgerfed.membership.risk_settings import RISK, require_task
 
     places = named_places(modality)
-    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": _countries(country)}
+    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
     if require_task(task) == RISK:
-        from ledgerfed.cli.simulate_risk import Asked, simulate_risk
+        from ledgerfed.cli.simulate_risk import Asked as AskedOfRisk
+        from ledgerfed.cli.simulate_risk import simulate_risk
 
         _require_absent(
             "forecast", hostile=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual, ignore=ignore
         )
-        _require_absent("forecast", sheet=sheet, members=members, jobs=jobs, **timing)
-        risks = Asked(files or (), places, member_col, target, time, series, horizon, cases, level or ())
+        _require_absent("forecast", sheet=sheet, members=members, jobs=jobs, family=family, **timing)
+        risks = AskedOfRisk(
+            files or (), places, member_col, target, time, series, horizon, cases, level or ()
+        )
         simulate_risk(risks, output, as_json=as_json)
         return
     _require_absent(RISK, cases=cases)
@@ -137,8 +107,16 @@ def simulate(
         "ignore": ignore or (),
         "n_members": members,
     }
-    asked = _Asked(
-        files or (), (target, time, series), sheet, member_col, _steps(horizon), jobs, timing, settings
+    asked = Asked(
+        files or (),
+        (target, time, series),
+        sheet,
+        member_col,
+        _steps(horizon),
+        jobs,
+        timing,
+        settings,
+        family or (),
     )
     _forecast(asked, level or [80], output, picture, as_json=as_json)
 
@@ -173,18 +151,8 @@ def _steps(horizon: str | None) -> int:
     return checked_horizon(steps)
 
 
-def _countries(text: str | None) -> str | dict[str, str] | None:
-    """Return one country, or that of each member."""
-    if text is None or "=" not in text:
-        return text
-    pairs = [pair.rpartition("=") for pair in text.split(",")]
-    if not all(member.strip() for member, _, _ in pairs):
-        raise InvalidValueError(f"--country is one such as DE, or north=DE,west=FR for members, got {text!r}")
-    return {member.strip(): country for member, _, country in pairs}
-
-
 def _forecast(
-    asked: _Asked, levels: list[float], output: Path | None, picture: Path | None, *, as_json: bool
+    asked: Asked, levels: list[float], output: Path | None, picture: Path | None, *, as_json: bool
 ) -> None:
     from ledgerfed.forecasting.frame import for_people, forecast_columns
     from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
@@ -192,7 +160,7 @@ def _forecast(
     _require_spared(asked.files, output, picture, asked.settings["modalities"])
     if output is not None:
         checked_ending(output)
-    with _trained(asked, output) as (found, own, federation):
+    with trained(asked, output) as (found, own, federation):
         forecasts = federation.forecasts(level=levels)
         names, written = federation.columns, []
         columns, headed = (
@@ -230,17 +198,16 @@ def compare(
     keep_unusual: options.KeepUnusual = False,
     as_json: options.AsJson = False,
     modality: options.Modalities = None,
-    ignore: _Ignored = None,
+    ignore: Ignored = None,
     freq: options.Freq = None,
     agg: options.Agg = None,
     timezone: options.Timezone = None,
-    country: _Country = None,
+    country: Country = None,
     sheet: options.Sheet = None,
-    member_col: Annotated[
-        str | None, typer.Option(help="The column that names the member; default: each series is one.")
-    ] = None,
-    members: _Members = None,
-    jobs: _Jobs = None,
+    member_col: options.MemberColumn = None,
+    members: Members = None,
+    jobs: Jobs = None,
+    family: options.Families = None,
 ) -> None:
     """Compare federated forecasts with baselines.
 
@@ -268,9 +235,11 @@ def compare(
         "ignore": ignore or (),
         "n_members": members,
     }
-    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": _countries(country)}
-    asked = _Asked(files or (), (target, time, series), sheet, member_col, horizon, jobs, timing, settings)
-    with _trained(asked, None, cost=_RIVALS_COST) as (read, own, federation):
+    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
+    asked = Asked(
+        files or (), (target, time, series), sheet, member_col, horizon, jobs, timing, settings, family or ()
+    )
+    with trained(asked, None, cost=_RIVALS_COST) as (read, own, federation):
         found = federation.worth()
     if not found:
         raise InvalidValueError("too few rows to compare models on; give longer histories")
@@ -317,55 +286,6 @@ def _require_spared(
         picture = saved_as(picture)
     others = [file for place in modalities.values() for file in files_of(place)]
     require_spared([*files, *others, *model_files()], [output, picture])
-
-
-@contextmanager
-def _trained(
-    asked: _Asked, output: Path | None, cost: int = 1
-) -> Iterator[tuple[Found, Writing, Simulation]]:
-    """Yield the rows of the tables, or of an example, how they are written, and the trained federation.
-
-    Its processes run until the context ends; by default there are enough for `cost` times the usual work.
-    """
-    from ledgerfed.simulation.members import grouped
-    from ledgerfed.tables.simulation_files import read_files
-    from ledgerfed.tables.timing import Timing
-
-    timing = Timing(**asked.timing).checked()
-    if asked.files:
-        found = read_files(
-            asked.files, *asked.columns, sheet=asked.sheet, timing=timing, member=asked.member_col
-        )
-    else:
-        from ledgerfed.simulation.example import example
-
-        found = example()
-    names, member = found.names, found.member or asked.member_col
-    grouping, keys = grouped(found.frame, names.keys or names.series, member, asked.settings["n_members"])
-    series = grouping.require_few_enough(found.frame, keys, asked.horizon)
-    _require_room(output, series * asked.horizon)
-    from ledgerfed.simulation import simulated  # only now, so that a refusal comes at once
-
-    with pool(asked.jobs or default_jobs(cost * series)) as executor:
-        federation = simulated.simulate(
-            found.frame,
-            asked.horizon,
-            id_col=names.keys or names.series,
-            time_col=names.time,
-            target_col=names.target,
-            member_col=member,
-            executor=executor,
-            **asked.timing,
-            **asked.settings,
-        )
-        yield found, found.writing, federation
-
-
-def _require_room(output: Path | None, rows: int) -> None:
-    from ledgerfed.tables.write import EXCEL_ROWS
-
-    if output is not None and output.suffix.lower() == ".xlsx":
-        require_at_most(f"{output} would have {{}} rows", rows, EXCEL_ROWS, "write CSV or Parquet")
 
 
 def _keyed(federation: Simulation, rows: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:

@@ -53,6 +53,10 @@ def up(
     timezone: options.Timezone = None,
     country: options.Country = None,
     sheet: options.Sheet = None,
+    family: Annotated[
+        str | None,
+        typer.Option(help="Partner: your model family from now on, or auto; default: the last one."),
+    ] = None,
 ) -> None:
     """Run this member's node.
 
@@ -62,6 +66,10 @@ def up(
     Example: ledgerfed up
     """
     own = freq, agg, timezone, country, sheet
+    if simulate is not None and family is not None:
+        raise ConfigurationError(
+            "--family is for one partner's node; `ledgerfed simulate --family` tries families"
+        )
     if simulate is not None:
         from ledgerfed.cli.up_simulated import run_simulated
         from ledgerfed.tables.member import Source
@@ -89,5 +97,6 @@ def up(
         public_rpc=public_rpc,
         anchor_chain=anchor_chain,
         keep_unusual=keep_unusual,
+        family=family,
     )
     raise typer.Exit(run_in_terminal(node, Teller(as_json=as_json), browser=page))

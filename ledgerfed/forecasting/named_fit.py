@@ -1,11 +1,19 @@
-"""Fits the model that makes a series' update, also where the family that its member named does not fit."""
+"""Finds the family that a member names, and fits it; where it does not fit, the selected one stands in."""
 
 from __future__ import annotations
 
-from ledgerfed.errors import LedgerFedError
-from ledgerfed.forecasting.selection import fit_chosen
+from ledgerfed.errors import LedgerFedError, NotFoundError
+from ledgerfed.forecasting.selection import AUTO, fit_chosen, named_family
 from ledgerfed.models import Family
+from ledgerfed.models.family import family_names
 from ledgerfed.training.local import LocalModel, PreparedSeries
+
+
+def require_family(name: str) -> None:
+    """Raise NotFoundError unless this is AUTO or a family's name; ConfigurationError: it does not load."""
+    if name not in (known := (AUTO, *family_names())):
+        raise NotFoundError(f"no model family {name!r}; there are {', '.join(known)}")
+    named_family(name)
 
 
 def fit_or_select(prepared: PreparedSeries, family: Family | None, steps: int) -> tuple[LocalModel, str]:

@@ -36,6 +36,7 @@ from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.series.frequency import Frequency, Rule
 from ledgerfed.tables.member import Source
 
+_AUTO: Final = "auto"
 _PUBLIC: Final = ("public_rpc", "public_anchor_chain")
 _LATER: Final = "; correct the unknown keys, or upgrade ledgerfed if a later release wrote them"
 _FORECAST: Final = """\
@@ -98,6 +99,9 @@ data = {data}
 address = {address}  # where partners reach this machine; the next two ports are used too
 peers = {peers}  # addresses of other members that this node dials besides, such as "south.example:9100"
 """
+_FAMILY: Final = """\
+family = {}  # your own model: "auto" selects one for each series; `ledgerfed models` lists the names
+"""
 _SIZE: Final = (
     "magnitude = {}  # tells partners that your values are around 10^{}, and warns who counts otherwise\n"
 )
@@ -118,7 +122,7 @@ class Founder:
     host: str
     port: int
     peers: tuple[str, ...] = ()
-    family: str = "ar"
+    family: str = _AUTO
     public_rpc: str | None = None
     public_anchor_chain: str | None = None
     modalities: Mapping[str, ModalitySettings] = field(default_factory=dict)
@@ -165,6 +169,8 @@ def write_founder(
     values = {name: spelled(value) for name, value in values.items()}
     of_task, least = _of_task(founder, values, size)
     text = _TEXT.format(**values, of_task=of_task, least=least)
+    if isinstance(founder.decisions, Decisions):
+        text += _FAMILY.format(spelled(founder.family))
     optional = {name: getattr(source, name) for name in OPTIONS}
     optional |= {name: getattr(founder, name) for name in _PUBLIC}
     text += "".join(f"{name} = {spelled(value)}\n" for name, value in optional.items() if value is not None)
@@ -226,7 +232,7 @@ def read_founder(path: Path) -> Founder:
         member = str(own.get("member") or "founder")
         source = Source(_data(own, path), decisions.target, **{name: own.get(name) for name in OPTIONS})
         checked_source(source, of_risk=task == RISK)
-        family = str(own.get("family", "ar"))
+        family = str(own.get("family", _AUTO))
         rpc, anchors = (public_url(name, own.get(name)) for name in _PUBLIC)
         return Founder(
             decisions, member, source, host, port, _peers(own), family, rpc, anchors, modalities, plan

@@ -55,6 +55,7 @@ class NodeAgent:
     rows now, and again when a round opens. `news_rows` new rows of a series make it worth while to train
     again; with 0 the node takes part in every round. `named` are the validators in the federation files
     (`node.witnesses`), `statement` returns the newest signed statement, or nothing (`node.statements`).
+    Without a `family`, one is selected for each series, for forecasts up to `horizon` rows ahead.
     `for_task` makes the agent of a node with any other task.
     """
 
@@ -66,16 +67,17 @@ class NodeAgent:
         index: int,
         ports: Ports,
         rows: Callable[[], Reading],
-        family: Family,
+        family: Family | None,
         deployed_in: int,
         make_update: UpdateMaker = honest_update,
         on_progress: Callable[[Progress], None] = lambda _: None,
         news_rows: int = 1,
         named: Collection[Validators] = (),
         statement: Callable[[], bytes] = lambda: b"",
+        horizon: int = 1,
     ) -> None:
         node = NodeContext(config, index, ports, deployed_in, on_progress)
-        self._rows = OwnRows(node.chain, node.signing, node.reporter, rows, family)
+        self._rows = OwnRows(node.chain, node.signing, node.reporter, rows, family, horizon)
         task = NodeForecasting.of(node, self._rows, make_update=make_update, enough=news_rows)
         self._assemble(node, task, named, statement)
 

@@ -5,6 +5,7 @@ Rules:
   rows are what a node waits for (`node.round_trigger`);
 - an error in the rows stops the node at its start; later it is reported, and the node goes on with the rows
   that it read before;
+- a series that the member's named family does not fit gets the selected one, which is reported;
 - a series that cannot be fitted is left out and reported; the member takes part with the others;
 - a member without a series to train on follows the rounds, but neither trains nor scores.
 """
@@ -17,6 +18,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError, LedgerFedError
+from ledgerfed.forecasting.named_fit import fit_or_select
 from ledgerfed.models import Family
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.reporting import EVER, Reporter
@@ -24,7 +26,7 @@ from ledgerfed.node.signing import Signing
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.replay.rounds import CertifiedRound
 from ledgerfed.series.arrays import Integers
-from ledgerfed.training.local import LocalModel, PreparedSeries, Reading, fit_local
+from ledgerfed.training.local import LocalModel, PreparedSeries, Reading
 
 SEEN: Final = "seen"
 _BEFORE_ALL: Final = -(1 << 62)
@@ -33,7 +35,10 @@ Newest = dict[str, int]
 
 
 class OwnRows:
-    """A member's rows as last read, with a fitted model for each series."""
+    """A member's rows as last read, with a fitted model for each series.
+
+    Without a `family`, each series gets the one that forecasts it best up to `horizon` rows ahead.
+    """
 
     def __init__(
         self,
@@ -41,13 +46,15 @@ class OwnRows:
         signing: Signing,
         reporter: Reporter,
         read: Callable[[], Reading],
-        family: Family,
+        family: Family | None,
+        horizon: int = 1,
     ) -> None:
         self._chain = chain
         self._signing = signing
         self._reporter = reporter
         self._read_table = read
         self._family = family
+        self._horizon = horizon
         self._reading = read()
         self._read_at: tuple[bytes, int] | None = None
         self._trouble = ""
@@ -97,7 +104,7 @@ class OwnRows:
         """Return the series that can be fitted, each with its native model; FitError: none can."""
         if not self._fits:
             self._fits = self._fit()
-            self._reporter.report("fit", self._family.name)
+            self._reporter.report("fit", ", ".join(sorted({local.family.name for _, local in self._fits})))
         return self._fits
 
     def leave_out(self, prepared: PreparedSeries, reason: Exception) -> None:
@@ -120,11 +127,15 @@ class OwnRows:
         fits = []
         for prepared in self._reporter.counted("fitting series", self.series):
             try:
-                fits.append((prepared, fit_local(prepared, self._family)))
+                local, note = fit_or_select(prepared, self._family, self._horizon)
             except (FitError, InvalidValueError) as error:
                 if len(self.series) == 1:
                     raise
                 self.leave_out(prepared, error)
+                continue
+            fits.append((prepared, local))
+            if note:
+                self._reporter.note("note", note, EVER)
         if not fits:
             raise FitError(f"none of the {len(self.series)} series can be fitted; give more rows")
         return tuple(fits)

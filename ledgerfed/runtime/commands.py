@@ -54,10 +54,12 @@ def init(
     timezone: str | None = None,
     country: str | None = None,
     sheet: str | None = None,
+    family: str | None = None,
 ) -> tuple[str, ...]:
     """Write the founder's settings from its table, a file or a database URL; return notes on what was chosen.
 
     `modalities` maps names to further tables. With the `task` "risk", the table has the outcomes.
+    `family` is the founder's own model family, by default "auto".
     Raises:
         ConfigurationError: the `file` exists, or cannot be written.
         InvalidValueError: the table holds no series that can be forecast.
@@ -66,7 +68,9 @@ def init(
     own = freq, agg, timezone, country, sheet
     source = Source(os.fspath(table), target, time, series, query, keep_unusual, *own)
     with _file_errors():
-        wanted = Wanted(task, as_places(modalities), None if horizon is None else str(horizon), publish_units)
+        wanted = Wanted(
+            task, as_places(modalities), None if horizon is None else str(horizon), publish_units, family
+        )
         written = write_task_settings(Path(file), source, name, members, wanted)
     return *written.table_notes, *written.choices
 
@@ -171,10 +175,12 @@ def up(
     poll: float = 1.0,
     stop: threading.Event | None = None,
     on_event: OnEvent | None = None,
+    family: str | None = None,
 ) -> None:
     """Run a member's node until the round `rounds` is over or `stop` is set; the same call resumes it.
 
-    A founder's node first waits for its partners and deploys the contract. `following` is `--next`.
+    A founder's node first waits for its partners and deploys the contract. `following` is `--next`, and
+    `family` changes a partner's model family from now on.
     Raises:
         NotFoundError: the directory is no partner's, and there is no such `file`.
         ConfigurationError: the node runs already, or a port is taken.
@@ -190,6 +196,7 @@ def up(
             public_rpc=public_rpc,
             anchor_chain=anchor_chain,
             keep_unusual=keep_unusual,
+            family=family,
         )
 
 

@@ -35,6 +35,8 @@ BASIS, ENCODINGS = "basis.json", "encodings"
 """The basis that a risk federation's founder has made, and the cache of encoded recordings and images."""
 EXTENT: Final = "extent.json"
 """How large the member's table has been (`runtime.table_extent`)."""
+MODELS: Final = "models.json"
+"""The models behind the newest forecasts (`runtime.kept_models`)."""
 LOCK: Final = "member.lock"
 SEED_FILE: Final = "seed"
 """Marks the directory of a demonstration, and begins with the seed of its keys."""
@@ -45,6 +47,9 @@ BLOCK_SECONDS: Final = 1.0
 """Between two blocks of the chain inside a founder's node."""
 _LATER: Final = ("modalities", "manifests", "index", "freq", "agg", "timezone", "country", "sheet")
 """Fields that earlier releases refuse; these still open a directory that needs none of them."""
+_AUTO, _FORMER_DEFAULT, _NAMED = "auto", "ar", "family_is_named"
+"""Earlier releases know no family "auto", so a record says it by having no `family`. They stored "ar" for a
+member that named none, so a record means the autoregression only with the field `_NAMED`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +59,7 @@ class Startup:
     `rpc` is the chain's URL, `address` where others can dial the node (HOST:PORT; None: it only dials them),
     `news_rows` how many new rows make a round worth it, `horizon` how many rows ahead the node forecasts
     then, `links` whom it dials, `anchor_chain` the URL of the chain with the anchors, if there are any, and
-    `family` the model family that it fits. `modalities` has the member's file of each.
+    `family` the name of its model family, or "auto". `modalities` has the member's file of each.
     """
 
     rpc: str
@@ -64,7 +69,7 @@ class Startup:
     horizon: int
     links: Links
     anchor_chain: str = ""
-    family: str = "ar"
+    family: str = _AUTO
     modalities: Mapping[str, str] = field(default_factory=dict)
 
     @property
@@ -192,7 +197,18 @@ def write_record(path: Path, record: Any) -> None:
 
 
 def _needed(fields: list[tuple[str, Any]]) -> dict[str, Any]:
-    return {name: value for name, value in fields if name not in _LATER or value not in ({}, None)}
+    needed = {name: value for name, value in fields if name not in _LATER or value not in ({}, None)}
+    if needed.get("family") == _AUTO:
+        del needed["family"]
+    return needed | ({_NAMED: True} if needed.get("family") == _FORMER_DEFAULT else {})
+
+
+def read_record(path: Path) -> dict[str, Any]:
+    """Return the fields that `write_record`, or an earlier release, has written."""
+    fields = {**json.loads(path.read_text("utf-8"))}
+    if not fields.pop(_NAMED, False) and fields.get("family") == _FORMER_DEFAULT:
+        del fields["family"]
+    return fields
 
 
 def remember(home: Path, startup: Startup) -> None:
@@ -208,7 +224,7 @@ def remembered(home: Path) -> Startup | None:
     require_known(home)
     path = home / JOINED
     try:
-        document = json.loads(path.read_text("utf-8"))
+        document = read_record(path)
         contacts = tuple(document["links"]["contacts"])
         links = from_fields(Links, document["links"] | {"contacts": contacts}, path)
         source = from_fields(Source, document["source"], path)

@@ -1,4 +1,4 @@
-"""Renews a node's forecasts: after each round, and when its table or a modality has changed since.
+"""Renews a node's forecasts: after each round, and when its table, a modality or its family has changed.
 
 New rows do not always bring a round, and columns that are known ahead, such as weather forecasts, change
 between two rounds. A table that cannot be read stops no node: it says so, and tries again with the next
@@ -19,6 +19,7 @@ from ledgerfed.node import NodeAgent, Progress
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.runtime.inputs import file_stamp
+from ledgerfed.runtime.kept_models import is_outdated, keep_models
 from ledgerfed.runtime.member import Member, MemberData, remembered
 from ledgerfed.runtime.progress import Reporter, round_in_words
 from ledgerfed.runtime.table_extent import watch_table
@@ -47,6 +48,8 @@ class Renewing:
 
     def __post_init__(self) -> None:
         self._stamp = self._stamps()
+        if is_outdated(self._directory, self._data.family):
+            self._due = time.monotonic()
 
     def after_round(self, manifest: Manifest) -> None:
         """Say how a certified round went, and forecast with its model."""
@@ -84,6 +87,7 @@ class Renewing:
             shrunk = watch_table(self._directory, data.source, rows, self._reporter)
             found = member.forecasts_from(rows, level=LEVELS)
             keep(self._directory, manifest, found.found)
+            keep_models(self._directory, data.family, found.found)
         except LedgerFedError as error:
             self._say(manifest, "no forecast", str(error))
             return

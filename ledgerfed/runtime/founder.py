@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, WaitTimeoutError, shown_url
+from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.ledger.anchors import found_anchors
 from ledgerfed.ledger.chain import block_number, read_header
 from ledgerfed.ledger.deployment import deploy
@@ -32,7 +33,6 @@ from ledgerfed.membership.join_server import Host, reception, require_silent
 from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.settings import Terms
 from ledgerfed.membership.settings_file import Founder, public_url, read_founder
-from ledgerfed.models import load_family
 from ledgerfed.network import Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
@@ -76,7 +76,7 @@ def run_founder(
     founder, tell, pause = read_founder(decided), control.tell, control.pause
     public = founder.public_rpc if public_rpc is None else public_url("--public-rpc", public_rpc)
     require_table_spared(home, founder.source.place, *founder.places.values())
-    load_family(founder.family)  # before anybody joins, say if there is none of that name
+    require_family(founder.family)  # before anybody joins, say if there is none of that name
     founder = _checked(
         home, replace(founder, source=replace(founder.source, keep_unusual=keep_unusual)), tell
     )

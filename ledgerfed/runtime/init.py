@@ -10,6 +10,8 @@ from tempfile import TemporaryDirectory
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
+from ledgerfed.forecasting.named_fit import require_family
+from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.membership.first_settings import FEWEST_PEOPLE, are_people, decide, name_after, own_name
 from ledgerfed.membership.log_transform import in_logarithms
 from ledgerfed.membership.modality_tables import ModalitySettings, Places, resolved_places
@@ -37,12 +39,13 @@ class Written:
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """The options of `init` that choose the task; `horizon` and `publish_units` are those of `RiskPlan`."""
+    """The options of `init` that choose task and model; `horizon` and `publish_units` are `RiskPlan`'s."""
 
     task: str = FORECAST
     modalities: Places = field(default_factory=dict)
     horizon: str | None = None
     publish_units: bool = False
+    family: str | None = None
 
 
 def write_task_settings(
@@ -50,10 +53,12 @@ def write_task_settings(
 ) -> Written:
     """Write the settings for the task that is `wanted`; it raises what `write_settings` raises."""
     if require_task(wanted.task) == RISK:
+        if wanted.family is not None:
+            raise ConfigurationError("--family belongs to --task forecast; remove one of the two")
         return _write_risk(file, source, name, members, wanted, tell)
     if wanted.horizon is not None or wanted.publish_units:
         raise ConfigurationError("--horizon and --publish-units belong to --task risk; add it")
-    return write_settings(file, source, name, members, wanted.modalities, tell)
+    return write_settings(file, source, name, members, wanted.modalities, tell, wanted.family or AUTO)
 
 
 def write_settings(
@@ -63,6 +68,7 @@ def write_settings(
     members: int,
     modalities: Places | None = None,
     tell: Reporter | None = None,
+    family: str = AUTO,
 ) -> Written:
     """Profile a table, and write the settings that it suggests for a federation of so many `members`.
 
@@ -72,6 +78,7 @@ def write_settings(
         InvalidValueError: the table holds no series that can be forecast.
     """
     places = modalities or {}
+    require_family(family)
     _require_writable(file, source, places)
     found, encodings = survey_with(checked_source(source), places, work=work_in(None, tell))
     country, source = source.country, replace(source, country=None)  # it is the federation's
@@ -81,6 +88,7 @@ def write_settings(
         source, places = source.resolved(), resolved_places(places)
     founder = Founder(
         *(decisions, own, source, "127.0.0.1", free_ports(FOUNDER_PORTS, file)),
+        family=family,
         modalities={one.name: ModalitySettings(places[one.name]) for one in encodings},
     )
     write_founder(file, founder, found.magnitude, encodings)

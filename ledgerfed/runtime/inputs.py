@@ -10,12 +10,12 @@ from typing import Any, Final
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml, require_spared
-from ledgerfed.runtime.directory import BASIS, DEFAULT_FILE, ENCODINGS, EXTENT
+from ledgerfed.runtime.directory import BASIS, DEFAULT_FILE, ENCODINGS, EXTENT, MODELS
 
 _FILES: Final = (
     *("key.json", "key.password", "cursor.key", "readers.json", "guests.json", "statement.json"),
     *("founded.json", "federation.json", "joined.json", "member.json", "names.json", "peers.json"),
-    *("chain.url", "chain.behind", "directory.version", "page.port", "seed", BASIS, EXTENT),
+    *("chain.url", "chain.behind", "directory.version", "page.port", "seed", BASIS, EXTENT, MODELS),
     *("member.lock", "key.lock", "guests.lock"),
     *("ledgerfed.sqlite", "ledgerfed.sqlite-wal", "ledgerfed.sqlite-shm"),
 )

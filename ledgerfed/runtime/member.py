@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -22,13 +21,15 @@ from ledgerfed.forecasting.frame import TIME, forecast_columns
 from ledgerfed.forecasting.plugins import added_models
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.result import Forecast, Forecasts
+from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.forecasting.tried import tried_columns
 from ledgerfed.limits import checked_horizon
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, adopt_model
-from ledgerfed.runtime.directory import is_risk, write_record
+from ledgerfed.runtime.directory import is_risk, read_record, write_record
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.table_extent import shrunk_note
@@ -55,8 +56,9 @@ class MemberData:
     """Where a member's rows are, and what its node has made of them.
 
     `round` and `model` are the last certified round and its model's hash, None before the first; `horizon` is
-    how many rows ahead the members forecast. `modalities` has the member's file of each. A risk node also
-    notes the hash of each round's manifest, and its `index` in the registry.
+    how many rows ahead the members forecast, and `family` this member's model family. `modalities` has the
+    member's file of each. A risk node also notes the hash of each round's manifest, and its `index` in the
+    registry.
     """
 
     source: Source
@@ -66,6 +68,7 @@ class MemberData:
     modalities: Mapping[str, str] = field(default_factory=dict)
     manifests: Mapping[str, str] = field(default_factory=dict)
     index: int | None = None
+    family: str = AUTO
 
     def write(self, directory: Path) -> None:
         write_record(directory / FILE, self)
@@ -75,7 +78,7 @@ def remembered(directory: Path) -> MemberData:
     """Return the record in a node's directory; NotFoundError: no node has run there."""
     require_known(directory)
     try:
-        document = json.loads((directory / FILE).read_text("utf-8"))
+        document = read_record(directory / FILE)
         source = from_fields(Source, document["source"], directory / FILE)
         return from_fields(MemberData, document | {"source": source}, directory / FILE)
     except FileNotFoundError as error:
@@ -240,6 +243,7 @@ class Member:
                 rows.newest,
                 added_models(),
             ),
+            family=self.data.family,
             executor=executor,
             on_progress=lambda _: work.on_progress("forecasting series", next(done), len(panels)),
         )
@@ -274,6 +278,20 @@ class Member:
         for note in found.notes:
             warnings.warn(note, stacklevel=2)
         return pd.DataFrame(forecast_columns(found.found) | _on_one_clock(found.found))
+
+    def models(
+        self, h: int | None = None, series: str | None = None, executor: Executor | None = None
+    ) -> pd.DataFrame:
+        """Return the models behind `forecast`, with a row for each series and model that was tried.
+
+        The columns are those of `Simulation.models`. Warns and raises as `forecast` does.
+        """
+        import pandas as pd
+
+        found, _ = open_node(self.directory, self.tell).forecasts(h, series=series, executor=executor)
+        for note in found.notes:
+            warnings.warn(note, stacklevel=2)
+        return pd.DataFrame(tried_columns(found.found))
 
     def accuracy(self, series: str | None = None) -> pd.DataFrame:
         """Return the errors of earlier forecasts, by series and rows ahead (`kept_forecasts.accuracy`)."""

@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from ledgerfed.errors import ChainAwayError, ConfigurationError
+from ledgerfed.forecasting.selection import named_family
 from ledgerfed.ledger.anchors import AnchorChain
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.gateway import LedgerGateway
@@ -24,7 +25,7 @@ from ledgerfed.membership.federation_file import (
     peers_of,
     read_federation_file,
 )
-from ledgerfed.models import Family, load_family
+from ledgerfed.models import Family
 from ledgerfed.network import Links
 from ledgerfed.network.peers_note import PeersNote
 from ledgerfed.network.zenoh_transport import ZenohTransport
@@ -74,15 +75,15 @@ class Equipment:
     """What a node runs with; `of` takes it from a member's directory.
 
     `file` is the federation file at `path`, and `rows` reads the member's rows. With `data` the node keeps
-    forecasts and shows its page. A `task` stands in place of `rows` and `family`. The others are as in
-    `Startup`.
+    forecasts and shows its page. A `task` stands in place of `rows` and `family`, which is None where it is
+    selected. The others are as in `Startup`.
     """
 
     path: Path
     file: FederationFile
     signer: Signer
     rows: Callable[[], Reading]
-    family: Family
+    family: Family | None
     rpc: str
     url: str | None
     bind: str | None
@@ -95,7 +96,7 @@ class Equipment:
     @classmethod
     def of(cls, home: Path, startup: Startup, tell: Reporter | None = None) -> Equipment:
         """Return what the node of a directory that `up` or `join` has made runs with."""
-        file, family = read_federation_file(home / FOUNDED), load_family(startup.family)
+        file, family = read_federation_file(home / FOUNDED), named_family(startup.family)
         source, places = startup.source, startup.modalities
         return cls(
             home / FOUNDED,
@@ -109,7 +110,7 @@ class Equipment:
             startup.news_rows,
             startup.links,
             startup.anchor_chain,
-            MemberData(source, horizon=startup.horizon, modalities=places),
+            MemberData(source, horizon=startup.horizon, modalities=places, family=startup.family),
         )
 
 
@@ -238,6 +239,7 @@ def _agent(
         news_rows=own.news_rows,
         named=named,
         statement=statement,
+        horizon=1 if own.data is None else own.data.horizon,
     )
 
 

@@ -10,6 +10,7 @@ from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, WaitTimeoutError
 from ledgerfed.exchange import Basis
+from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership import join_client
 from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
@@ -20,7 +21,6 @@ from ledgerfed.membership.modality_tables import Places, require_among, resolved
 from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.membership.table_options import checked_source
-from ledgerfed.models import load_family
 from ledgerfed.network import Links, Peer
 from ledgerfed.network.links import contact
 from ledgerfed.network.peer import peer_url
@@ -76,7 +76,7 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
         Stopped: `control.stop` ended it before its last round.
     """
     if partner.family is not None:
-        load_family(partner.family)  # before anybody is asked for anything, say if there is none of that name
+        require_family(partner.family)  # before anybody is asked for anything
     checked_source(partner.source)
     for url in filter(None, (partner.rpc, partner.anchor_chain)):
         require_endpoint(url)

@@ -14,9 +14,9 @@ import narwhals as nw
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.forecasting.selection import AUTO, named_family
+from ledgerfed.forecasting.named_fit import require_family
+from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.limits import some_of
-from ledgerfed.models.family import family_names
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.simulation.frames import Frames
 from ledgerfed.training.update import UpdateMaker
@@ -25,23 +25,29 @@ ATTACKS: Final[Mapping[str, UpdateMaker]] = {"sign flip": SignFlip(), "free ride
 """The attacks that a simulated member can make: send a falsified model, or copy another member's."""
 
 
+class ByMember(dict[str, str]):
+    """The families of some members, and the family of the `others`."""
+
+    def __init__(self, families: Mapping[str, str], others: str) -> None:
+        super().__init__(families)
+        self.others = others
+
+
 def require_families(family: object) -> None:
     """Raise unless this is the name of a family that loads, or a mapping to such names."""
-    for name in family.values() if isinstance(family, Mapping) else [family]:
+    for name in (*family.values(), _others(family)) if isinstance(family, Mapping) else [family]:
         if not isinstance(name, str):
             raise InvalidValueError(
                 f"family is a name such as 'arima', or a mapping from member to name, got {name!r}"
             )
-        if name != AUTO and name not in family_names():
-            raise NotFoundError(f"no model family {name!r}; there are {', '.join((AUTO, *family_names()))}")
-        named_family(name)
+        require_family(name)
 
 
 def families_of(family: str | Mapping[Any, str], members: Sequence[str], frames: Frames) -> dict[str, str]:
-    """Return the family of the members that have one, by name; NotFoundError: there is no such member."""
+    """Return the family of each member, by its name; NotFoundError: there is no such member."""
     if isinstance(family, str):
         return dict.fromkeys(members, family)
-    return _by_name(family, members, frames, "to give a family to")
+    return dict.fromkeys(members, _others(family)) | _by_name(family, members, frames, "to give a family to")
 
 
 def attacks_of(hostile: Mapping[Any, str], members: Sequence[str], frames: Frames) -> dict[int, UpdateMaker]:
@@ -51,6 +57,10 @@ def attacks_of(hostile: Mapping[Any, str], members: Sequence[str], frames: Frame
         if attack not in ATTACKS:
             raise NotFoundError(f"no attack {attack!r}; there are {', '.join(ATTACKS)}")
     return {members.index(member): ATTACKS[attack] for member, attack in named.items()}
+
+
+def _others(family: Mapping[Any, str]) -> str:
+    return family.others if isinstance(family, ByMember) else AUTO
 
 
 def _by_name(

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.exchange import Basis
+from ledgerfed.forecasting.selection import named_family
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.funding import grant
 from ledgerfed.ledger.gateway import LedgerGateway
@@ -23,7 +24,6 @@ from ledgerfed.membership.federation_file import (
     read_federation_file,
     write_federation_file,
 )
-from ledgerfed.models import load_family
 from ledgerfed.network import InProcessTransport, Peer
 from ledgerfed.node import NodeAgent, Ports, Progress, run_rounds
 from ledgerfed.node.service import documents_of
@@ -40,18 +40,13 @@ from ledgerfed.training.update import UpdateMaker, honest_update
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Member:
-    """A node to simulate: its panel, model family and key, and how it makes updates if it is hostile.
-
-    A node with several series has the others in `more`, and a `name` of its own.
-    """
+    """A node to simulate: its panel, model family and key, and how it makes updates if it is hostile."""
 
     panel: Panel
     family: str
     signer: Signer
     make_update: UpdateMaker = honest_update
     attack: str | None = None
-    more: tuple[Panel, ...] = ()
-    name: str = ""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -126,11 +121,11 @@ def simulated_nodes(
 
     def agent(index: int, ports: Ports, deployed_in: int) -> NodeAgent:
         member = members[index]
-        rows = Reading(tuple(prepare(panel, windows(panel), basis) for panel in (member.panel, *member.more)))
-        own = load_family(member.family), deployed_in, member.make_update, on_progress
+        rows = Reading((prepare(member.panel, windows(member.panel), basis),))
+        own = named_family(member.family), deployed_in, member.make_update, on_progress
         return NodeAgent(config, index, ports, lambda: rows, *own, news_rows=0)
 
-    named = [(member.name or member.panel.name, member.signer) for member in members]
+    named = [(member.panel.name, member.signer) for member in members]
     with _workspace(directory, url, config, named, agent, transport) as federation:
         yield federation
 

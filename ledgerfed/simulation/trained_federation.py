@@ -21,6 +21,7 @@ from ledgerfed.forecasting.plugins import added_models, model_files
 from ledgerfed.forecasting.predict import checked_levels, forecast_all, newest
 from ledgerfed.forecasting.result import Forecasts
 from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.forecasting.tried import tried_columns
 from ledgerfed.limits import MOST_FORECASTS, checked_count, checked_horizon, require_at_most
 from ledgerfed.membership.defaults import fewest_updates
 from ledgerfed.membership.log_transform import in_logarithms, suits_logarithm
@@ -97,6 +98,11 @@ class Simulation:
     def model(self) -> str:
         """The hash of the last certified model."""
         return to_hex(self._played.model.hash())
+
+    @property
+    def played(self) -> Played:
+        """The rounds as they were played: models, manifests and payload sizes."""
+        return self._played
 
     @property
     def trained_together(self) -> bool:
@@ -183,6 +189,22 @@ class Simulation:
             return found
         note = f"{', '.join(unused)}: not used, since the federation trained without; give X_df to simulate"
         return replace(found, notes=(note, *found.notes))
+
+    def models(self, h: int | None = None) -> Any:
+        """Return the models behind `forecast`, with a row for each series and model that was tried.
+
+        `model` is a family, or `global`, `chronos-2` or `own`. `weight` is its share of the forecast, and
+        `weight_alone` that of the forecast without the federation, as means over the horizons.
+        `validation_error` is its RMSE in rolling-origin validation, in the unit of the target; NaN if it was
+        not validated. `chosen` marks the family that makes the update, and `parameters` is a JSON object.
+        Args:
+            h: for forecasts of how many rows; by default the `h` given to `simulate`.
+        """
+        found = self.forecasts(h)
+        for note in found.notes:
+            warnings.warn(note, stacklevel=2)
+        taken = (*self._names.keys, self._names.time)
+        return self._frames.made(tried_columns(found.found, self._names.series, taken))
 
     def compare(self, *, rivals: bool = False, per_series: bool = False) -> Any:
         """Return each member's errors on its newest rows, forecast by models that were not trained on them.

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from ledgerfed.display.numbers import readable
-from ledgerfed.errors import NotFoundError
+from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed_api.pages.charts import Line, chart
 
 if TYPE_CHECKING:
@@ -53,7 +53,43 @@ def newest(directory: Path) -> dict[str, Any]:
         "errors": errors,
         "warnings": member.warnings(rows),
         "readable": readable,
+        "models": shown_models(directory),
     }
+
+
+def shown_models(directory: Path) -> dict[str, Any]:
+    """Return for the page the models behind the newest forecasts, or why they are `missing`."""
+    from ledgerfed.forecasting.tried import in_words, over_all, parameters_in_words
+    from ledgerfed.runtime.kept_models import kept_models
+
+    try:
+        kept, missing = kept_models(directory), "The node lists the models with its next forecasts."
+    except ConfigurationError as error:
+        kept, missing = None, str(error)
+    if kept is None:
+        return {"missing": missing, "series": {}}
+    words = {"number": in_words, "parameters": parameters_in_words}
+    return {
+        "missing": "",
+        "family": kept.family,
+        "series": kept.series,
+        "summary": over_all(kept.series),
+        **words,
+    }
+
+
+def newest_models(directory: Path) -> str:
+    """Return for programs, as JSON: the models behind the newest forecasts, as `ledgerfed models` has them.
+
+    Raises:
+        NotFoundError: the node has made no forecasts that list their models.
+    """
+    from ledgerfed.forecasting.tried import as_document
+    from ledgerfed.runtime.kept_models import kept_models
+
+    if (kept := kept_models(directory)) is None:
+        raise NotFoundError("there are no models to list yet; the node lists them with its next forecasts")
+    return json.dumps(as_document(kept.series, dict.fromkeys(kept.series, kept.family)))
 
 
 def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency: Frequency) -> dict[str, Any]:

@@ -123,6 +123,15 @@ def get_forecasts(request: Request, desk: DeskOf) -> Response:
     return Response(newest_rows(desk.settings.workspace), media_type=JSON, headers=_HEADERS)
 
 
+@router.get("/v1/forecasts/models")
+def get_forecast_models(request: Request, desk: DeskOf) -> Response:
+    """The models behind those forecasts, for the same readers."""
+    from ledgerfed_api.pages.forecasts import newest_models
+
+    require_reader(request, desk.settings.workspace, "forecasts")
+    return Response(newest_models(desk.settings.workspace), media_type=JSON, headers=_HEADERS)
+
+
 @router.get("/model")
 def show_model(request: Request, desk: DeskOf, of_round: str = "latest") -> Response:
     """A risk model: ROC, calibration, gain by member, odds ratios, convergence and modalities."""

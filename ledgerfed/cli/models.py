@@ -1,0 +1,181 @@
+"""`ledgerfed models`: the registered model families, and which of them forecast a member's series."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from ledgerfed.cli import options
+from ledgerfed.cli.jobs import default_jobs, pool
+from ledgerfed.cli.output import emit
+from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.simulation_input import Asked, Country, Ignored, Jobs, Members, countries, trained
+from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
+from ledgerfed.limits import checked_horizon, some_of
+
+if TYPE_CHECKING:
+    from ledgerfed.forecasting.tried import Tried
+
+
+@dataclass(frozen=True, slots=True)
+class _Chosen:
+    """The models of some series, and each one's named family or "auto"; `heading` says of which forecasts."""
+
+    heading: str
+    series: Tried
+    families: Mapping[str, str]
+    notes: Sequence[str]
+
+
+def models(
+    files: Annotated[
+        list[Path] | None, typer.Argument(help="Tables, as for `simulate`: show the models that they get.")
+    ] = None,
+    directory: Annotated[
+        Path | None,
+        typer.Option("--dir", help="Your node's directory; default: the one here, if any.", file_okay=False),
+    ] = None,
+    series: options.OneSeries = None,
+    horizon: Annotated[
+        int | None, typer.Option(help="For how many steps ahead; default: the federation's, or 7.")
+    ] = None,
+    as_json: options.AsJson = False,
+    jobs: Jobs = None,
+    family: options.Families = None,
+    target: options.TargetColumn = None,
+    time: options.TimeColumn = None,
+    series_col: options.SeriesColumn = None,
+    member_col: options.MemberColumn = None,
+    members: Members = None,
+    keep_unusual: options.KeepUnusual = False,
+    modality: options.Modalities = None,
+    ignore: Ignored = None,
+    freq: options.Freq = None,
+    agg: options.Agg = None,
+    timezone: options.Timezone = None,
+    country: Country = None,
+    sheet: options.Sheet = None,
+) -> None:
+    """List the model families, and show which were selected.
+
+    For a node's directory or for tables, it shows each series' models with their weights, validation errors
+    and parameters. The node may be running. The options from --family on are for tables.
+
+    Example: ledgerfed models
+
+    Example: ledgerfed models --dir ledgerfed-node --series north
+
+    Example: ledgerfed models shops.csv --horizon 14
+    """
+    from ledgerfed.membership.modality_tables import named_places
+
+    steps = None if horizon is None else checked_horizon(horizon)
+    if files and directory is None and len(files) == 1 and _is_node(files[0]):
+        files, directory = None, files[0]
+    timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
+    if files and directory is None:
+        settings = {"keep_unusual": keep_unusual, "modalities": named_places(modality), "n_members": members}
+        read = files, (target, time, series_col), sheet, member_col, steps or 7, jobs, timing
+        asked = Asked(*read, settings | {"ignore": ignore or ()}, family or ())
+        _show(_of_tables(asked, series), as_json=as_json)
+        return
+    if files:
+        raise ConfigurationError("name tables or --dir, not both")
+    of_tables = {"family": family, "target": target, "time": time, "series-col": series_col, "sheet": sheet}
+    of_tables |= {"member-col": member_col, "modality": modality, "ignore": ignore}
+    _require_absent({**of_tables, **timing, "members": members, "keep-unusual": keep_unusual})
+    here = next(filter(_is_node, (options.DEFAULT_NODE, Path())), None)
+    if directory is not None or series is not None or steps is not None:
+        _show(_of_node(directory or here or options.DEFAULT_NODE, series, steps, jobs), as_json=as_json)
+    else:
+        _show(None if here is None else _of_node_here(here, jobs), as_json=as_json, with_registry=True)
+
+
+def _is_node(directory: Path) -> bool:
+    return (directory / "member.json").is_file()
+
+
+def _require_absent(given: Mapping[str, object]) -> None:
+    for name, value in given.items():
+        if value:
+            raise ConfigurationError(f"--{name} is for tables; name one, or leave it out")
+
+
+def _of_tables(asked: Asked, series: str | None) -> _Chosen:
+    from ledgerfed.forecasting.tried import tried
+
+    with trained(asked, None) as (read, _, federation):
+        if series is not None and series not in federation.member_of:
+            raise NotFoundError(
+                f"no series {series!r}; there are {some_of([*federation.member_of])}. The column that names "
+                "them is given with --series-col"
+            )
+        found = federation.forecasts()
+    shown = tried([forecast for forecast in found.found if series in (None, forecast.series)])
+    heading = f"the models of forecasts up to {asked.horizon} steps ahead"
+    return _Chosen(heading, shown, federation.played.families, (*read.notes, *federation.notes, *found.notes))
+
+
+def _of_node(directory: Path, series: str | None, steps: int | None, jobs: int | None) -> _Chosen:
+    from ledgerfed.forecasting.tried import tried
+    from ledgerfed.runtime.member import open_node
+
+    member = open_node(directory, Teller(as_json=False))
+    member.global_model()  # before a large table is read, say if there is none
+    rows, data = member.read(), member.data
+    with pool(jobs or default_jobs(1 if series else len(rows.panels))) as executor:
+        found = member.forecasts_from(rows, steps, (), series, executor)
+    shown = tried(found.found)
+    heading = (
+        f"{member.basis.measured}: the models of forecasts up to {steps or data.horizon} steps ahead, with "
+        f"the global model of round {data.round}"
+    )
+    return _Chosen(heading, shown, dict.fromkeys(shown, data.family), found.notes)
+
+
+def _of_node_here(directory: Path, jobs: int | None) -> _Chosen:
+    """Return the models of a node that nobody asked for; what keeps them from being shown is a note."""
+    try:
+        return _of_node(directory, None, None, jobs)
+    except LedgerFedError as error:
+        return _Chosen(f"the models of the node in {directory} cannot be shown:", {}, {}, [str(error)])
+
+
+def _added() -> list[dict[str, Any]]:
+    """Return the models that a member can add to its forecasts, and whether this machine has them."""
+    from ledgerfed.forecasting import plugins, zero_shot
+
+    weights, own = zero_shot.place(), os.environ.get(plugins.VARIABLE) or None
+    has_weights, problem = weights is not None and weights.is_file(), None
+    try:
+        plugins.own_model()
+    except ConfigurationError as error:
+        problem = str(error)
+    fetch = "`ledgerfed pretrained` downloads it" if weights else f"{zero_shot.VARIABLE} is empty"
+    name = f"{plugins.VARIABLE} names its Python file"
+    keys = "name", "description", "installed", "file", "install", "problem"
+    found = (
+        ("chronos-2", "Amazon's zero-shot model", has_weights, weights and str(weights), fetch, None),
+        ("own", "a model of your own", bool(own) and not problem, own, name, problem),
+    )
+    return [dict(zip(keys, cells, strict=True)) for cells in found]
+
+
+def _show(chosen: _Chosen | None, *, as_json: bool, with_registry: bool = False) -> None:
+    from ledgerfed.cli.models_text import chosen_lines, registry_lines
+    from ledgerfed.forecasting.tried import as_document
+    from ledgerfed.models.registry import registry
+
+    families, added = registry(), _added()
+    document: dict[str, Any] = {"families": [asdict(one) for one in families], "added": added}
+    lines = [*registry_lines(families, added)] if with_registry else []
+    if chosen is not None:
+        document |= as_document(chosen.series, chosen.families) | {"notes": list(chosen.notes)}
+        lines += [*[""] * with_registry, chosen.heading, *chosen.notes]
+        lines += chosen_lines(chosen.series, chosen.families) if chosen.series else ()
+    emit(document, as_json=as_json, lines=lines)
