@@ -13,6 +13,7 @@ CLIENTS := tests/clients/node_modules/.package-lock.json
 PROGRAMS := $(VENV)/programs/installed
 BROWSER := $(VENV)/browser/installed
 API_CLIENTS := $(VENV)/api-clients/installed
+READERS := $(VENV)/readers
 # Three workers for two cores, since one often waits for a server; a file's tests stay together, since they
 # share chains and databases.
 PYTEST := $(BIN)/pytest -n 3 --dist loadfile --no-loadscope-reorder --durations 10 --durations-min 1
@@ -26,6 +27,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo check test test-all test-timm test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
+.PHONY: bench-accuracy bench-cross-validation
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -91,6 +93,13 @@ bench-links: $(VENV)/installed-test
 bench-series: $(VENV)/installed-test
 	@$(BIN)/python benchmarks/many_series.py $(ARGS)
 
+# ARGS="DIRECTORY --part report --jobs 2"; benchmarks/accuracy_data.py names the public files of the directory.
+bench-accuracy: $(READERS)/installed
+	@PYTHONPATH=$(READERS) $(BIN)/python benchmarks/accuracy.py $(ARGS)
+
+bench-cross-validation: $(VENV)/installed-test
+	@$(BIN)/python benchmarks/cross_validation_cost.py $(ARGS)
+
 gas: $(VENV)/installed-test
 	@PYTHONPATH=tests $(BIN)/python tests/contracts/gas.py $(ARGS)
 
@@ -132,6 +141,11 @@ $(VENV)/$(BYZFL)/installed: $(VENV)/installed-test
 	$(PYTHON) -m venv $(VENV)/$(BYZFL)
 	$(subst $(BIN),$(VENV)/$(BYZFL)/bin,$(PIP)) torch==2.13.0 numpy==2.4.6 scipy==1.17.1
 	$(subst $(BIN),$(VENV)/$(BYZFL)/bin,$(PIP)) --no-deps $(subst -,==,$(BYZFL))
+	@touch $@
+
+# What reads the .rda and .xls files of the accuracy benchmark, kept apart from the locked packages.
+$(READERS)/installed: | $(VENV)/installed-test
+	$(PIP) --no-deps --target $(@D) rdata==1.1.0 xarray==2026.9.0 xlrd==2.0.2
 	@touch $@
 
 $(VENV)/timm/installed: pyproject.toml | $(VENV)/ready
