@@ -10,15 +10,16 @@ import numpy as np
 
 from ledgerfed.errors import FitError
 from ledgerfed.exchange.design import Design
-from ledgerfed.models.iterated import iterate, system_of
+from ledgerfed.models.iterated import columns_known, iterated_paths, system_of
 from ledgerfed.models.least_squares import Linear, fit_linear, nested_order
 from ledgerfed.models.orders import ROWS_PER_COEFFICIENT
+from ledgerfed.models.paths import FromPaths, numbered
 from ledgerfed.series.arrays import Floats
 
 
 @dataclass(frozen=True, slots=True)
 class ARX:
-    """Autoregression with the exogenous channels of the basis: every column."""
+    """Autoregression with calendar terms and covariates."""
 
     name: ClassVar[str] = "arx"
     exchange_weight: ClassVar[float] = 1.0
@@ -29,7 +30,7 @@ class ARX:
 
 
 @dataclass(frozen=True, slots=True)
-class FittedVARX:
+class FittedVARX(FromPaths):
     """One equation for each variable (`iterated.System`), the target's first, by column of the basis."""
 
     equations: tuple[tuple[float, ...], ...]
@@ -44,14 +45,18 @@ class FittedVARX:
         """Return X θ of the target's equation, float64 [T]; NaN where a column is missing."""
         return Linear(tuple(range(design.basis.width)), self.equations[0]).one_step(design)
 
-    def ahead(self, design: Design, steps: int) -> Floats:
-        """Return predictions made `steps` grid steps before, float64 [T]; NaN where a column is missing."""
-        return iterate(design, self.equations, steps)
+    def paths(self, design: Design, steps: int) -> Floats:
+        """Return forecasts made 1 to `steps` rows before, float64 [steps, T]; the channels' are fed back."""
+        return iterated_paths(design.basis, columns_known(design, steps), self.equations)
+
+    def described(self) -> dict[str, float]:
+        """Return the number of variables, and the coefficients of the target's equation by column."""
+        return {"variables": len(self.equations)} | numbered("beta", self.equations[0])
 
 
 @dataclass(frozen=True, slots=True)
 class VARX:
-    """Vector autoregression of the target and the lagged channels, with exogenous terms.
+    """Vector autoregression of the target and its observed covariates.
 
     All equations have the same regressors, so least squares of each alone equals generalised least squares of
     the whole system (Zellner 1962, J. American Statistical Association 57, 348-368). One step ahead only the
@@ -80,7 +85,7 @@ class VARX:
 
 @dataclass(frozen=True, slots=True)
 class AR:
-    """Autoregression on the target's own lags, the calendar terms and an intercept; it uses no channel.
+    """Autoregression with calendar terms, without covariates.
 
     The number of lags, counted from the shortest, is the one with the least AICc on the node's own rows.
     """

@@ -84,7 +84,7 @@ class FittedARIMA(FromPaths):
 
 @dataclass(frozen=True, slots=True)
 class ARMA:
-    """ARMA(p, q), times (0, 1, 1) at the season if the series shows one."""
+    """Autoregressive moving average, seasonal if the series is."""
 
     name: ClassVar[str] = "arma"
     exchange_weight: ClassVar[float] = 0.0
@@ -96,7 +96,7 @@ class ARMA:
         """Return the fit of the order with the least AICc; raises FitError when none can be fitted."""
         season = _season(design)
         orders = grid(self.largest_p, 3, season, self.differences, drift=1 in self.differences)
-        order, fit = best_order(self.name, stretch(newest(design, MOST_ROWS), season).y, orders)
+        order, fit = best_order(self.name, _fitted_values(design, season), orders)
         mean, s2 = on_grid((fit.mean, fit.s2))
         if s2 == 0:
             raise FitError(f"{self.name!r} leaves a noise variance of {fit.s2}; the series is constant")
@@ -105,14 +105,14 @@ class ARMA:
 
 
 class MA(ARMA):
-    """MA(q), times (0, 1, 1) at the season if the series shows one."""
+    """Moving average, seasonal if the series is."""
 
     name: ClassVar[str] = "ma"
     largest_p: ClassVar[int] = 0
 
 
 class ARIMA(ARMA):
-    """ARIMA(p, d, q) with d = 0 or 1 and perhaps a drift, times (0, 1, 1) at the season if there is one."""
+    """ARIMA, with a difference, drift and season where the series has them."""
 
     name: ClassVar[str] = "arima"
     differences: ClassVar[tuple[int, ...]] = (0, 1)
@@ -120,19 +120,39 @@ class ARIMA(ARMA):
     def work(self, design: Design) -> float:
         """Return the work of a fit and its paths; infinite with too few rows, or too long a season."""
         season = _season(design)
-        y = stretch(newest(design, MOST_ROWS), season).y
-        known = ~np.isnan(differenced(y, Order(season=season)))
+        known = ~np.isnan(differenced(_fitted_values(design, season), Order(season=season)))
         if known.sum() < LEAST_ROWS or season_too_long(design):
             return math.inf
         edges = np.flatnonzero(np.diff(known, prepend=False, append=False))
         lengths = edges[1::2] - edges[::2]
-        searched = len(lengths) * int(lengths.max()) / 150 + len(np.unique(lengths)) / 2
+        searched = len(lengths) * int(lengths.max()) / 100 + len(np.unique(lengths))
         filtered = len(design.y) / (100 if season or len(lengths) > 1 else 1_000)
-        return 20 + (searched + filtered) * (1 + season / 10) + season
+        return 30 + (searched + filtered) * (1 + season / 10) + 2 * season
 
 
 def _season(design: Design) -> int:
     """Return the season of the model: 0 if the series shows none, or has too few seasonal differences."""
     season = season_modelled(design)
-    differences = differenced(stretch(design, season).y, Order(season=season))
+    differences = differenced(_fitted_values(design, season), Order(season=season))
     return season if (~np.isnan(differences)).sum() >= LEAST_ROWS else 0
+
+
+def _fitted_values(design: Design, season: int) -> Floats:
+    """Return the values that the coefficients are estimated from, float64 [T].
+
+    With a season, gaps inside an episode are interpolated about the mean of each phase: the likelihood takes
+    runs between gaps as independent, and short ones say nothing of the seasonal moving average.
+    """
+    given = stretch(newest(design, MOST_ROWS), season)
+    if not season:
+        return given.y
+    filled = given.y.copy()
+    for y in given.episodes(filled):
+        seen = np.flatnonzero(~np.isnan(y))
+        if len(seen):
+            rows, phases = np.arange(seen[0], seen[-1] + 1), seen % season
+            usual = np.bincount(phases, y[seen], season) / np.maximum(
+                np.bincount(phases, minlength=season), 1
+            )
+            y[rows] = usual[rows % season] + np.interp(rows, seen, y[seen] - usual[phases])
+    return filled

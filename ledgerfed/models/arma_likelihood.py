@@ -53,7 +53,8 @@ class Estimates:
     """Coefficients of φ(B) = 1 − φ₁B − …, θ(B) = 1 + θ₁B + … and Θ(B^s), and the noise variance `s2`.
 
     `mean` is that of the differences, of which `rows` in `runs` runs went in; `criterion` is −2 log of the
-    likelihood, and `opening` what the first difference of every run contributes to it.
+    likelihood, and `opening` what the first difference of every run contributes to it. `place` is where the
+    search ended, in atanh of the partial autocorrelations.
     """
 
     mean: float
@@ -65,15 +66,20 @@ class Estimates:
     runs: int
     criterion: float
     opening: float
+    place: tuple[float, ...] = ()
 
 
-def fit_likelihood(y: Floats, order: Order, tolerance: float = TOLERANCE) -> Estimates:
+def fit_likelihood(
+    y: Floats, order: Order, tolerance: float = TOLERANCE, near: Estimates | None = None
+) -> Estimates:
     """Return the ARIMA of this order of a series y float64 [T], NaN where a value is missing.
+
+    The search starts from the fit `near` of a similar order with the same differences, if there is one.
 
     Raises:
         FitError: too few values in a row, no variation, or the search did not converge.
     """
-    return _Likelihood(runs_of(y, order), order).maximise(tolerance)
+    return _Likelihood(runs_of(y, order), order).maximise(tolerance, near)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -116,9 +122,9 @@ class _Likelihood:
         self.limit = np.full(order.size, _FURTHEST)
         self.limit[: self.first] = np.inf
 
-    def maximise(self, tolerance: float) -> Estimates:
+    def maximise(self, tolerance: float, near: Estimates | None) -> Estimates:
         """Return the maximum; raises FitError when the search does not reach it."""
-        point = self._at(self._start())
+        point = self._at(self._start(near))
         if not point.sse > _NOTHING * float(np.vdot(self.runs.w, self.runs.w)):
             raise FitError(f"ARIMA{self.order} leaves no noise in {self.rows} rows; the series is constant")
         gradient, hessian = self._slope(point)
@@ -140,11 +146,23 @@ class _Likelihood:
             "train on other rows or a smaller order"
         )
 
-    def _start(self) -> Floats:
-        start = hannan_rissanen(self.runs, self.order)
+    def _start(self, near: Estimates | None = None) -> Floats:
+        """Return the place of `near` with 0 for new terms; if a term is gone, only its seasonal is kept."""
+        order = self.order
+        p, q = (len(near.ar), len(near.ma)) if near else (0, 0)
+        if near and p <= order.p and q <= order.q:
+            own, moving = (
+                near.place[:p] + (0.0,) * (order.p - p),
+                near.place[p : p + q] + (0.0,) * (order.q - q),
+            )
+            start = np.array([*[0.0] * self.first, *own, *moving, *near.place[p + q :]])
+        else:
+            start = hannan_rissanen(self.runs, order)
+            start[self.first :] = np.arctanh(start[self.first :])
+            if near and order.season:
+                start[-1] = near.place[-1]
         if self.first:
             start[0] = self.runs.w.sum() / self.rows
-        start[self.first :] = np.arctanh(start[self.first :])
         return start
 
     def _along(self, point: _Point, step: Floats, slope: float) -> _Point | None:
@@ -271,6 +289,7 @@ class _Likelihood:
             runs,
             n * (point.value - math.log(n) + math.log(2 * math.pi) + 1),
             runs * math.log(2 * math.pi * variance) + float(first @ first) / variance,
+            tuple(point.x[self.first :].tolist()),
         )
 
 

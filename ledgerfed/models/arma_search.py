@@ -2,7 +2,7 @@
 
 Rules:
 - the search begins with MA(1), MA(2) and AR(1), and moves on to the best neighbour while the AICc
-  falls. Candidates are fitted roughly, and only the chosen one exactly;
+  falls. Candidates are fitted roughly, starting from the best so far, and only the chosen one exactly;
 - all candidates are compared on the same values: if some difference once more than others, the first value
   of every run does not count for any of them;
 - an order that cannot be fitted, or has a root on the unit circle, takes no part.
@@ -19,7 +19,7 @@ from ledgerfed.models.arma_likelihood import TOLERANCE, Estimates, fit_likelihoo
 from ledgerfed.models.orders import ROWS_PER_COEFFICIENT, Order, aicc, near_unit_root
 from ledgerfed.series.arrays import Floats
 
-_ROUGH: Final = 0.1
+_ROUGH: Final = 0.3
 """A rough fit ends when its next step promises to lower the AICc by less than this."""
 
 
@@ -31,11 +31,14 @@ def best_order(family: str, y: Floats, candidates: Sequence[Order]) -> tuple[Ord
     """
     most = max(order.d for order in candidates)
     scores: dict[Order, float] = {}
+    fits: dict[Order, Estimates] = {}
     reasons: list[str] = []
 
     def attempt(order: Order, tolerance: float) -> Estimates | None:
+        near = min((other for other in fits if other.d == order.d), key=scores.__getitem__, default=None)
         try:
-            fit, scores[order] = _scored(y, order, most, tolerance)
+            fit = fit_likelihood(y, order, tolerance, fits[near] if near else None)
+            scores[order], fits[order] = _score(order, fit, most), fit
         except FitError as error:
             reasons.append(str(error))
             scores[order] = math.inf
@@ -55,9 +58,8 @@ def best_order(family: str, y: Floats, candidates: Sequence[Order]) -> tuple[Ord
             return best, fit
 
 
-def _scored(y: Floats, order: Order, most: int, tolerance: float) -> tuple[Estimates, float]:
-    """Return the fit and its AICc among orders with up to `most` differences; FitError: it takes no part."""
-    fit = fit_likelihood(y, order, tolerance)
+def _score(order: Order, fit: Estimates, most: int) -> float:
+    """Return the AICc of a fit among orders with up to `most` differences; FitError: it takes no part."""
     if near_unit_root(fit.ar, fit.ma, reverting=order.d == most):
         raise FitError(f"ARIMA{order} has a root on the unit circle")
     criterion, rows = fit.criterion, fit.rows
@@ -65,14 +67,14 @@ def _scored(y: Floats, order: Order, most: int, tolerance: float) -> tuple[Estim
         criterion, rows = criterion - fit.opening, rows - fit.runs
     if rows < ROWS_PER_COEFFICIENT * order.size:
         raise FitError(f"ARIMA{order} has too many coefficients for {rows} values")
-    return fit, aicc(criterion, rows, order.size + 1)
+    return aicc(criterion, rows, order.size + 1)
 
 
 def _beside(one: Order, other: Order) -> bool:
     """Return whether two orders differ by one term, or by a term that has become one of another kind."""
     p, d, q = one.p - other.p, one.d - other.d, one.q - other.q
-    if d:  # a difference takes the place of an autoregressive root
-        return p == -d and not q and not one.drift
+    if d:  # a difference takes the place of an autoregressive root, or a moving average all but undoes it
+        return (p, q) in ((-d, 0), (0, d)) and not one.drift
     if one.drift != other.drift:
         return not p and not q
     return abs(p) + abs(q) == 1 or (abs(p) == 1 and p == -q)

@@ -15,13 +15,16 @@ from statsmodels.tsa.statespace.initialization import Initialization
 from statsmodels.tsa.statespace.mlemodel import MLEModel
 
 from ledgerfed.errors import FitError
-from ledgerfed.exchange.design import Design
+from ledgerfed.exchange.design import Design, back
+from ledgerfed.models.iterated import columns_known
 from ledgerfed.models.orders import aicc
 from ledgerfed.models.regressors import explained, regress, regressors
-from ledgerfed.models.state_space import Stretch, noisy, on_grid, predictions, stretch
+from ledgerfed.models.state_space import Stretch, newest, noisy, on_grid, predicted_states, stretch
 from ledgerfed.models.structural import Components
 from ledgerfed.series.arrays import Floats
 
+MOST_ROWS: Final = 400
+"""How many of the newest rows are fitted to."""
 _LEAST: Final = 8
 _LEVEL: Final = Components(False, 0)
 _DRIFT: Final = 0.03
@@ -48,20 +51,45 @@ class FittedDynamicRegression:
         NaN stands before the history and where a regressor is missing; at the start of an episode the level
         is 0, the mean.
         """
-        rest, mean = explained(design, self.columns, self.coefficients)
-        models = _LEVEL.models(rest) if len(self.variances) == 2 else _drifting(rest, design, self.columns)
-        return rest.placed(mean + predictions(models, self.variances))
+        return self._forecast(self._states(design), design.X)
+
+    def paths(self, design: Design, steps: int) -> Floats:
+        """Return forecasts made 1 to `steps` rows before each row, float64 [steps, T]."""
+        states = self._states(design)
+        known = enumerate(columns_known(design, steps))
+        return np.array([self._forecast([back(state, h) for state in states], X) for h, X in known])
+
+    def described(self) -> dict[str, float]:
+        """Return the variances, and the coefficients by column of the basis."""
+        names = ("noise_variance", "level_variance", "drift_variance")[: len(self.variances)]
+        names += tuple(f"beta{column + 1}" for column in self.columns)
+        return dict(zip(names, (*self.variances, *self.coefficients), strict=True))
+
+    def _states(self, design: Design) -> list[Floats]:
+        """Return the level and, if they drift, how far each coefficient has, before each row; each [T]."""
+        rest, _ = explained(design, self.columns, self.coefficients)
+        if len(self.variances) == 2:
+            states = _LEVEL.system(self.variances).states(rest)
+        else:
+            states = predicted_states(_drifting(rest, design, self.columns), self.variances)
+        return [rest.placed(state) for state in states.T]
+
+    def _forecast(self, states: list[Floats], X: Floats) -> Floats:
+        level, *drifts = states
+        coefficients = np.array(self.coefficients) + (np.column_stack(drifts) if drifts else 0.0)
+        return np.asarray(level + (X[:, self.columns] * coefficients).sum(axis=1))
 
 
 @dataclass(frozen=True, slots=True)
 class DynamicRegression:
-    """Random-walk level, with channels and calendar terms of the basis as regressors."""
+    """Random-walk level plus a regression on calendar and covariates."""
 
     name: ClassVar[str] = "dynamic_regression"
     exchange_weight: ClassVar[float] = 0.0
 
     def fit(self, design: Design) -> FittedDynamicRegression:
         """Return the maximum-likelihood fit; raises FitError when none converges or nothing explains y."""
+        design = newest(design, MOST_ROWS)
         given = stretch(design)
         columns = regressors(design, 2)
         if not columns:

@@ -4,6 +4,10 @@ A family fits its own model to a node's rows and predicts them one step ahead; `
 predictions into the statistics that the node shares. A fit starts from the node's rows alone: the base model
 of a round is used later, in `exchange.noise_about`.
 
+To forecast, a model has `paths` (`Forecasting`), or `models.paths` derives them from its predictions. A
+family with the class attribute `univariate = True` reads no column of the design: the effect of covariates
+is subtracted before it sees the series, and added to its forecasts.
+
 Families register under the entry point group `ledgerfed.models`: a class without required arguments.
 """
 
@@ -28,7 +32,7 @@ class _Optional:
 
 
 class Fitted(Protocol):
-    """A fitted model of one family; nodes call only `one_step`.
+    """A fitted model of one family; it needs only `one_step`.
 
     It may also have `family`, the name of its family, and `parameters`, its native numbers as a tuple of
     floats, which never leave the node. The models of the built-in families have both.
@@ -138,8 +142,9 @@ def load_family(name: str) -> Family:
     ((value, point),) = points.items()
     try:
         family = point.load()()
-    except (ImportError, AttributeError, TypeError) as error:
-        raise ConfigurationError(f"the family {name!r} ({value}) does not load: {error}") from error
+    except Exception as error:  # another package's code may fail in any way
+        reason = f"{type(error).__name__}: {error}"
+        raise ConfigurationError(f"the family {name!r} ({value}) does not load: {reason}") from error
     if not isinstance(family, Family):
         raise ConfigurationError(f"{value} is not a model family; see ledgerfed.models.Family")
     return family

@@ -19,6 +19,8 @@ from ledgerfed.series.arrays import Booleans, Floats
 
 _SWITCH: Final = np.array([[0.0, 1.0], [-1.0, 0.0]])[:, :, None]
 """s_t − s_{t−1}, by the regime before (first axis) and now."""
+_SWITCHES: Final = 0.03
+"""A usual share of rows that leave a given regime."""
 _FLOOR: Final = 1e-100
 """No pair of regimes is less likely than this against the likeliest, so that no sum becomes 0."""
 
@@ -83,6 +85,17 @@ class Switching:
             (pull * errors - joint).sum(axis=(0, 2)) / theta[-2:],
         )
         return value, np.concatenate(slopes)
+
+    def information(self, theta: Floats) -> Floats:
+        """Return about the Fisher information of one row, were its regime known, float64 [p, p]."""
+        end, variance = 4 + self.x.shape[1], float(np.mean(theta[-2:] ** 2))
+        found = np.diag(
+            [_SWITCHES] * 2 + [0.0] * (end - 2) + [_SWITCHES / variance] * self.jumps + [1 / variance] * 2
+        )
+        for regime in np.eye(2):
+            columns = np.column_stack([np.outer(self.seen, regime), self.x])
+            found[2:end, 2:end] += columns.T @ columns / (2 * variance * self.nobs)
+        return found + np.eye(len(found)) / self.nobs
 
     def _weights(self, regimes: Regimes) -> tuple[Floats, Floats, float]:
         """Return transition times density, and the errors, each [before, now, T].

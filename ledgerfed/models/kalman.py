@@ -70,11 +70,11 @@ class LinearGaussian:
         values, t, last = y.tolist(), 0, len(y) - 1
         stops = np.append(np.flatnonzero(np.isnan(y)), last)
         while t < last:
-            seen, before = values[t] == values[t], P
+            seen, before, determined = values[t] == values[t], P, unknown is None
             gain, P, unknown = self._learn(P, unknown, seen)
             states[t + 1] = F.dot(states[t]) + (gain * (values[t] - z.dot(states[t])) if seen else 0.0)
             t += 1
-            if seen and unknown is None and not t % _CHECKED and _steady(before, P):
+            if seen and determined and not t % _CHECKED and _steady(before, P):
                 stop = int(stops[np.searchsorted(stops[:-1], t)])
                 states[t : stop + 1] = _recursion(F - np.outer(gain, z), states[t], np.outer(y[t:stop], gain))
                 t = stop

@@ -23,11 +23,16 @@ import numpy as np
 
 from ledgerfed.errors import FitError
 from ledgerfed.exchange.design import Design
-from ledgerfed.models.regressors import explained, regress, regressors
-from ledgerfed.models.state_space import Maximum, Stretch, maximise, noisy, on_grid, predictions, stretch
+from ledgerfed.models.arima import FittedARIMA
+from ledgerfed.models.orders import Order
+from ledgerfed.models.paths import numbered
+from ledgerfed.models.regressors import explained, explained_paths, regress, regressors
+from ledgerfed.models.state_space import Maximum, Stretch, maximise, newest, noisy, on_grid, stretch
 from ledgerfed.series.arrays import Floats
 
 LARGEST: Final = 3
+MOST_ROWS: Final = 400
+"""How many of the newest rows are fitted to."""
 _LEAST: Final = 10
 _PRIOR: Final = 2.0
 """Standard deviation of atanh of a partial autocorrelation: 19 of 20 lie within ±0.9993."""
@@ -59,19 +64,34 @@ class FittedLinearStateSpace:
         NaN stands before the history and where an input is missing; an episode starts at the mean.
         """
         rest, mean = explained(design, self.columns, self.inputs)
-        models = _models(len(self.phi))(rest)
-        return rest.placed(mean + predictions(models, (*self.phi, *self.theta, self.sigma2)))
+        return np.asarray(rest.placed(mean) + self._deviations(rest, 1)[0])
+
+    def paths(self, design: Design, steps: int) -> Floats:
+        """Return forecasts made 1 to `steps` rows before each row, float64 [steps, T]."""
+        rest, _ = explained(design, self.columns, self.inputs)
+        return self._deviations(rest, steps) + explained_paths(design, self.columns, self.inputs, steps)
+
+    def described(self) -> dict[str, float]:
+        """Return the number of states, φ, θ, the noise variance, and d by column of the basis."""
+        inputs = {f"beta{column + 1}": d for column, d in zip(self.columns, self.inputs, strict=True)}
+        arma = numbered("ar", self.phi) | numbered("ma", self.theta)
+        return {"states": len(self.phi), **arma, "variance": self.sigma2, **inputs}
+
+    def _deviations(self, rest: Stretch, steps: int) -> Floats:
+        arma = FittedARIMA(Order(len(self.phi), 0, len(self.theta)), 0.0, self.phi, self.theta, ())
+        return arma.system().paths(rest, steps)
 
 
 @dataclass(frozen=True, slots=True)
 class LinearStateSpace:
-    """One to three states, whichever order explains the node's own values best."""
+    """One to three hidden states, with calendar and covariates as inputs."""
 
     name: ClassVar[str] = "linear_state_space"
     exchange_weight: ClassVar[float] = 0.0
 
     def fit(self, design: Design) -> FittedLinearStateSpace:
         """Return the maximum-likelihood fit of the best order; raises FitError when none converges."""
+        design = newest(design, MOST_ROWS)
         columns = regressors(design, 2, intercept=True)
         given = stretch(design)
         needed = _LEAST + 1 + len(columns)

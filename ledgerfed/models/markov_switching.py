@@ -64,7 +64,7 @@ class FittedMarkovSwitching:
         """Return each regime's intercept, variance and probability of staying, the jump, and β by column."""
         pairs = {"intercept": self.intercepts, "variance": self.variances, "stay": self.stay}
         found = {f"{name}{place}": v for name, pair in pairs.items() for place, v in enumerate(pair, 1)}
-        beta = {f"beta{column}": value for column, value in zip(self.columns, self.beta, strict=True)}
+        beta = {f"beta{column + 1}": value for column, value in zip(self.columns, self.beta, strict=True)}
         return found | ({"jump": self.jump} if self.jump else {}) | beta
 
     def one_step(self, design: Design) -> Floats:
@@ -105,7 +105,7 @@ class FittedMarkovSwitching:
 
 @dataclass(frozen=True, slots=True)
 class MarkovSwitching:
-    """Two regimes; short and seasonal lag, calendar and channels with coefficients in common."""
+    """Autoregression that switches between two regimes of mean and variance."""
 
     name: ClassVar[str] = "markov_switching"
     exchange_weight: ClassVar[float] = 0.0
@@ -133,7 +133,7 @@ class MarkovSwitching:
         columns = _needed_columns(design)
         if not _hints_at_regimes(design.y[design.rows], _regression(design, columns)[1]):
             return math.inf
-        return (10 + len(stretch(design).y) / 30) * (1 + len(columns) / 8) + len(design.y) / 300
+        return (15 + len(stretch(design).y) / 20) * (1 + len(columns) / 16) + len(design.y) / 300
 
 
 def chosen_columns(design: Design) -> tuple[int, ...]:
@@ -267,7 +267,7 @@ def _search(family: str, model: Switching, start: Floats, noise: float) -> tuple
             (odds - 2 * np.logaddexp(0.0, odds) - np.log(sd**2) - noise / sd**2).sum()
         ), slope
 
-    theta, value = climb(family, posterior, [start], model.nobs)
+    theta, value = climb(family, posterior, [start], model.nobs, model.information(start))
     return len(theta) * math.log(model.seen.sum()) - 2 * value, model.regimes(theta)
 
 

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 
 import numpy as np
 
+from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.exchange.design import Design
-from ledgerfed.models.family import Fitted, Forecasting, Iterated
+from ledgerfed.models.family import Fitted, Iterated
+from ledgerfed.models.feedback import fed_back
 from ledgerfed.series.arrays import Floats
 
 
@@ -35,16 +38,28 @@ def numbered(name: str, values: Iterable[float]) -> dict[str, float]:
 
 
 def paths_of(fitted: Fitted, design: Design, steps: int) -> Floats:
-    """Return `Forecasting.paths` of a fitted model, float64 [steps, T]."""
-    if isinstance(fitted, Forecasting):
-        return fitted.paths(design, steps)
+    """Return `Forecasting.paths` of a fitted model, float64 [steps, T].
+
+    A model without `paths` is asked for each horizon `ahead`. Where it has no `ahead`, refuses the horizon,
+    or leaves the rows after the last value open, its own predictions are fed back (`feedback`).
+    """
+    if callable(own := getattr(fitted, "paths", None)):
+        return np.asarray(own(design, steps), dtype=np.float64)
+    found = np.full((steps, len(design.y)), np.nan)
     if isinstance(fitted, Iterated):
-        return np.array([fitted.ahead(design, step) for step in range(1, steps + 1)])
-    return np.array([fitted.one_step(design), *[np.full(len(design.y), np.nan)] * (steps - 1)])
+        with suppress(
+            ValueError, InvalidValueError, FitError, NotImplementedError
+        ):  # how it refuses a horizon
+            for step in range(1, steps + 1):
+                found[step - 1] = fitted.ahead(design, step)
+    after = len(design.y) - int(np.argmin(np.isnan(design.y[::-1])))
+    if np.isnan(found).all(axis=1).any() or np.isnan(found[:, after:].diagonal()).any():
+        return np.where(np.isnan(found), fed_back(fitted, design, steps), found)
+    return found
 
 
 def described(fitted: Fitted) -> dict[str, float]:
     """Return a fitted model's parameters by name; they are numbered if it does not name them."""
-    if isinstance(fitted, Forecasting):
-        return fitted.described()
+    if callable(own := getattr(fitted, "described", None)):
+        return dict(own())
     return {str(place): float(value) for place, value in enumerate(getattr(fitted, "parameters", ()))}

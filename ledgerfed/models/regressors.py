@@ -15,6 +15,7 @@ from numpy.typing import ArrayLike
 
 from ledgerfed.exchange.design import Design
 from ledgerfed.exchange.information import RIDGE
+from ledgerfed.models.iterated import columns_known
 from ledgerfed.models.orders import ROWS_PER_COEFFICIENT
 from ledgerfed.models.state_space import Maximum, Stretch, maximise, stretch, whitened
 from ledgerfed.series.arrays import Floats
@@ -47,6 +48,13 @@ def explained(
     given = stretch(design)
     mean = design.X[given.span, columns] @ np.array(coefficients)
     return replace(given, y=given.y - mean), np.asarray(mean)
+
+
+def explained_paths(
+    design: Design, columns: Sequence[int], coefficients: Sequence[float], steps: int
+) -> Floats:
+    """Return what the columns are expected to explain 1 to `steps` rows before, float64 [steps, T]."""
+    return np.array([X[:, columns] @ np.array(coefficients) for X in columns_known(design, steps)])
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -154,11 +154,16 @@ def maximise(
 
 
 def climb(
-    family: str, loglike: Callable[[Floats], tuple[float, Floats]], starts: Sequence[ArrayLike], rows: int
+    family: str,
+    loglike: Callable[[Floats], tuple[float, Floats]],
+    starts: Sequence[ArrayLike],
+    rows: int,
+    information: Floats | None = None,
 ) -> tuple[Floats, float]:
     """Return place and height of the highest maximum that BFGS finds from any of `starts`.
 
-    `loglike` returns the log-likelihood of `rows` values and its gradient. FitError: no search ends at one.
+    `loglike` returns the log-likelihood of `rows` values and its gradient. With about the `information`
+    [p, p] of one value, a search takes fewer steps. FitError: none ends at a maximum.
     """
     from scipy.optimize import minimize
 
@@ -166,7 +171,10 @@ def climb(
         value, slope = loglike(theta)
         return -value / rows, -slope / rows  # so the first steps have the right size
 
-    options = {"maxiter": _ITERATIONS, "gtol": _FLAT}
+    options: dict[str, Any] = {"maxiter": _ITERATIONS, "gtol": _FLAT}
+    if information is not None:
+        inverse = np.linalg.inv(information)
+        options |= {"hess_inv0": (inverse + inverse.T) / 2, "gtol": 100 * _FLAT}
     best: Any = None
     with np.errstate(all="ignore"):
         for start in starts:

@@ -122,7 +122,7 @@ class Structural:
 
 @dataclass(frozen=True, slots=True)
 class LocalLevel:
-    """Random-walk level in noise, plus a stochastic seasonal if the series shows one."""
+    """Random-walk level in noise, with a seasonal if the series has one."""
 
     name: ClassVar[str] = "local_level"
     exchange_weight: ClassVar[float] = 0.0
