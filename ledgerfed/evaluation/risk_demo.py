@@ -14,7 +14,9 @@ from typing import Final
 import pandas as pd
 
 from ledgerfed.datasets.liver import load_liver
+from ledgerfed.measures.gain import LOW
 from ledgerfed.simulation.risk import RiskSimulation, simulate_risk
+from ledgerfed.simulation.risk_federation import FEDERATED
 
 CLINICS, PARTS = 6, 9
 WITHOUT_LABS, FLIPPER = "clinic-5", "clinic-6"
@@ -69,6 +71,7 @@ def mean_measures(compared: pd.DataFrame) -> pd.DataFrame:
 
 
 def gainers(compared: pd.DataFrame) -> list[str]:
-    """Return the members whose federated model has a lower log loss than their local one."""
-    loss = compared.pivot_table("log_loss", "member", "model", sort=False)
-    return [str(name) for name in loss.index[loss["federated"] < loss["local"]]]
+    """Return the members whose gain in log loss over their local model has an interval above zero."""
+    return [
+        str(name) for name in compared.loc[(compared["model"] == FEDERATED) & (compared[LOW] > 0), "member"]
+    ]

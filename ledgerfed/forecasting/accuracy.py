@@ -9,8 +9,9 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from csv import QUOTE_MINIMAL, QUOTE_NONNUMERIC
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -20,6 +21,7 @@ from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.files import write_whole
 from ledgerfed.forecasting.frame import MODEL, SERIES, TIME, band, forecast_columns
 from ledgerfed.forecasting.result import Forecast
+from ledgerfed.measures.gain import Gain, Losses, gain_over_time, standing_out
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.series import Panel
@@ -131,11 +133,41 @@ def accuracy(directory: Path, rows: MemberRows) -> pd.DataFrame:
         NotFoundError: no round has been certified since the node started.
         ConfigurationError: a file of forecasts is damaged.
     """
-    met = _met(kept(directory), rows).groupby([SERIES, "ahead"]).tail(NEWEST)
+    met = _newest_met(directory, rows)
     truth = met["truth"]
     errors = {name: (met[name] - truth).abs() for name in METHODS}
     inside = {f"inside-{k:g}": truth.between(met[band(k)[0]], met[band(k)[1]]) for k in LEVELS}
     return _pooled(met[[SERIES, "ahead"]].assign(forecasts=1, **errors, **inside), [SERIES, "ahead"])
+
+
+@dataclass(frozen=True, slots=True)
+class Joining:
+    """The gain of the stored forecasts over those made alone: `of_all` series pooled, and `by_series`."""
+
+    of_all: Gain
+    by_series: Mapping[str, Gain]
+
+    def in_words(self) -> list[str]:
+        """Return sentences that name a gain or a loss only where its confidence interval excludes zero."""
+        return [self.of_all.of_joining(), *(standing_out(self.by_series) if len(self.by_series) > 1 else ())]
+
+
+def gain_from_joining(directory: Path, rows: MemberRows) -> Joining | None:
+    """Return the gain in the forecasts that `accuracy` measures, None without any; raises what it raises."""
+    met = _newest_met(directory, rows)
+    if met.empty:
+        return None
+    return Joining(_gain(met), {str(name): _gain(own) for name, own in met.groupby(SERIES)})
+
+
+def _gain(met: pd.DataFrame) -> Gain:
+    missed = {name: (met[name] - met["truth"]).to_numpy() for name in (MODEL, ALONE)}
+    losses = Losses.of_errors(met[TIME].to_numpy("datetime64[s]"), missed)
+    return gain_over_time([losses], MODEL, ALONE, max(1, int(met["ahead"].max())))
+
+
+def _newest_met(directory: Path, rows: MemberRows) -> pd.DataFrame:
+    return _met(kept(directory), rows).groupby([SERIES, "ahead"]).tail(NEWEST)
 
 
 def over_all_series(found: pd.DataFrame) -> pd.DataFrame:

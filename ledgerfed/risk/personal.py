@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ledgerfed.measures.gain import Losses, gain_over_units
 from ledgerfed.measures.metrics import all_measures
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.risk_basis import RiskBasis
@@ -80,8 +81,11 @@ def own_comparison(cohort: Cohort, basis: RiskBasis, model: GlobalModel, weight:
         "local": local.held_out,
         "federated": blend(cohort, basis, in_floats(model), local, weight, 1.0).held_out,
     }
+    risks = {name: risk_of(found)[known] for name, found in log_odds.items()}
+    losses = [Losses.of_risks(cohort.cases.units[known], y, risks)]
     return pd.DataFrame(
-        [{"model": name, **all_measures(y, risk_of(v)[known])} for name, v in log_odds.items()]
+        {"model": name, **all_measures(y, risk), **gain_over_units(losses, name, "local").columns()}
+        for name, risk in risks.items()
     )
 
 

@@ -18,9 +18,12 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Floats, Times
 from ledgerfed.series.closed_days import weekdays
 from ledgerfed.series.frequency import DAY, Frequency, Rule
+from ledgerfed.tables.dataframe import KNOWN
+from ledgerfed.tables.public_holidays import CALENDAR
 
 LIGHTGBM: Final = "LightGBM"
 AGAIN: Final = "the last season again"
@@ -59,6 +62,29 @@ class Rows:
     def until(self, row: int) -> Rows:
         """Return the rows as known before `row`; columns that are known ahead stay."""
         return replace(self, values=self.values[:row])
+
+
+def known_rows(panel: Panel, after: np.datetime64, h: int) -> Rows:
+    """Return the part of a series that was known at the instant `after`, to forecast `h` rows."""
+    known = int(panel.rows_at([after])[0]) + 1
+    first = int(np.flatnonzero(~np.isnan(panel.target))[0])
+    beyond = (0, max(0, known + h - len(panel)))  # a series that reports late ends sooner
+    columns = [m.values for m in align(panel).modalities if m.name in (KNOWN, CALENDAR)]
+    channels = np.pad(np.nan_to_num(np.hstack([np.empty((len(panel), 0)), *columns])), (beyond, (0, 0)))
+    target = np.pad(panel.target, beyond, constant_values=np.nan)
+    values, times = (
+        _without_gaps(target[first:known], panel.frequency.season),
+        panel.grid(range(first, known + h)),
+    )
+    return Rows(values, times, channels[first : known + h], panel.period, panel.rule)
+
+
+def _without_gaps(values: Floats, cycle: int) -> Floats:
+    """Fill each gap with the value one season earlier; in the first season, with the row before."""
+    filled = values.copy()
+    for row in np.flatnonzero(np.isnan(filled)):
+        filled[row] = filled[row - cycle if row >= cycle else row - 1]
+    return filled
 
 
 def own_models() -> Mapping[str, Model]:
@@ -110,6 +136,17 @@ def choose(models: Mapping[str, Model], rows: Rows, steps: int) -> str:
         return total if np.isfinite(total) else np.inf
 
     return min(models, key=lambda name: missed(models[name]))
+
+
+def by_best_own(asked: tuple[Rows, str | None], h: int) -> tuple[str, Floats]:
+    """Return the name of a series' best own model, which is chosen now unless it is given, and its forecast.
+
+    Where the model cannot be fitted, the last season stands in.
+    """
+    (rows, name), models = asked, own_models()
+    name = name or choose(models, rows, h)
+    found = models[name](rows, h)
+    return name, found if np.isfinite(found).all() else models[AGAIN](rows, h)
 
 
 def pooled(series: Sequence[Rows], steps: int) -> list[Floats]:

@@ -1,7 +1,8 @@
 """Compares the federation's forecasts of known rows with the best that each member could make alone.
 
 At several cutoffs in the newest rows, all models forecast from what was known then: members fit theirs again,
-and the shared model was trained without any of these rows.
+and the shared model was trained without any of these rows. A sentence names a gain or a loss only where its
+confidence interval excludes zero (`measures.gain`).
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
 
@@ -19,21 +20,21 @@ from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.parallel import each
 from ledgerfed.forecasting.plugins import added_models
 from ledgerfed.forecasting.result import Forecast
+from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.limits import some_of
+from ledgerfed.measures.gain import Gain, Losses, gain_over_time
 from ledgerfed.models.chronos import MEDIAN
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.series import Panel, align
-from ledgerfed.series.arrays import Floats, Integers
+from ledgerfed.series import Panel
+from ledgerfed.series.arrays import Floats, Integers, Times
 from ledgerfed.simulation.backtest import forecasts_at, truth
-from ledgerfed.simulation.baselines import AGAIN, Rows, choose, own_models, pooled
-from ledgerfed.tables.dataframe import KNOWN
-from ledgerfed.tables.public_holidays import CALENDAR
+from ledgerfed.simulation.backtest import places as places
+from ledgerfed.simulation.baselines import by_best_own, known_rows, own_models, pooled
 
 NO_DIFFERENCE: Final = 2.0
-"""Differences below this, in per cent of the error, count as chance."""
+"""Differences below this, in per cent of the error, are not worth acting on."""
 CLEAR: Final = 5.0
 """By how many per cent of its errors the others must help a series to be named."""
-MOST_WINDOWS: Final = 6
 NAIVE, OWN, ALONE, TOGETHER, POOLED = "naive", "best own", "alone", "together", "pooled"
 PRETRAINED: Final = "pretrained"
 
@@ -44,26 +45,19 @@ class Worth:
 
     `naive` repeats the last season; `best own` is the model named `own`, which was best on earlier rows;
     `alone` is ledgerfed without the other members, `together` with them; `pooled` is one LightGBM on all
-    rows; `pretrained` is the pretrained model by itself, if it is installed.
+    rows; `pretrained` is the pretrained model by itself, if it is installed. `losses` are the squared errors
+    by time, of forecasts up to `h` rows ahead; without them a gain has no confidence interval.
     """
 
     series: str
     own: str
     errors: Mapping[str, float]
+    losses: Losses | None = field(default=None, compare=False, repr=False)
+    h: int = 1
 
     def ratio(self, way: str = TOGETHER, to: str = OWN) -> float:
         """Return the error of one method divided by another's; 1 if both are zero."""
         return self.errors[way] / self.errors[to] if self.errors[to] else 1.0
-
-
-def places(rows: int, h: int) -> list[int]:
-    """Return the cutoffs for tests of `h` rows, as rows before the newest value, oldest first.
-
-    They lie within the newest `rows`, one row more than `h` apart, so that they begin at different times of a
-    day or week.
-    """
-    windows = min(MOST_WINDOWS, 1 + max(0, rows - h) // (h + 1))
-    return [h + (h + 1) * window for window in reversed(range(windows))]
 
 
 def against_rivals(
@@ -75,6 +69,7 @@ def against_rivals(
     on_progress: Callable[[str], None],
     *,
     baselines: bool = True,
+    family: str | Mapping[str, str] = AUTO,
     executor: Executor | None = None,
 ) -> tuple[Worth, ...]:
     """Return for each series the errors of all methods on `h` rows from each cutoff (`forecasts_at`).
@@ -92,13 +87,14 @@ def against_rivals(
     by_name = {panel.name: panel for panel in panels}
     best: dict[str, str] = {}
     missed: dict[str, dict[str, list[Floats]]] = {}
-    for forecasts in forecasts_at(panels, basis, model, cutoffs, h, executor=executor):
+    times: dict[str, list[Times]] = {}
+    for forecasts in forecasts_at(panels, basis, model, cutoffs, h, family=family, executor=executor):
         places_of = {f.series: _rows_ahead(by_name[f.series], f) for f in forecasts.found}
         steps = max(h, *(int(ahead[-1]) + 1 for ahead in places_of.values()))  # a clock may skip an hour
-        known = {f.series: _rows(by_name[f.series], f, steps) for f in forecasts.found}
+        known = {f.series: known_rows(by_name[f.series], f.after, steps) for f in forecasts.found}
         everybody = dict(zip(known, pooled([*known.values()], steps), strict=True)) if baselines else {}
         asked = [(rows, best.get(name)) for name, rows in known.items() if baselines]
-        own = each(partial(_by_best_own, h=steps), asked, executor)
+        own = each(partial(by_best_own, h=steps), asked, executor)
         for forecast, chosen in zip(forecasts.found, own if baselines else [None] * len(known), strict=True):
             name, rows, ahead = forecast.series, known[forecast.series], places_of[forecast.series]
             best[name] = chosen[0] if chosen else ""
@@ -112,25 +108,15 @@ def against_rivals(
             if pretrained is not None:
                 ways[PRETRAINED] = pretrained.forecast(rows.values, steps, rows.known.T)[MEDIAN][ahead]
             came = truth(by_name[name], forecast)
+            times.setdefault(name, []).append(forecast.times)
             for way, found in ways.items():
                 missed.setdefault(name, {}).setdefault(way, []).append(came - found)
             on_progress(f"comparing forecasts of {name} from {forecast.label(forecast.after)}")
-    return tuple(
-        Worth(name, best[name], {way: _size(errors) for way, errors in ways.items()})
+    losses = {
+        name: Losses.of_errors(np.concatenate(times[name]), {w: np.concatenate(e) for w, e in ways.items()})
         for name, ways in missed.items()
-        if not np.isnan(np.concatenate(ways[TOGETHER])).all()
-    )
-
-
-def _by_best_own(asked: tuple[Rows, str | None], h: int) -> tuple[str, Floats]:
-    """Return the name of a series' best own model, which is chosen now unless it is given, and its forecast.
-
-    Where the model cannot be fitted, the last season stands in.
-    """
-    (rows, name), models = asked, own_models()
-    name = name or choose(models, rows, h)
-    found = models[name](rows, h)
-    return name, found if np.isfinite(found).all() else models[AGAIN](rows, h)
+    }
+    return tuple(Worth(name, best[name], of.errors(), of, h) for name, of in losses.items() if of.keys.size)
 
 
 def average(found: Sequence[Worth], way: str = TOGETHER, to: str = OWN) -> float:
@@ -139,87 +125,69 @@ def average(found: Sequence[Worth], way: str = TOGETHER, to: str = OWN) -> float
     return float(np.exp(np.log(ratios).mean()))
 
 
+def gain_of(found: Sequence[Worth], way: str = TOGETHER, to: str = OWN) -> Gain:
+    """Return the `average` as a gain with its confidence interval."""
+    losses = [worth.losses for worth in found if worth.losses is not None]
+    if len(losses) < len(found):
+        return Gain(float(np.log(average(found, way, to))))
+    return gain_over_time(losses, way, to, found[0].h)
+
+
 def verdict(found: Sequence[Worth]) -> str:
     """Return in one sentence whether joining pays."""
     name, times = Counter(worth.own for worth in found).most_common(1)[0]
     own = f"your own {name}" if times == len(found) else "the best of your own models"
-    gain, by_others = (100 * (1 - average(found, to=other)) for other in (OWN, ALONE))
-    if gain <= -NO_DIFFERENCE:
-        return f"do not join: {own} makes {100 - 100 / average(found):.0f} % smaller errors"
-    if gain < NO_DIFFERENCE:
-        return f"no gain: {own} is as good"
-    if by_others < NO_DIFFERENCE:
-        return (
-            f"no need to join: ledgerfed makes {gain:.0f} % smaller errors than {own}, and it is as good "
-            "without the others"
-        )
-    return (
-        f"join: {gain:.0f} % smaller errors than {own}, and {by_others:.0f} % smaller than ledgerfed makes "
-        "without the others"
-    )
+    gain, by_others = gain_of(found), gain_of(found, to=ALONE)
+    beside_own, beside_alone = _beside(gain, own), _beside(by_others, "ledgerfed without the others")
+    if _matters(gain) < 0 or _matters(by_others) < 0:
+        advice = "do not join"
+    elif _matters(gain) > 0:
+        advice = "join" if _matters(by_others) else "no need to join"
+    else:
+        advice = "no gain is shown"
+    return f"{advice}: {beside_own}; {beside_alone}"
 
 
 def verdict_alone(found: Sequence[Worth]) -> str:
     """Return in one sentence what ledgerfed gives a member that has nobody to join with."""
-    gain = 100 * (1 - average(found, ALONE))
-    size = (
-        "as large as"
-        if abs(gain) < NO_DIFFERENCE
-        else f"{abs(gain):.0f} % {'smaller' if gain > 0 else 'larger'} than"
-    )
     return (
         "whether joining pays cannot be said: a federation needs four members that can train. Alone, "
-        f"ledgerfed's errors are {size} those of your own best model"
+        f"ledgerfed makes {_beside(gain_of(found, ALONE), 'your own best model')}"
     )
 
 
 def details(found: Sequence[Worth]) -> Iterator[str]:
-    """Yield sentences with the worst series, and a comparison with a trusted server."""
+    """Yield sentences with the worst series, those that the others help, and a trusted server's errors."""
     worst = max(found, key=Worth.ratio)
     better = sum(worth.ratio() <= 1 for worth in found)
     yield (
-        f"together is at least as good as the best own model for {better} of {len(found)} series; at worst, "
-        f"for {worst.series}, its errors are {abs(100 * worst.ratio() - 100):.0f} % "
-        f"{'larger' if worst.ratio() > 1 else 'smaller'}"
+        f"on the tested rows, together was at least as good as the best own model for {better} of "
+        f"{len(found)} series; at worst, for {worst.series}, it made "
+        f"{_beside(gain_of([worst]), 'that model', among=len(found))}"
     )
-    helped = [w for w in found if w.ratio() <= 1 and 100 * (1 - w.ratio(to=ALONE)) >= CLEAR]
+    gains = {worth.series: gain_of([worth], to=ALONE) for worth in found if worth.ratio() <= 1}
+    helped = {name: g.percent for name, g in gains.items() if g.shown(len(found)) > 0 and g.percent >= CLEAR}
     if helped:
-        gains = some_of([f"{w.series} ({100 * (1 - w.ratio(to=ALONE)):.0f} %)" for w in helped])
-        yield f"the others help {gains}: so much smaller are errors than by ledgerfed alone"
-    pool = 100 * (average(found, POOLED, TOGETHER) - 1)
+        named = some_of([f"{name} ({percent:.0f} %)" for name, percent in helped.items()])
+        yield f"the others help {named}: so much smaller are errors than by ledgerfed alone"
     yield (
         "one LightGBM on everybody's rows, for which somebody would have to be trusted with them, makes "
-        f"{abs(pool):.0f} % {'larger' if pool > 0 else 'smaller'} errors than together"
+        f"{_beside(gain_of(found, POOLED, TOGETHER), 'together')}"
     )
+
+
+def _matters(gain: Gain) -> int:
+    """Return 1 for a gain and -1 for a loss that is shown and worth acting on, and otherwise 0."""
+    return gain.shown() * (abs(gain.percent) >= NO_DIFFERENCE)
+
+
+def _beside(gain: Gain, other: str, among: int = 1) -> str:
+    """Return in words how errors differ from those of the `other`."""
+    if gain.shown(among):
+        return f"{gain.size()} errors than {other} ({gain.interval(among)})"
+    return f"errors not shown to differ from those of {other} ({gain.interval(among)})"
 
 
 def _rows_ahead(panel: Panel, forecast: Forecast) -> Integers:
     """Return which of the next rows, from 0, a forecast is for; closed ones are forecast by nobody."""
     return np.asarray(panel.rows_at(forecast.times) - panel.rows_at([forecast.after]) - 1)
-
-
-def _rows(panel: Panel, forecast: Forecast, h: int) -> Rows:
-    """Return the part of a series that was known when it was forecast."""
-    known = int(panel.rows_at([forecast.after])[0]) + 1
-    first = int(np.flatnonzero(~np.isnan(panel.target))[0])
-    beyond = (0, max(0, known + h - len(panel)))  # a series that reports late ends sooner
-    columns = [m.values for m in align(panel).modalities if m.name in (KNOWN, CALENDAR)]
-    channels = np.pad(np.nan_to_num(np.hstack([np.empty((len(panel), 0)), *columns])), (beyond, (0, 0)))
-    target = np.pad(panel.target, beyond, constant_values=np.nan)
-    values, times = (
-        _without_gaps(target[first:known], panel.frequency.season),
-        panel.grid(range(first, known + h)),
-    )
-    return Rows(values, times, channels[first : known + h], panel.period, panel.rule)
-
-
-def _without_gaps(values: Floats, cycle: int) -> Floats:
-    """Fill each gap with the value one season earlier; in the first season, with the row before."""
-    filled = values.copy()
-    for row in np.flatnonzero(np.isnan(filled)):
-        filled[row] = filled[row - cycle if row >= cycle else row - 1]
-    return filled
-
-
-def _size(errors: Sequence[Floats]) -> float:
-    return float(np.sqrt(np.nanmean(np.concatenate(errors) ** 2)))

@@ -6,6 +6,7 @@ import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import asdict, dataclass, replace
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
 
@@ -31,7 +32,7 @@ from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import doubts
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.progress import progress_bar
-from ledgerfed.simulation.risk_comparison import cross_validated, on_test_cases
+from ledgerfed.simulation.risk_comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.simulation.risk_federation import ATTACKS, Attack, RiskFederation
 
 SHOWN: Final = 8
@@ -158,6 +159,11 @@ class RiskSimulation:
         return self._federation.basis
 
     @property
+    def trained(self) -> RiskFederation:
+        """The members' cases, and the rounds as they were played."""
+        return self._federation
+
+    @property
     def model_hash(self) -> str:
         """The hash of the last certified model."""
         return to_hex(self._federation.rounds.model.hash())
@@ -187,7 +193,6 @@ class RiskSimulation:
             **{name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         )
 
-    @_one_thread()
     def compare(
         self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None
     ) -> pd.DataFrame:
@@ -195,12 +200,23 @@ class RiskSimulation:
 
         They are measured on `outcomes` of other units; if these name no member, every member is measured on
         all of them, without the modalities that it lacks. By default the whole federation is cross-validated
-        in five folds, by unit.
+        in five folds, by unit. `gain` is how much lower the log loss is than the local model's, in per cent,
+        with its 95 % confidence interval from `gain-lo-95` to `gain-hi-95`.
         """
+        return self.held_out(outcomes, modalities).table()
+
+    def summary(
+        self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None
+    ) -> list[str]:
+        """Return sentences on the gain from joining, measured as by `compare`."""
+        return self.held_out(outcomes, modalities).summary()
+
+    @_one_thread()
+    def held_out(self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None) -> HeldOut:
+        """Return the risks that `compare` measures."""
         federation, basis = self._federation, self.basis
         if outcomes is None:
-            with self._progress.steps() as tell:
-                return cross_validated(federation, self._attacks, tell)
+            return self._cross_validated
         data, tables = replace(self._data, outcomes=outcomes), self._tables(modalities)
         has_members = read_cases(outcomes, member_col=self._member_col, **self._columns)[1] is not None
         member_col = self._member_col if has_members else None
@@ -260,6 +276,11 @@ class RiskSimulation:
         names = [f"{name}/{feature.name}" for name, found in encoded.items() for feature in found.features]
         values = np.hstack([found.values for found in encoded.values()])
         return pd.concat([frame, pd.DataFrame(values, index=frame.index, columns=names)], axis=1)
+
+    @cached_property
+    def _cross_validated(self) -> HeldOut:
+        with self._progress.steps() as tell:
+            return cross_validated(self._federation, self._attacks, tell)
 
     @property
     def _columns(self) -> dict[str, str]:

@@ -1,31 +1,76 @@
-"""Compares local, federated and centralized risk models on cases that none of them was trained on."""
+"""Compares local, federated and centralized risk models on cases that none of them was trained on.
+
+A gain is that in log loss over the member's local model. A sentence names one only where its confidence
+interval excludes zero (`measures.gain`).
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.measures.gain import Gain, Losses, gain_over_units, standing_out
 from ledgerfed.measures.metrics import all_measures
 from ledgerfed.risk.cohort import FOLDS, Cohort
 from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation.risk_federation import MODELS, Attack, RiskFederation
+from ledgerfed.simulation.risk_federation import FEDERATED, LOCAL, MODELS, Attack, RiskFederation
 
 if TYPE_CHECKING:
     import pandas as pd
 
 
-def on_test_cases(federation: RiskFederation, tests: Mapping[str, Cohort]) -> pd.DataFrame:
-    """Return the measures of each member's models on its test cases."""
-    return _table(tests, {name: federation.risks(name, test.design) for name, test in tests.items()})
+@dataclass(frozen=True, slots=True, eq=False)
+class HeldOut:
+    """Each member's test cases, and the `risks` [MODELS, cases] of models that were not trained on them."""
+
+    tests: Mapping[str, Cohort]
+    risks: Mapping[str, Floats]
+
+    def table(self) -> pd.DataFrame:
+        """Return a row for each member and model, on the cases whose outcome is known."""
+        import pandas as pd
+
+        losses = {name: self._losses(name) for name in self.tests}
+        return pd.DataFrame(
+            {"member": name, "model": model, **all_measures(test.y[test.known], risk[test.known])}
+            | gain_over_units([losses[name]], model, LOCAL).columns()
+            for name, test in self.tests.items()
+            for model, risk in zip(MODELS, self.risks[name], strict=True)
+        )
+
+    def losses(self) -> dict[str, Losses]:
+        """Return the log losses of each member that has a case with a known outcome."""
+        return {name: self._losses(name) for name, test in self.tests.items() if test.known.any()}
+
+    def gain(self, other: str = LOCAL) -> Gain:
+        """Return the members' mean gain of the federated model over another of MODELS."""
+        return gain_over_units([*self.losses().values()], FEDERATED, other)
+
+    def summary(self) -> list[str]:
+        """Return sentences on the mean gain from joining, and on the members whose own gain is shown."""
+        each = {name: gain_over_units([own], FEDERATED, LOCAL) for name, own in self.losses().items()}
+        mean = f"{self.gain().of_joining('the log loss is')}, on average over {len(each)} members"
+        return [mean, *standing_out(each)]
+
+    def _losses(self, member: str) -> Losses:
+        test = self.tests[member]
+        risks = dict(zip(MODELS, self.risks[member][:, test.known], strict=True))
+        return Losses.of_risks(test.cases.units[test.known], test.y[test.known], risks)
+
+
+def on_test_cases(federation: RiskFederation, tests: Mapping[str, Cohort]) -> HeldOut:
+    """Return the risks of each member's models on its test cases."""
+    return HeldOut(tests, {name: federation.risks(name, test.design) for name, test in tests.items()})
 
 
 def cross_validated(
     federation: RiskFederation, attacks: Mapping[str, Attack], on_progress: Callable[[str], None]
-) -> pd.DataFrame:
-    """Return the measures from FOLDS federations, each trained without a fold of every member's units.
+) -> HeldOut:
+    """Return the risks from FOLDS federations, each trained without a fold of every member's units.
 
     Members take turns with their first folds, so that those with two machines do not all lose one at once.
     Raises:
@@ -45,15 +90,4 @@ def cross_validated(
         for name, cohort in cohorts.items():
             risks[name][:, folds[name] == k] = trained.risks(name, cohort.design[folds[name] == k])
         on_progress(f"fold {k + 1} of {FOLDS} is measured")
-    return _table(cohorts, risks)
-
-
-def _table(cohorts: Mapping[str, Cohort], risks: Mapping[str, Floats]) -> pd.DataFrame:
-    """Return a row for each member and model, on the cases whose outcome is known."""
-    import pandas as pd
-
-    return pd.DataFrame(
-        {"member": name, "model": model, **all_measures(cohort.y[cohort.known], risk[cohort.known])}
-        for name, cohort in cohorts.items()
-        for model, risk in zip(MODELS, risks[name], strict=True)
-    )
+    return HeldOut(cohorts, risks)

@@ -32,7 +32,8 @@ from ledgerfed.training.task import Task
 
 Attack = Callable[[RiskTask], Task]
 """Turns a member's honest task into what it does as a Byzantine member."""
-MODELS: Final = ("local", "federated", "centralized")
+LOCAL, FEDERATED, CENTRALIZED = "local", "federated", "centralized"
+MODELS: Final = (LOCAL, FEDERATED, CENTRALIZED)
 SETTLED: Final = 1e-4
 
 

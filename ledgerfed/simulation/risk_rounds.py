@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from time import time
 from typing import Final
@@ -24,12 +24,17 @@ NAME: Final = "simulation"
 
 @dataclass(frozen=True, slots=True, eq=False)
 class RiskRounds:
-    """The last certified `model` with its `fit`, the certified manifests, and why the rounds ended early."""
+    """The last certified `model` with its `fit`, the certified manifests, and why the rounds ended early.
+
+    Rounds in memory also keep each certified round's model, and the bytes of each round's updates by index.
+    """
 
     model: GlobalModel
     fit: Fit
     decided: tuple[Manifest, ...]
     notes: tuple[str, ...]
+    models: tuple[GlobalModel, ...] = ()
+    payload_sizes: tuple[Mapping[int, int], ...] = ()
 
 
 def play_risk(
@@ -53,7 +58,8 @@ def play_risk(
         outcome = run.play()
         return str(outcome) if isinstance(outcome, RoundAbortedError) else outcome.manifest()
 
-    return _until_converged(play, lambda: run.models[-1], on_progress)
+    found = _until_converged(play, lambda: run.models[-1], on_progress)
+    return replace(found, models=tuple(run.models[1:]), payload_sizes=tuple(run.payload_sizes))
 
 
 def _until_converged(
