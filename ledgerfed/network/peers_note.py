@@ -47,6 +47,12 @@ def read_note(home: Path) -> tuple[int, dict[str, Any]]:
     return max(0, int(time.time()) - document["at"]), document
 
 
+def sitting_out(note: Mapping[str, Any]) -> str | None:
+    """Return a sentence on why the node of a note sends no update, None if it does."""
+    found = note.get("under_way", {}).get("sits_out")
+    return f"This member sent no update in round {found['round']}: {found['why']}" if found else None
+
+
 def silence(peer: Mapping[str, Any], age: int) -> float | None:
     """Return for how many seconds a peer of a note of some age has been silent, None if it is not."""
     silent: float | None = peer["silent"]

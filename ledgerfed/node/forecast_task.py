@@ -9,11 +9,11 @@ Rules (ADR 24):
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
 
 import numpy as np
 
 from ledgerfed.consensus import RoundInput
-from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import model_to_theta
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.context import NodeContext
@@ -22,11 +22,12 @@ from ledgerfed.node.local_data import Newest, OwnRows
 from ledgerfed.node.min_cohort import SeriesBehind, blurred
 from ledgerfed.node.reporting import Reporter
 from ledgerfed.node.signing import Signing
-from ledgerfed.node.trainer import unless_refused
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import Update
 from ledgerfed.replay.rounds import CertifiedRound
 from ledgerfed.training.scoring import give_verdicts
+from ledgerfed.training.self_check import unless_refused
+from ledgerfed.training.series_sum import series_updates
 from ledgerfed.training.task import RoundStart
 from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update, training_contexts
 
@@ -94,7 +95,7 @@ class NodeForecasting:
         made = self._updates(start)
         if self._make_update is not honest_update:
             return self._behind.update(made)
-        return unless_refused(start, self._behind.update(made, model_to_theta(start.base)))
+        return self._behind.update(made, model_to_theta(start.base), partial(unless_refused, start))
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         scores = give_verdicts(self._rows.series, index, given, held)
@@ -103,17 +104,10 @@ class NodeForecasting:
         return blurred(scores, index, self._signing.secret_salt("blur"))
 
     def _updates(self, start: RoundStart) -> list[tuple[str, Update]]:
-        """Return each series' name and update; a series whose update does not fit a payload is left out."""
-        contexts = self._contexts(start)
-        updates = []
-        for context in self._reporter.counted("summing series", contexts):
-            try:
-                updates.append((context.prepared.name, self._make_update(context)))
-            except InvalidValueError as error:
-                if len(contexts) == 1:
-                    raise
-                self._rows.leave_out(context.prepared, error)
-        return updates
+        """Return each series' name and update, without those that fail or spoil the sum."""
+        contexts = self._reporter.counted("summing series", self._contexts(start))
+        made = series_updates(start, contexts, self._make_update, self._rows.leave_out)
+        return [(prepared.name, update) for prepared, update in made]
 
     def _contexts(self, start: RoundStart) -> list[TrainingContext]:
         """Return what each series' update is made from; report a drift."""

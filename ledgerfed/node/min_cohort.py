@@ -11,7 +11,7 @@ Rules, in a federation with `min_series` above 1:
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Callable, Mapping, Sequence, Set
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
@@ -31,6 +31,7 @@ BLUR: Final = ONE // 1024
 """The largest noise added to a score. A validator's scores have a standard deviation of 0.2
 (`studies/privacy.py`)."""
 _BEHIND: Final = "behind"
+Check = Callable[[Update], Update]
 
 
 def shortage(series: int, least: int) -> str | None:
@@ -96,25 +97,33 @@ class SeriesBehind:
             return True
         return bool(sendable(last["series"], self._rows.newest(), least))
 
-    def update(self, made: Sequence[tuple[str, Update]], theta: Floats | None = None) -> Update:
+    def update(
+        self,
+        made: Sequence[tuple[str, Update]],
+        theta: Floats | None = None,
+        check: Check = lambda sent: sent,
+    ) -> Update:
         """Return the sum of the series' updates that may be sent, or the last update again.
 
-        `theta` are the coefficients of the base model (`add_up`).
+        `theta` are the coefficients of the base model (`add_up`). `check` raises for an update that must not
+        be sent; that one is not remembered, so the next is compared with what the others have really seen.
         """
         config = self._chain.config
         if config.min_series == 1 or not made:
-            return add_up([update for _, update in made], theta)
+            return check(add_up([update for _, update in made], theta))
         # decided once a round, whatever becomes of the chain's branches
-        data = self._signing.remembered(_BEHIND, b"", lambda: canonical_json(self._next(made, theta)))
+        data = self._signing.remembered(_BEHIND, b"", lambda: canonical_json(self._next(made, theta, check)))
         self._last = parse_canonical(data)
         payload, samples = bytes.fromhex(self._last["payload"]), self._last["samples"]
         base, digest = made[0][1].base_model, update_hash(payload)
         opening = Opening(
             self._chain.view.round, self._chain.index, base, digest, samples, config.schema, EMPTY
         )
-        return decode_update(payload, opening)
+        return check(decode_update(payload, opening))
 
-    def _next(self, made: Sequence[tuple[str, Update]], theta: Floats | None) -> Mapping[str, Any]:
+    def _next(
+        self, made: Sequence[tuple[str, Update]], theta: Floats | None, check: Check
+    ) -> Mapping[str, Any]:
         """Return the next update, its series and the time of each one's newest row, for the journal."""
         config, newest, last = self._chain.config, self._rows.newest(), self._last_sent()
         least, now = config.min_series, {name: newest[name] for name, _ in made}
@@ -133,6 +142,7 @@ class SeriesBehind:
                 f"{update.n_samples} rows stand behind the update, and {least} series need "
                 f"{config.min_samples}; give older rows"
             )
+        check(update)
         series = {name: now[name] for name in chosen}
         return {"series": series, "samples": update.n_samples, "payload": encode_update(update).hex()}
 

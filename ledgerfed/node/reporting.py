@@ -12,6 +12,7 @@ from ledgerfed.node.chain_view import ChainView
 EVER = "ever"
 TOLD_EVERY = 1_000
 """After so many series, a few seconds of work, a node says how far it is."""
+_ABSENCES = ("sit out", "no update")
 _T = TypeVar("_T")
 
 
@@ -27,12 +28,17 @@ class Progress:
 
 
 class Reporter:
-    """Passes each step of a node to `on_progress`; `actions_taken` counts reports and published messages."""
+    """Passes each step of a node to `on_progress`; `actions_taken` counts reports and published messages.
+
+    `sits_out` has the `round` in which the node last said that it sends no update, and `why`; it is None once
+    the node has committed to one again.
+    """
 
     def __init__(self, chain: ChainView, on_progress: Callable[[Progress], None]) -> None:
         self._chain = chain
         self._on_progress = on_progress
         self.actions_taken = 0
+        self.sits_out: dict[str, object] | None = None
         self._noted: dict[tuple[str, str], object] = {}
 
     def begin_round(self) -> None:
@@ -42,9 +48,12 @@ class Reporter:
     def report(self, step: str, detail: str = "", gas: int = 0, round_number: int | None = None) -> None:
         """Report to `on_progress` what this node has done, by default in this round."""
         self.actions_taken += 1
-        self._on_progress(
-            Progress(round_number or self._chain.view.round, self._chain.index, step, detail, gas)
-        )
+        progress = Progress(round_number or self._chain.view.round, self._chain.index, step, detail, gas)
+        if step in _ABSENCES:
+            self.sits_out = {"round": progress.round, "why": detail}
+        elif step == "commit":
+            self.sits_out = None
+        self._on_progress(progress)
 
     def note(self, step: str, detail: str, once_in: object = None) -> None:
         """Report an obstacle once per block, or `once_in` a round (its transcript) or EVER.

@@ -22,13 +22,13 @@ from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.reporting import EVER
 from ledgerfed.node.risk_rounds import Standing, standing
-from ledgerfed.node.trainer import unless_refused
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.disclosure import Behind, sendable
 from ledgerfed.risk.task import MOST_ROUNDS, RiskTask
+from ledgerfed.training.self_check import unless_refused
 from ledgerfed.training.task import RoundStart
 
 _CASES: Final = "cases"

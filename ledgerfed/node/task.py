@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Protocol
 from ledgerfed.consensus import RoundInput
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.protocol.payload import Update
-from ledgerfed.training.task import RoundStart, Task
+from ledgerfed.training.self_check import unless_refused
+from ledgerfed.training.task import RoundStart, Task, is_honest
 
 if TYPE_CHECKING:
     from ledgerfed.node.context import NodeContext
@@ -51,7 +52,8 @@ class EveryRound:
     _task: Task
 
     def update(self, start: RoundStart) -> Update:
-        return self._task.update(start)
+        update = self._task.update(start)
+        return unless_refused(start, update) if is_honest(self._task) else update
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         return self._task.scores(index, given, held)

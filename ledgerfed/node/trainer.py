@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ledgerfed.consensus import PastUpdate
-from ledgerfed.consensus.gates import refusal
 from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
 from ledgerfed.node.archive import Archive
 from ledgerfed.node.chain_view import ChainView
@@ -27,7 +26,6 @@ from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.update import write_payload
 from ledgerfed.released import keep_released
 from ledgerfed.replay.events import Sealed
@@ -40,14 +38,6 @@ if TYPE_CHECKING:
 COMMIT, DRAFT = "commit", "draft"
 _BOUND = struct.Struct("<32sQ")
 """The header of a draft, before the payload: base model and sample count, which the leaf binds."""
-
-
-def unless_refused(start: RoundStart, update: Update) -> Update:
-    """Return the update; InvalidValueError: a gate would refuse it, which costs reputation."""
-    reason = refusal(start.config, start.base, update)
-    if reason is not None:
-        raise InvalidValueError(f"the others would refuse the update: this member {reason.words}")
-    return update
 
 
 @dataclass(eq=False)
@@ -73,13 +63,13 @@ class Trainer:
     _sat_out: bytes = b""
 
     def while_open(self) -> None:
-        """Fit, commit and publish the signed leaf; a node that cannot fit takes no part in the round."""
+        """Fit, commit and publish the signed leaf; a node without an update sits the round out."""
         opened_at = self._chain.view.opened_at
         if self._sat_out == opened_at:
             return
         try:
             fragment = RoundEvidence.from_bytes(self._signing.remembered(COMMIT, opened_at, self._commit))
-        except (FitError, InvalidValueError) as error:  # no fit, or one that no payload can hold
+        except (FitError, InvalidValueError) as error:  # no fit, or one that the gates would refuse
             self._sat_out = opened_at
             self._reporter.report("sit out", str(error))
             return

@@ -38,10 +38,14 @@ MOST_ROUNDS: Final = 30
 
 @dataclass(frozen=True, eq=False)
 class RiskTask:
-    """A member's cohort as a `training.task.Task`; without one it only scores."""
+    """A member's cohort as a `training.task.Task`; without one it only scores.
+
+    A simulated Byzantine member has `is_honest` false, and sends its step whatever the gates will say.
+    """
 
     cohort: Cohort | None
     basis: RiskBasis
+    is_honest: bool = True
 
     def update(self, start: RoundStart) -> Update:
         """Return the Newton step about the base model; InvalidValueError: it would disclose too few cases."""

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 
 from ledgerfed.consensus import PastUpdate, RoundInput, decide
@@ -14,8 +13,7 @@ from ledgerfed.consensus.history import authors_of_copies, past_updates
 from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
 from ledgerfed.protocol.commitment import Commitment, make_leaf
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment
-from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.evidence import RoundEvidence, SignedScoreCommitment
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.manifest import Manifest, Outcome
 from ledgerfed.protocol.model import GlobalModel
@@ -24,10 +22,12 @@ from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 from ledgerfed.training.forecast_task import ForecastTask
 from ledgerfed.training.local import LocalModel, PreparedSeries
-from ledgerfed.training.task import RoundStart, Task
+from ledgerfed.training.self_check import NOWHERE, foreseen_refusals, unsigned_evidence
+from ledgerfed.training.task import RoundStart, SatOut, Task, is_honest
 from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update
 
-NOWHERE = Federation(1, b"\x01" * 20)
+__all__ = ["NOWHERE", "DryRun", "TaskRun"]
+
 _UNSIGNED = bytes(SIGNATURE_BYTES)
 
 
@@ -35,7 +35,9 @@ class TaskRun:
     """A federation whose members, by index, take part in every round in which their task makes an update.
 
     `models` are the certified ones, the genesis model first; `last` is the newest certified manifest, and
-    `reputations` are those after it.
+    `reputations` are those after it. `sat_out` says who sent no update in which round, and why: its task
+    made none, or it is honest and the gates would have refused it (`training.self_check`).
+    `payload_sizes` are the bytes of each round's updates, by index.
     """
 
     def __init__(self, config: FederationConfig, tasks: Sequence[Task]) -> None:
@@ -44,6 +46,8 @@ class TaskRun:
         self.models = [config.genesis_model()]
         self.last: Manifest | None = None
         self.reputations = (config.genesis_reputation,) * len(tasks)
+        self.sat_out: list[SatOut] = []
+        self.payload_sizes: list[dict[int, int]] = []
         self._decided: list[tuple[FederationConfig, RoundEvidence]] = []
         self._payloads: dict[bytes, bytes] = {}
         self._copies: dict[int, Mapping[int, int]] = {}
@@ -53,18 +57,10 @@ class TaskRun:
         self.round += 1
         history = past_updates(self.config, self._decided, self._payloads, self.round, self._copies)
         made = [make_leaf(NOWHERE, self.round, i, u, self.salt(i)) for i, u in self.sent(history).items()]
-        payloads = {c.opening.update_hash: c.payload for c in made}
-        self._payloads |= payloads
-        earlier = tuple(model.hash() for model in reversed(self.models[:-1]))
-        given = RoundInput(
-            self.config,
-            self.models[-1],
-            self.reputations,
-            self.evidence(made),
-            payloads,
-            history,
-            earlier=earlier,
-        )
+        given = self._checked(made, history)
+        self._payloads |= given.payloads
+        sizes = {c.opening.index: len(c.payload) for c in made}
+        self.payload_sizes.append({leaf.index: sizes[leaf.index] for leaf in given.evidence.leaves})
         given = replace(given, evidence=self._with_scores(given.evidence, self.reveals(given)))
         try:
             outcome = decide(given)
@@ -81,9 +77,15 @@ class TaskRun:
         """Return the round's updates by index; a member whose task has none sits the round out."""
         updates = {}
         for index, task in enumerate(self.tasks):
-            with suppress(FitError, InvalidValueError):  # the manifest shows it as absent
+            try:
                 updates[index] = task.update(self.start(index, history, self.models[-1]))
+            except (FitError, InvalidValueError) as error:  # the manifest shows it as absent
+                self.sat_out.append(SatOut(self.round, index, str(error)))
         return updates
+
+    def checks_itself(self, index: int) -> bool:
+        """Return whether a member tries its update at the gates before it commits."""
+        return is_honest(self.tasks[index])
 
     def start(self, index: int, history: tuple[PastUpdate, ...], base: GlobalModel) -> RoundStart:
         """Return what a member knows when this round opens."""
@@ -91,9 +93,7 @@ class TaskRun:
 
     def evidence(self, made: Sequence[Commitment]) -> RoundEvidence:
         """Return the evidence of the round before anybody has scored."""
-        leaves = tuple(SignedLeaf(c.opening.index, c.leaf, 0, _UNSIGNED) for c in made)
-        seed = keccak(b"dry run" + word(self.round))
-        return RoundEvidence(NOWHERE, self.round, seed, leaves, (), tuple(c.opening for c in made), (), ())
+        return unsigned_evidence(self.round, made)
 
     def reveals(self, given: RoundInput) -> tuple[ScoreVector, ...]:
         """Return the committee's scores."""
@@ -111,6 +111,24 @@ class TaskRun:
         """Return a member's salt in this round."""
         return keccak(word(self.round) + word(index))
 
+    def _checked(self, made: Sequence[Commitment], history: tuple[PastUpdate, ...]) -> RoundInput:
+        """Return the round before the scores, without the members that foresee a refusal.
+
+        All try their updates in one pass, which the validators reuse if nobody sits out.
+        """
+        given = self._unscored(made, history)
+        checking = [c.opening.index for c in made if self.checks_itself(c.opening.index)]
+        refused = foreseen_refusals(given) if checking else {}
+        out = {index: refused[index] for index in checking if index in refused}
+        self.sat_out += [SatOut(self.round, index, why) for index, why in out.items()]
+        return self._unscored([c for c in made if c.opening.index not in out], history) if out else given
+
+    def _unscored(self, made: Sequence[Commitment], history: tuple[PastUpdate, ...]) -> RoundInput:
+        payloads = {c.opening.update_hash: c.payload for c in made}
+        earlier = tuple(model.hash() for model in reversed(self.models[:-1]))
+        known = self.config, self.models[-1], self.reputations
+        return RoundInput(*known, self.evidence(made), payloads, history, earlier=earlier)
+
     def _with_scores(self, evidence: RoundEvidence, reveals: tuple[ScoreVector, ...]) -> RoundEvidence:
         """Return the evidence with scores and commitments; who reveals nothing has committed to nothing."""
         said = {reveal.index: reveal.commitment(NOWHERE) for reveal in reveals}
@@ -124,7 +142,8 @@ class TaskRun:
 class DryRun(TaskRun):
     """A run of the forecast task with one series a member; `makers` make some updates, by index.
 
-    Studies of attacks override what hostile nodes do otherwise.
+    It measures the gates, so no member sits out to avoid them. Studies of attacks override what hostile nodes
+    do otherwise.
     """
 
     def __init__(
@@ -142,6 +161,11 @@ class DryRun(TaskRun):
         """Return every member's update by index."""
         contexts = [self.context(index, history, self.models[-1]) for index in range(len(self.series))]
         return dict(enumerate(self.updates(contexts)))
+
+    def checks_itself(self, index: int) -> bool:
+        """Return False: every update meets the gates."""
+        del index
+        return False
 
     def context(self, index: int, history: tuple[PastUpdate, ...], base: GlobalModel) -> TrainingContext:
         """Return what a member makes its update from."""

@@ -34,11 +34,38 @@ class RoundStart:
     fit_began: int = 1
 
 
+@dataclass(frozen=True, slots=True)
+class SatOut:
+    """Member `index` sent no update in `round`; `why` has the reason and a remedy."""
+
+    round: int
+    index: int
+    why: str
+
+
+@dataclass(frozen=True, slots=True)
+class LeftOut:
+    """The sum of member `index` in `round` lacks one of its series; `why` has the reason and a remedy."""
+
+    round: int
+    index: int
+    series: str
+    why: str
+
+
 class Task(Protocol):
-    """A member's private data for one task."""
+    """A member's private data for one task.
+
+    One with a true attribute `is_honest` sits out when the gates would refuse its update (`self_check`).
+    """
 
     def update(self, start: RoundStart) -> Update:
         """Return the member's update; FitError or InvalidValueError: it sits this round out, and why."""
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         """Return validator `index`'s score for each registry position, as `protocol.score` defines them."""
+
+
+def is_honest(task: Task) -> bool:
+    """Return whether a simulated member tries its update at the gates; a Byzantine one does not."""
+    return bool(getattr(task, "is_honest", False))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -11,7 +11,6 @@ from node.conftest import BASIS, panel
 from ledgerfed.errors import ConfigurationError, FitError, VerificationError
 from ledgerfed.exchange import dequantise, model_to_precision, model_to_theta
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.models import load_family
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Drift
 from ledgerfed.protocol.payload import decode_update
@@ -149,23 +148,15 @@ def test_too_few_leaves_abort_the_round(world) -> None:
     assert [done.round for done in world.view().certified] == [2]
 
 
-@dataclass(frozen=True, slots=True)
-class FailsAtFirst:
-    """A family that cannot fit until it is told to."""
-
-    ready: list[bool]
-    name = "fails at first"
-    exchange_weight = 1.0
-
-    def fit(self, design):
-        if not self.ready:
-            raise FitError("the optimiser did not converge; use more rows")
-        return load_family("ar").fit(design)
-
-
 def test_a_node_that_cannot_fit_sits_out_and_validates_all_the_same(new_world) -> None:
     ready: list[bool] = []
-    world = new_world(families=("ar", FailsAtFirst(ready), "ar", "ar"))
+
+    def fails_at_first(context):
+        if not ready:
+            raise FitError("the optimiser did not converge; use more rows")
+        return honest_update(context)
+
+    world = new_world(updates={1: fails_at_first})
     world.start()
     world.run(1)
     assert world.reasons(1) == ["admitted", "absent", "admitted", "admitted"]
@@ -191,7 +182,10 @@ def test_an_honest_update_that_others_would_refuse_is_not_sent(new_world) -> Non
     world.run(1)
     assert world.reasons(1) == ["admitted", "absent", "admitted", "admitted"]
     said = next(p.detail for p in world.seen if p.step == "sit out")
-    assert said == "the others would refuse the update: this member has too few rows behind its update"
+    assert said == (
+        "the others would refuse the update at gate V5:too-few-samples: too few rows stand behind it "
+        "(8 of the 9 needed); give more rows"
+    )
 
 
 def test_an_update_that_no_payload_can_hold_makes_the_node_sit_out(new_world) -> None:
