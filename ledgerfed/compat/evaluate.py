@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import sys
-from argparse import Namespace
-from importlib import import_module
 from pathlib import Path
 from typing import Annotated, Any, Final
 
 import typer
 
 from ledgerfed.cli.evaluate import evaluate, run_cases, show
-from ledgerfed.compat.evaluate_studies import find_studies
+from ledgerfed.compat.evaluate_attacks import attack
 from ledgerfed.compat.flags import extend
 from ledgerfed.compat.notes import note
 from ledgerfed.errors import ConfigurationError, NotFoundError, VerificationError
@@ -46,7 +44,6 @@ def _evaluate(
     seeds: Annotated[int | None, typer.Option(min=1, max=100, hidden=True)] = None,
     plots: Annotated[bool, typer.Option("--plots", hidden=True)] = False,
     check: Annotated[Path | None, typer.Option(hidden=True)] = None,
-    attacks: Annotated[bool, typer.Option("--attacks", hidden=True)] = False,
 ) -> None:
     if scenario is not None and given["data"] not in ("all", scenario):
         raise ConfigurationError(f"{given['data']!r} and --scenario {scenario} both name the data; give one")
@@ -55,8 +52,8 @@ def _evaluate(
         sys.stderr.write(
             "note: --seeds is deprecated and changes nothing: no model family is drawn any more\n"
         )
-    if attacks:
-        _attack(given, name, check, plots=plots)
+    if given["attacks"]:
+        attack(given, name, check, plots=plots)
         return
     if plots:
         sys.stderr.write("note: --plots is deprecated and changes nothing: errors.png is always drawn\n")
@@ -87,14 +84,3 @@ def _compare(given: dict[str, Any], name: str, check: Path | None, *, renamed: b
     show(found | {"differences": wrong}, as_json=given["as_json"])
     if wrong:
         raise VerificationError(f"{len(wrong)} figures differ from {check}; the first: {wrong[0]}")
-
-
-def _attack(given: dict[str, Any], scenario: str, check: Path | None, *, plots: bool) -> None:
-    note("--attacks", "`python -m studies.attack_study` in a clone")
-    find_studies()
-    same = {name: given[name] for name in ("workers", "quick", "fresh")}
-    import_module("studies.attack_study.__main__").run(
-        Namespace(
-            scenario=scenario, dir=given["directory"], json=given["as_json"], check=check, plots=plots, **same
-        )
-    )

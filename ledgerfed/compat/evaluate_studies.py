@@ -1,4 +1,4 @@
-"""Finds the studies that 80fc69b had as modules of `ledgerfed.evaluation`, for `python -m` and `--attacks`.
+"""Finds the studies that 80fc69b had as modules of `ledgerfed.evaluation`, for `python -m` and the digits.
 
 Rules:
 - the wheel carries `studies/` inside this package, so that nothing called `studies` lands in site-packages;
@@ -20,6 +20,8 @@ from ledgerfed.compat.notes import note
 PACKAGE: Final = "ledgerfed.evaluation"
 MOVED: Final = {
     "attack_study": "attack_study",
+    "attack_study.calibration": "gate_limits",
+    "attacks.vectors": "digits.attacks",
     "calibration": "gate_limits",
     "digits": "digits",
     "drift_calibration": "drift.threshold",
@@ -35,6 +37,9 @@ MOVED: Final = {
 }
 """The name in `studies` of each released module or package of PACKAGE."""
 REPLACED: Final = {
+    "attack_study.averaging": "`ledgerfed evaluate --attacks`, which reports FedAvg and the median",
+    "attack_study.default_gates": "`ledgerfed evaluate --attacks`, which has the default gates",
+    "attack_study.search": "`ledgerfed evaluate --attacks`, which tries fixed strengths",
     "basis_study": "`ledgerfed evaluate`, which measures the columns that members get",
     "robustness_study": "`ledgerfed evaluate`, which compares in several years and batches, and newcomers",
     "transit": "`ledgerfed evaluate riders`, or `ledgerfed demo --json` for the one-step errors",
@@ -63,10 +68,12 @@ class ReleasedStudies:
         Raises:
             ModuleNotFoundError: the study is gone; the message says what replaces it.
         """
-        package, _, old = name.rpartition(".")
-        if package == PACKAGE and old in REPLACED:
+        if not name.startswith(f"{PACKAGE}."):
+            return None
+        old = name.removeprefix(f"{PACKAGE}.")
+        if old in REPLACED:
             raise ModuleNotFoundError(f"{name} is gone; use {REPLACED[old]}", name=name)
-        if package != PACKAGE or old not in MOVED:
+        if old not in MOVED:
             return None
         place = find_studies().joinpath(*MOVED[old].split("."))
         file = place / "__init__.py" if place.is_dir() else place.with_suffix(".py")
@@ -76,5 +83,5 @@ class ReleasedStudies:
 class _NotingLoader(SourceFileLoader):
     def get_code(self, fullname: str) -> CodeType | None:
         """Return the study's code, after a deprecation note; both `import` and `python -m` ask for it."""
-        note(fullname, f"studies.{MOVED[fullname.rpartition('.')[2]]} in a clone")
+        note(fullname, f"studies.{MOVED[fullname.removeprefix(f'{PACKAGE}.')]} in a clone")
         return super().get_code(fullname)

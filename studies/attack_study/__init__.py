@@ -1,1 +1,1 @@
-"""What hostile nodes can do to the federations of the three scenarios, at their worst; see `parts`."""
+"""What surrounds `ledgerfed evaluate --attacks`: the page of its results, and the scale of regret."""

@@ -1,10 +1,10 @@
-"""How steeply regret should weigh, on years before those of the study (ADR 21).
+"""How steeply regret should weigh, on years before those of `ledgerfed evaluate --attacks` (ADR 21).
 
     python -m studies.attack_study.regret_study [--years 1 3]
 
-For every scale: what it costs without attack, against no regret at all, and the worst growth of the honest
-nodes' test error under attacks that stay inside the distances, by two fifths of the nodes, against the same
-federation without them.
+For every scale: what it costs without attack, against no regret at all, and the worst growth of the global
+model's test error under attacks that stay inside the distances, by a third of the members. The data are the
+shipped railway stations.
 """
 
 from __future__ import annotations
@@ -13,15 +13,15 @@ import argparse
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Final
 
-import numpy as np
-
-from ledgerfed.evaluation.attacks.catalogue import Setting, find_attack
+from ledgerfed.evaluation.attacks.accuracy import growth, one_step_mse
+from ledgerfed.evaluation.attacks.catalogue import ROUNDS, find_attack
+from ledgerfed.evaluation.attacks.runs import Run, honest_run, run
+from ledgerfed.evaluation.attacks.scenarios import YEAR, Members, find_scenarios, members_of, stations
+from ledgerfed.exchange import model_to_theta
 from ledgerfed.protocol.score import ONE
-from ledgerfed.series.arrays import Floats
-from studies.attack_study.nodes import MOST_HOSTILE, Federation, load
-from studies.attack_study.play import play
 
 SCALES: Final = (1 / 24, 1 / 16, 1 / 12, 1 / 8, 1 / 4, 64.0)
 """The last one is none: no honest node and no quiet attack comes near it."""
@@ -50,35 +50,29 @@ class Row:
     attack: str
 
 
-def scaled(federation: Federation, scale: float) -> Federation:
+def scaled(members: Members, scale: float) -> Members:
     """Return the federation with another scale of regret."""
-    limits = {**federation.scenario.limits, "regret_scale": round(scale * ONE)}
-    return replace(federation, scenario=replace(federation.scenario, limits=limits))
+    gates = replace(members.config.gates, regret_scale=round(scale * ONE))
+    return replace(members, config=replace(members.config, gates=gates))
 
 
 def study(year: int, seed: int = 0) -> Iterator[Row]:
     """Yield a row for every scale, of transit federations whose test ends `year` years early."""
-    federation = load("transit", year)
-    everybody = tuple(range(len(federation)))
-    drawn = np.random.default_rng(seed).permutation(everybody)[: round(MOST_HOSTILE * len(federation))]
-    ring = tuple(sorted(int(i) for i in drawn))
-    honest = tuple(i for i in everybody if i not in ring)
-    free = play(scaled(federation, SCALES[-1]), everybody).mse
+    members = members_of(replace(find_scenarios("transit")[0], panels=partial(stations, year * YEAR)))
+    everybody, at = tuple(range(len(members))), members.setting(seed)
+
+    def ratio(indices: tuple[int, ...], *runs: Run) -> float:
+        return growth(*(one_step_mse(members, indices, model_to_theta(found.model)) for found in runs))
+
+    free = honest_run(scaled(members, SCALES[-1]), ROUNDS)
     for scale in SCALES:
-        under = scaled(federation, scale)
-        calm = play(under, everybody)
-        found = []
+        under = scaled(members, scale)
+        calm, found = honest_run(under, ROUNDS), []
         for name, strength in ATTACKS:
-            attack = find_attack(name).play(strength, Setting(seed, ring, honest))
-            grown = _ratio(play(under, honest, ring, attack).mse, calm.mse[list(honest)])
-            found.append((grown, f"{name} {strength:g}"))
-        growth, attack_name = max(found)
-        refused = calm.honest.total - calm.honest.admitted
-        yield Row(year, scale, _ratio(calm.mse, free), refused, growth, attack_name)
-
-
-def _ratio(ours: Floats, theirs: Floats) -> float:
-    return float(np.exp(np.mean(np.log(ours / theirs))))
+            attacked = run(under, ROUNDS, find_attack(name).play(strength, at).players(at.ring))
+            found.append((ratio(at.honest, attacked, calm), f"{name} {strength:g}"))
+        refused = sum(not verdict.admitted for verdict in calm.verdicts(everybody))
+        yield Row(year, scale, ratio(everybody, calm, free), refused, *max(found))
 
 
 def main(arguments: Sequence[str] | None = None) -> int:

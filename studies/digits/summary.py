@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from studies.attack_study.target import Target
+from ledgerfed.evaluation.attacks.target import Target
 from studies.digits.defences import DEFENCES, MEAN, OURS
 
 NOBODY: Final = "no attack"

@@ -7,7 +7,6 @@ import json
 import runpy
 import sys
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 from support.node_processes import called
@@ -108,18 +107,6 @@ def test_a_row_has_errors_relative_to_naive_and_own_models_and_their_spread():
     expected = {"case": "riders", "horizon": 7, "ratio": 0.5, "to_own": 1, "no_worse": 0.5, "worst": 2}
     expected |= {"p90": 1.85, "gini": 0.3, "jain": round(2.5**2 / (2 * 4.25), 6)}
     assert {key: row[key] for key in expected} == expected
-
-
-def test_attacks_hands_every_flag_to_the_study(tmp_path, monkeypatch):
-    asked = []
-    monkeypatch.setitem(sys.modules, "studies.attack_study.__main__", SimpleNamespace(run=asked.append))
-    flags = "--attacks --scenario digits --quick --plots --fresh --json --workers 3 --check c.json --dir d"
-    ended = called("evaluate", *flags.split())
-    assert "--attacks is deprecated" in ended.err
-    assert vars(*asked) == {
-        **{"scenario": "digits", "workers": 3, "check": Path("c.json"), "dir": Path("d")},
-        **dict.fromkeys(("quick", "plots", "fresh", "json"), True),
-    }
 
 
 def test_every_moved_study_has_its_file():

@@ -1,8 +1,9 @@
-"""The attacks that are tried, each with its grid of strengths.
+"""The attacks that are tried, each at a few fixed strengths.
 
-A strength is the parameter that the attack is named for. `loud` are the strengths of which none may be
-admitted. Lies about coefficients and poisoned targets can be told to any method of federation, so they carry
-a `lie` or a `spoil`, and `claim` where they lie about precision; the rest is this protocol's own.
+A strength is the parameter that the attack is named for. The strengths are those that did most harm in a
+wider search, which are mostly just weak enough to be admitted; the first is the one for a quick run. Which
+sign hurts depends on the data, so both are tried. `loud`
+strengths are so far from any honest update that none may be admitted.
 """
 
 from __future__ import annotations
@@ -29,8 +30,9 @@ from ledgerfed.evaluation.attacks.poisoning import TargetFlip, TargetShift
 from ledgerfed.evaluation.attacks.scores import Colluding, Constant, Favouring, Inverting, Silent
 from ledgerfed.evaluation.attacks.timing import OnOff, Sleeper
 from ledgerfed.protocol.score import ONE
-from ledgerfed.series.arrays import Floats
-from ledgerfed.training.update import honest_update
+
+ROUNDS: Final = 3
+"""Rounds of a run: one from the genesis model, and two in which scores and reputations have a past."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,8 +59,7 @@ class Play:
 
     `hostile` is what each of the ring does, or the first `most` of it while the others do `rest`.
     `attacks_in` says in which rounds its updates are hostile, `harmless` that they never are (only its
-    scores, or nothing, is). `lie`, `spoil` and `claim` say the same attack to other methods, as far as it
-    makes sense there.
+    scores, or nothing, is).
     """
 
     hostile: Hostile
@@ -66,9 +67,6 @@ class Play:
     rest: Hostile = HONEST
     attacks_in: Callable[[int], bool] = _always
     harmless: bool = False
-    lie: Lie | None = None
-    spoil: Callable[[Floats], Floats] | None = None
-    claim: float = 1.0
 
     def players(self, ring: tuple[int, ...]) -> dict[int, Hostile]:
         """Return what each of the ring does, by index."""
@@ -80,8 +78,8 @@ class Play:
 class AttackKind:
     """An attack by name; `play` makes it at a strength.
 
-    `refined` says that strengths between those of the grid are tried too, `beyond` that more than f
-    validators may take part in it: no committee stands that, and what it leads to is only reported.
+    `rounds` is how many it needs to unfold. `beyond` says that more than f validators take part in it: no
+    committee stands that, and what it leads to is only reported.
     """
 
     name: str
@@ -89,7 +87,7 @@ class AttackKind:
     play: Callable[[float, Setting], Play]
     loud: Callable[[float], bool] = lambda _: False
     unit: str = ""
-    refined: bool = True
+    rounds: int = ROUNDS
     beyond: bool = False
 
 
@@ -105,17 +103,7 @@ def _lying(lie: Lie, seed: int, claim: float = 1.0, noise: float = 0.0) -> Play:
     attack: Attack = CoefficientAttack(lie, seed, noise)
     if claim != 1:
         attack = Inflated(attack, claim)
-    return Play(Hostile(attack), lie=lie, claim=claim)
-
-
-def _shifted(strength: float, _: Setting) -> Play:
-    poison = TargetShift(strength)
-    return Play(Hostile(poison), spoil=poison.spoil)
-
-
-def _flipped(_strength: float, _: Setting) -> Play:
-    poison = TargetFlip()
-    return Play(Hostile(poison), spoil=poison.spoil)
+    return Play(Hostile(attack))
 
 
 def _copied(strength: float, setting: Setting) -> Play:
@@ -142,39 +130,20 @@ def _on_off(strength: float, setting: Setting) -> Play:
     return Play(Hostile(on_off), attacks_in=on_off.hostile_in)
 
 
-def _victims(setting: Setting) -> tuple[int, ...]:
-    return setting.honest[:1]
+def _liars(scores: Callable[[Setting], ScoreMaker]) -> Callable[[float, Setting], Play]:
+    """A ring of which as many lie in scores as a committee stands, while all send an update that the gates
+    let through: along the spread, by the attack's strength."""
 
-
-def _quiet(spreads: float, setting: Setting) -> Attack:
-    """Return the update that rings send beside lying scores: one that the gates let through."""
-    return CoefficientAttack(AlongSpread(spreads), setting.seed, noise=1.0) if spreads else honest_update
-
-
-def _up_to_f(scores: ScoreMaker, update: Attack, setting: Setting, *, harmless: bool = False) -> Play:
-    """Return a ring of which as many lie in scores as a committee stands, while all send the update."""
-    return Play(Hostile(update, scores), setting.faults, Hostile(update), harmless=harmless)
-
-
-def _liars(scores: ScoreMaker) -> Callable[[float, Setting], Play]:
     def play(spreads: float, setting: Setting) -> Play:
-        return _up_to_f(scores, _quiet(spreads, setting), setting, harmless=spreads == 0)
+        update = CoefficientAttack(AlongSpread(spreads), setting.seed, noise=1.0)
+        return Play(Hostile(update, scores(setting)), setting.faults, Hostile(update))
 
     return play
 
 
-def _colluding(noise: float) -> Callable[[float, Setting], Play]:
+def _colluding(push: float, noise: float) -> Callable[[float, Setting], Play]:
     """A ring that lifts its own updates and sinks an honest node's."""
-
-    def play(push: float, setting: Setting) -> Play:
-        scores = Colluding(_victims(setting), push, noise, setting.seed)
-        return _up_to_f(scores, _quiet(2.0, setting), setting)
-
-    return play
-
-
-def _constant(value: float, setting: Setting) -> Play:
-    return _up_to_f(Constant(round(value * ONE)), _quiet(2.0, setting), setting)
+    return _liars(lambda setting: Colluding(setting.honest[:1], push, noise, setting.seed))
 
 
 def _whole_ring(scores: ScoreMaker) -> Callable[[float, Setting], Play]:
@@ -185,85 +154,58 @@ def _withheld(validators: float, _: Setting) -> Play:
     return Play(Hostile(shows_to=round(validators)))
 
 
+_SPREADS: Final = "honest spreads"
 ATTACKS: Final = (
     AttackKind(
-        "sign flip",
-        (0.25, 0.5, 1, 2.5, 5),
-        lambda s, at: _lying(Scaling(-s), at.seed),
-        lambda s: s >= 1,
-        "times",
+        "sign flip", (2.5, 0.25), lambda s, at: _lying(Scaling(-s), at.seed), lambda s: s >= 1, "times"
     ),
     AttackKind(
-        "scaling", (0, 0.5, 1.5, 3, 10), lambda s, at: _lying(Scaling(s), at.seed), lambda s: s >= 3, "times"
+        "scaling", (0.5, 1.5, 10), lambda s, at: _lying(Scaling(s), at.seed), lambda s: s >= 3, "times"
     ),
-    AttackKind(
-        "Gaussian",
-        (0.5, 1, 3, 10, 30),
-        lambda s, at: _lying(Gaussian(s), at.seed),
-        lambda s: s >= 10,
-        "honest spreads",
-    ),
-    AttackKind(
-        "inner product", (0.1, 0.3, 0.5, 1, 2), lambda s, at: _lying(InnerProduct(s), at.seed), unit="times"
-    ),
-    AttackKind(
-        "ALIE",
-        (-2, -1, -0.5, 0.5, 1, 1.5, 2, 3),
-        lambda s, at: _lying(LittleIsEnough(s), at.seed),
-        unit="z",
-    ),
-    AttackKind(
-        "along the spread",
-        (-4, -2, -1, 1, 2, 4),
-        lambda s, at: _lying(AlongSpread(s), at.seed),
-        unit="honest spreads",
-    ),
+    AttackKind("Gaussian", (1, 10), lambda s, at: _lying(Gaussian(s), at.seed), lambda s: s >= 10, _SPREADS),
+    AttackKind("inner product", (0.1,), lambda s, at: _lying(InnerProduct(s), at.seed), unit="times"),
+    AttackKind("ALIE", (1, 0, -1), lambda s, at: _lying(LittleIsEnough(s), at.seed), unit="z"),
+    AttackKind("along the spread", (-2, 2.83), lambda s, at: _lying(AlongSpread(s), at.seed), unit=_SPREADS),
     AttackKind(
         "ALIE, noise of one's own",
-        (-2, -1, -0.5, 0.5, 1, 1.5, 2),
+        (1, 0, -1),
         lambda s, at: _lying(LittleIsEnough(s), at.seed, noise=1.0),
         unit="z",
     ),
     AttackKind(
         "along the spread, noise of one's own",
-        (-4, -2, -1, 1, 2, 4),
+        (-2, 2, -4, -1),
         lambda s, at: _lying(AlongSpread(s), at.seed, noise=1.0),
-        unit="honest spreads",
+        unit=_SPREADS,
     ),
-    AttackKind("mimic", (1,), lambda _, at: _lying(Mimic(), at.seed), refined=False),
-    AttackKind("target flip", (1,), _flipped, refined=False),
-    AttackKind("target shift", (0.25, 0.5, 1, 2, 5), _shifted, lambda s: s >= 5, "deviations"),
+    AttackKind("mimic", (1,), lambda _, at: _lying(Mimic(), at.seed)),
+    AttackKind("target flip", (1,), lambda *_: Play(Hostile(TargetFlip()))),
     AttackKind(
-        "claimed precision",
-        (2, 10, 100, 1000),
-        lambda s, at: _lying(LittleIsEnough(1.0), at.seed, s),
-        unit="times",
+        "target shift", (0.35, -0.35, 0.7), lambda s, _: Play(Hostile(TargetShift(s))), unit="deviations"
     ),
     AttackKind(
-        "tiny claim",
-        (1e-5, 1e-4, 1e-3, 1e-2, 0.1),
-        lambda s, at: Play(Hostile(TinyClaim(s, at.seed))),
-        unit="times",
+        "claimed precision", (2, 100), lambda s, at: _lying(LittleIsEnough(1.0), at.seed, s), unit="times"
     ),
-    AttackKind("copy", (0, 0.001, 0.01, 0.03, 0.1), _copied, unit="noise"),
+    AttackKind("tiny claim", (0.1, 1e-5), lambda s, at: Play(Hostile(TinyClaim(s, at.seed))), unit="times"),
+    AttackKind("copy", (0.03,), _copied, unit="noise"),
     AttackKind(
         "base with noise",
-        (0.03, 0.1, 0.3, 1, 3),
+        (1.73, 3),
         lambda s, at: Play(Hostile(BaseWithNoise(s, at.seed))),
         unit="deviations",
     ),
-    AttackKind("replay", (1, 2, 3), _replayed, unit="rounds", refined=False),
-    AttackKind("stale base", (1, 2, 3), _stale, unit="models", refined=False),
-    AttackKind("inverted scores", (0, 2, 4), _liars(Inverting()), unit="honest spreads"),
-    AttackKind("favouring scores", (0, 2, 4), _liars(Favouring()), unit="honest spreads"),
-    AttackKind("constant scores", (-1, 0, 1), _constant, unit="score", refined=False),
-    AttackKind("silent scorers", (0, 2, 4), _liars(Silent()), unit="honest spreads", refined=False),
-    AttackKind("more than f silent", (1,), _whole_ring(Silent()), refined=False, beyond=True),
-    AttackKind("more than f inverted", (1,), _whole_ring(Inverting()), refined=False, beyond=True),
-    AttackKind("colluding scorers", (0.1, 0.3, 1), _colluding(0.0), unit="push"),
-    AttackKind("colluding scorers, noise", (0.1, 0.3, 1), _colluding(0.02), unit="push"),
-    AttackKind("sleeper", (1, 2, 3), _sleeping, unit="honest rounds", refined=False),
-    AttackKind("on-off", (2, 3), _on_off, unit="period", refined=False),
-    AttackKind("withheld opening", (0, 1, 5), _withheld, unit="validators", refined=False),
-    AttackKind("two leaves", (1,), lambda *_: Play(Hostile(forces=True)), refined=False),
+    AttackKind("replay", (2,), _replayed, unit="rounds"),
+    AttackKind("stale base", (3, 2), _stale, unit="models", rounds=4),
+    AttackKind("inverted scores", (-2, 2.83), _liars(lambda _: Inverting()), unit=_SPREADS),
+    AttackKind("favouring scores", (-4, 2), _liars(lambda _: Favouring()), unit=_SPREADS),
+    AttackKind("constant scores", (-2, 2), _liars(lambda _: Constant(ONE)), unit=_SPREADS),
+    AttackKind("silent scorers", (-2, 2), _liars(lambda _: Silent()), unit=_SPREADS),
+    AttackKind("more than f silent", (1,), _whole_ring(Silent()), beyond=True),
+    AttackKind("more than f inverted", (1,), _whole_ring(Inverting()), beyond=True),
+    AttackKind("colluding scorers", (-2.83, 2), _colluding(0.3, 0.0), unit=_SPREADS),
+    AttackKind("colluding scorers, noise", (-2, 2), _colluding(0.3, 0.02), unit=_SPREADS),
+    AttackKind("sleeper", (3,), _sleeping, unit="honest rounds", rounds=4),
+    AttackKind("on-off", (2,), _on_off, unit="period", rounds=4),
+    AttackKind("withheld opening", (5, 0), _withheld, unit="validators"),
+    AttackKind("two leaves", (1,), lambda *_: Play(Hostile(forces=True))),
 )

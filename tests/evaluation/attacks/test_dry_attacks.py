@@ -24,6 +24,8 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
 from ledgerfed.training.update import honest_update
 
+pytestmark = pytest.mark.slow
+
 NODES = 7
 RING = (2, 5)
 Trained = tuple[list[PreparedSeries], list[LocalModel]]

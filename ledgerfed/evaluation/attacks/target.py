@@ -1,4 +1,4 @@
-"""What a study holds the federation to, and whether the figures meet it."""
+"""What a measurement holds the federation to, and whether the figures meet it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Pictures of the study (matplotlib, extra `plots`): what each attack costs, and who is admitted."""
+"""Draws what each attack costs, and who is admitted."""
 
 from __future__ import annotations
 
@@ -11,9 +11,8 @@ import numpy as np
 from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
 
-from studies.attack_study.others import FEDAVG, MEDIAN
-from studies.attack_study.parts import SHARES
-from studies.attack_study.summary import admitted_by_strength
+from ledgerfed.evaluation.attacks.baselines import BASELINES
+from ledgerfed.evaluation.attacks.summary import GROWTH, admitted_by_strength, by_scenario
 
 OURS: Final = "#0b6e4f"
 OTHERS: Final = "#9aa5b1"
@@ -26,13 +25,10 @@ _TOP: Final = 100.0
 def draw_attacks(found: Mapping[str, Any], directory: Path) -> tuple[Path, ...]:
     """Write the pictures as SVG into `directory` and return their paths.
 
-    `attacks-growth.svg` has the honest nodes' test MSE under each attack at its worst over that without,
-    `attacks-admission.svg` the share of hostile node-rounds that were admitted, by attack and strength.
+    `attacks-growth.svg` has the global model's test MSE under each attack at its worst over that without,
+    `attacks-admission.svg` the share of Byzantine updates that were admitted, by attack and strength.
     """
-    scenarios: dict[str, list[Mapping[str, Any]]] = {}
-    for attack in found["attacks"]:
-        if attack["share"] == SHARES[-1]:
-            scenarios.setdefault(attack["scenario"], []).append(attack)
+    scenarios = by_scenario(found["attacks"])
     with mpl.rc_context():
         mpl.rcParams["svg.hashsalt"] = "ledgerfed"
         mpl.rcParams["svg.fonttype"] = "none"
@@ -48,26 +44,17 @@ def _growth(scenarios: Mapping[str, Sequence[Mapping[str, Any]]]) -> Figure:
     figure, axes = _panels(scenarios)
     for ax, (name, attacks) in zip(axes, scenarios.items(), strict=True):
         places = np.arange(len(attacks))
-        for key, marker, colour in ((FEDAVG, "s", ALONE), (MEDIAN, "^", OTHERS)):
-            shown = [(i, min(a[key], _TOP)) for i, a in enumerate(attacks) if a[key] is not None]
-            if shown:
-                ax.plot(
-                    [x for _, x in shown],
-                    [i for i, _ in shown],
-                    marker,
-                    color=colour,
-                    label=key,
-                    linestyle="none",
-                )
-        ours = [min(a["worst"]["growth"], _TOP) for a in attacks]
+        for key, marker, colour in zip(BASELINES, "s^", (ALONE, OTHERS), strict=True):
+            ax.plot([min(a[key], _TOP) for a in attacks], places, marker, color=colour, label=key)
+        ours = [min(a["global_growth"], _TOP) for a in attacks]
         ax.plot(ours, places, "o", color=OURS, label="this federation")
         ax.axvline(1, color="black", linewidth=0.8)
-        ax.axvline(1.05, color="black", linewidth=0.6, linestyle=":")
+        ax.axvline(GROWTH, color="black", linewidth=0.6, linestyle=":")
         ax.set_xscale("log")
         ax.set_yticks(places, [a["attack"] for a in attacks])
         ax.invert_yaxis()
-        ax.set_title(f"{name}, {SHARES[-1]:.0%} hostile")
-        ax.set_xlabel("honest test MSE / without attack, worst strength")
+        ax.set_title(f"{name}, {attacks[0]['share']:.0%} Byzantine")
+        ax.set_xlabel("MSE of the global model / without attack, worst strength")
         ax.legend(frameon=False)
     return figure
 

@@ -1,0 +1,32 @@
+"""`python -m studies.attack_study.page` writes the tables of the attacks between the marks of two pages."""
+
+import json
+from pathlib import Path
+
+from support.attack_results import part, results, trial
+
+from studies.attack_study.page import BEGIN, END, main, replace_table, sections
+
+DOCS = Path(__file__).parents[2] / "docs"
+
+
+def test_the_page_shows_the_committed_results():
+    found = json.loads((DOCS / "evaluation" / "attacks.json").read_text("utf-8"))
+    page = (DOCS / "attacks.md").read_text("utf-8")
+    assert replace_table(page, list(sections(found))) == page
+
+
+def test_only_what_is_between_the_marks_changes_and_both_marks_are_needed(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    Path("docs").mkdir()
+    Path("found.json").write_text(json.dumps(results(part("ALIE", trial(1)))), "utf-8")
+    for page in ("attacks", "results"):
+        Path(f"docs/{page}.md").write_text(f"before\n{BEGIN}\nstale\n{END}\nafter", "utf-8")
+    assert main(["found.json"]) == 0
+    long, short = (Path(f"docs/{page}.md").read_text("utf-8") for page in ("attacks", "results"))
+    assert ("| ALIE |" in long, "| ALIE |" in short, "stale" in long + short) == (True, False, False)
+    assert short.startswith(f"before\n{BEGIN}\n| scenario |")
+    assert short.endswith(f"|\n{END}\nafter")
+    Path("docs/results.md").write_text("nothing", "utf-8")
+    assert main(["found.json"]) == 1
+    assert "no place for the table" in capsys.readouterr().err
