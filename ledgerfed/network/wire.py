@@ -6,8 +6,12 @@ Rules:
   one is opened, and messages on their way may be lost;
 - zenoh 1.10 can lose a node's subscriptions for good at some other nodes, if they arrive while it computes
   its routes. So a node repeats its subscriptions regularly, each time under another name;
-- zenoh may fail, sometimes with a panic in its routes. That ends no node: one that receives nothing any more
-  reconnects. Members ask all others regularly, so silence means that.
+- zenoh 1.10 finishes the handshakes under way after it has closed a session's links. Such a link outlives the
+  session: its reader panics on the emptied routes, while its keep-alives stop the neighbour from dialling
+  again. So handshakes are ended before a session is closed, and any link that is left afterwards;
+- a panic in an open session poisons its locks. That ends no node: the next `follow` replaces the session;
+- a node that receives nothing any more reconnects too. Members ask all others regularly, so silence means
+  that its session has failed.
 """
 
 from __future__ import annotations
@@ -27,6 +31,7 @@ from typing import Any, Final
 import zenoh
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.network.connections import Connection, shut_down
 from ledgerfed.network.envelope import EVERYONE
 from ledgerfed.network.in_process import MAX_MESSAGE_BYTES
 
@@ -91,6 +96,7 @@ class Wire:
         self._lock, self._names = threading.Lock(), count()
         self._plan: Plan | None = None
         self._session: zenoh.Session | None = None
+        self._poisoned: zenoh.Session | None = None
         self._declared: deque[tuple[Any, Any]] = deque()
         self._heard, self._patience = time.monotonic(), inf  # there may be nobody yet
 
@@ -101,19 +107,10 @@ class Wire:
             if is_lost := silent >= self._patience:
                 _log.warning("no message from any member for %.0f s; connecting again", silent)
                 self._patience = min(2 * self._patience, LONGEST_RECONNECT_SECONDS)
-            if plan != self._plan or is_lost or self._session is None or self._session.is_closed():
-                self._close()
-                try:
-                    self._session = zenoh.open(plan.configuration())
-                except zenoh.ZError as error:
-                    raise ConfigurationError(
-                        f"cannot listen on {plan.listen} ({str(error)[:200]}); give another address with "
-                        "--listen"
-                    ) from error
-                self._plan, self._heard = plan, time.monotonic()
-                self._session.info.declare_transport_events_listener(lambda _: self._on_link(), history=True)
-            with _surviving():
-                self._declare(self._session)
+            if plan == self._plan and not is_lost and self._renew():
+                return
+            self._close()
+            self._open(plan)
 
     def close(self) -> None:
         with self._lock:
@@ -121,15 +118,15 @@ class Wire:
 
     def put(self, data: bytes, credentials: bytes) -> None:
         """Publish data to all nodes; waits up to STUCK_SECONDS for a slow neighbour."""
-        with self._lock, _surviving():
+        with self._lock, self._surviving(self._session):
             if self._session is not None:
                 block = zenoh.CongestionControl.BLOCK
                 self._session.put(f"{self._gossip}/*", data, attachment=credentials, congestion_control=block)
 
     def get(self, receiver: int, data: bytes, credentials: bytes, seconds: float, handler: Any = None) -> Any:
         """Ask one node or EVERYONE; return the replies as they come, or pass them to `handler`."""
-        with _surviving():
-            if (session := self._session) is not None:
+        with self._surviving(session := self._session):
+            if session is not None:
                 return session.get(
                     f"{self._nodes}/{'*' if receiver == EVERYONE else receiver}/*",
                     handler,
@@ -144,18 +141,58 @@ class Wire:
     @property
     def identity(self) -> str:
         """This node's identifier in its neighbours' lists of links."""
-        return "" if self._session is None else str(self._session.info.zid())
+        with self._surviving(session := self._session):
+            if session is not None:
+                return str(session.info.zid())
+        return ""
 
     def neighbours(self) -> frozenset[str]:
         """Return the identifiers of the directly linked nodes."""
-        return frozenset() if self._session is None else frozenset(map(str, self._session.info.routers_zid()))
+        with self._surviving(session := self._session):
+            if session is not None:
+                return frozenset(map(str, session.info.routers_zid()))
+        return frozenset()
+
+    def _open(self, plan: Plan) -> None:
+        try:
+            session = self._session = zenoh.open(plan.configuration())
+        except zenoh.ZError as error:
+            raise ConfigurationError(
+                f"cannot listen on {plan.listen} ({str(error)[:200]}); give another address with --listen"
+            ) from error
+        self._plan, self._heard = plan, time.monotonic()
+        with self._surviving(session):
+            session.info.declare_transport_events_listener(lambda _: self._on_link(), history=True)
+            self._declare(session)
+
+    def _renew(self) -> bool:
+        """Repeat this node's subscriptions, which takes the session's locks; return whether it works."""
+        with self._surviving(session := self._session):
+            if session is None or session is self._poisoned or session.is_closed():
+                return False
+            self._declare(session)
+        return session is not self._poisoned
 
     def _close(self) -> None:
-        if self._session is not None:
-            with _surviving():
-                self._session.close()
-            self._session = self._plan = None
-            self._declared.clear()
+        """Close the session, and leave none of its connections open."""
+        session, listen = self._session, self._plan and self._plan.listen
+        if session is None:
+            return
+        linked = self._connections(session)
+        with self._surviving(session):
+            if listen and not session.is_closed():
+                shut_down(lambda found: found.came_in_at(listen) and found not in linked)
+        with self._surviving(session):
+            session.close()  # a poisoned one frees its port, and panics at its first link
+        if left := linked | self._connections(session):
+            shut_down(left.__contains__)
+        self._session = self._plan = self._poisoned = None
+        self._declared.clear()
+
+    def _connections(self, session: zenoh.Session) -> frozenset[Connection]:
+        with self._surviving(session):
+            return frozenset(Connection.between(link.src, link.dst) for link in session.info.links())
+        return frozenset()
 
     def _declare(self, session: zenoh.Session) -> None:
         """Subscribe under a new name, and drop all but the last two names.
@@ -175,19 +212,20 @@ class Wire:
         self._heard, self._patience = time.monotonic(), RECONNECT_SECONDS
         self._hear(message)
 
-
-@contextmanager
-def _surviving() -> Iterator[None]:
-    """Ignore errors of a session that was just closed to be replaced; log zenoh's other errors."""
-    try:
-        yield
-    except zenoh.ZError as error:
-        if "closed" not in str(error):
-            _log.warning("the links between members failed: %s", error)
-    except BaseException as error:  # what Rust's panics become is no Exception, and has no name to import
-        if type(error).__name__ != "PanicException":
-            raise
-        _log.warning("links to members failed; the node connects again if no messages arrive: %s", error)
+    @contextmanager
+    def _surviving(self, session: zenoh.Session | None) -> Iterator[None]:
+        """Ignore errors of a session that was just closed to be replaced; log others, and note a panic."""
+        try:
+            yield
+        except zenoh.ZError as error:
+            if "closed" not in str(error):
+                _log.warning("the links between members failed: %s", error)
+        except BaseException as error:  # what Rust's panics become is no Exception, and has no name to import
+            if type(error).__name__ != "PanicException":
+                raise
+            if session is self._session and session is not self._poisoned:
+                self._poisoned = session
+                _log.warning("the links to members failed; connecting again: %s", error)
 
 
 def _endpoint(url: str) -> str:

@@ -1,0 +1,86 @@
+"""Ends TCP connections that zenoh holds in this process and has no call to end.
+
+Rules:
+- a connection is shut down, not closed: its descriptor stays zenoh's, and the other side sees its end;
+- no other descriptor is changed or duplicated; closing a duplicate would release SQLite's file locks;
+- a system that does not list descriptors in /dev/fd, such as Windows, has no connection ended.
+"""
+
+from __future__ import annotations
+
+import os
+import socket
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from ipaddress import ip_address
+from pathlib import Path
+from typing import Final
+from urllib.parse import urlsplit
+
+Address = tuple[str, int]
+_DESCRIPTORS: Final = Path("/dev/fd")
+_AS_IT_IS: Final = socket.SOCK_STREAM | getattr(socket, "SOCK_NONBLOCK", 0)
+"""With this type, Python does not apply its default time-out to a descriptor that it wraps."""
+
+
+@dataclass(frozen=True, slots=True)
+class Connection:
+    """The IP addresses and ports of a connection's two ends."""
+
+    here: Address
+    there: Address
+
+    @classmethod
+    def between(cls, here: str, there: str) -> Connection:
+        """Return the connection between two of zenoh's locators, such as `tcp/[::1]:9100`."""
+        return cls(_address(here.replace("/", "://", 1)), _address(there.replace("/", "://", 1)))
+
+    def came_in_at(self, url: str) -> bool:
+        """Return whether a server that listens at `url` has accepted this connection."""
+        host, port = _address(url)
+        with suppress(ValueError):  # a host name may stand for any address of this machine
+            if not ip_address(host).is_unspecified and ip_address(host) != ip_address(self.here[0]):
+                return False
+        return port == self.here[1]
+
+
+def shut_down(is_unwanted: Callable[[Connection], bool]) -> None:
+    """End this process's connections for which `is_unwanted` holds."""
+    for entry in _DESCRIPTORS.iterdir() if _DESCRIPTORS.is_dir() else ():
+        with suppress(OSError):  # it is no connected socket, or not any more
+            found = _connection(int(entry.name))
+            if found is not None and is_unwanted(found):
+                _shut_down(int(entry.name), found)
+
+
+def _shut_down(descriptor: int, expected: Connection) -> None:
+    """End a connection, unless its descriptor has meanwhile been closed and given to another."""
+    held = os.dup(descriptor)
+    try:
+        if _connection(held) == expected:
+            with _borrowed(held) as own:
+                own.shutdown(socket.SHUT_RDWR)
+    finally:
+        os.close(held)
+
+
+def _connection(descriptor: int) -> Connection | None:
+    with _borrowed(descriptor) as own:
+        if own.family not in (socket.AF_INET, socket.AF_INET6):
+            return None
+        return Connection(own.getsockname()[:2], own.getpeername()[:2])
+
+
+@contextmanager
+def _borrowed(descriptor: int) -> Iterator[socket.socket]:
+    own = socket.socket(type=_AS_IT_IS, fileno=descriptor)
+    try:
+        yield own
+    finally:
+        own.detach()
+
+
+def _address(url: str) -> Address:
+    parts = urlsplit(url)
+    return (parts.hostname or "").partition("%")[0], parts.port or 0
