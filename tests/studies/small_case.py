@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 import numpy as np
+from trained_nodes import Trained, train
 
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.basis import ChannelTerm
 from ledgerfed.series import Panel
 from ledgerfed.series.panel import Modality
 from studies.cases.scenarios import Case, last_days, participants
-from studies.cases.trained import Trained, train
 
 HOUR = 3_600
 TRAIN, TEST, LENGTH = 80, 24, 130

@@ -7,6 +7,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 from small_case import BASIS, LENGTH, TEST, TEST_START, TRAIN, case_of, changed_from, panel, trained
+from trained_nodes import train
 
 from ledgerfed.datasets.episodes import episodes
 from ledgerfed.datasets.industry import load_industry
@@ -22,7 +23,6 @@ from studies.cases.scenarios import (
     last_days,
     participants,
 )
-from studies.cases.trained import train
 
 FILTERS = ("ar", "arma", "local_level", "linear_state_space", "dynamic_regression", "structural")
 PANELS = tuple(panel(seed) for seed in range(3))

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
-from typing import Final
+from dataclasses import dataclass
 
 import numpy as np
 
@@ -12,9 +11,6 @@ from ledgerfed.exchange import Information, information
 from ledgerfed.models import Family, Fitted, load_family
 from ledgerfed.series.arrays import Floats
 from studies.cases.scenarios import Participant
-
-FALLBACK: Final = "arx"
-"""What a node fits whose own family finds no fit: least squares on the basis."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -51,21 +47,6 @@ def train(participant: Participant) -> Trained:
         return _fitted(participant, family)
     except (FitError, InvalidValueError) as error:
         raise FitError(f"node {participant.name!r}: {error}") from error
-
-
-def train_or_replace(participant: Participant) -> Trained:
-    """Return the participant with its native model, or with FALLBACK where its own family finds no fit.
-
-    Raises:
-        FitError: FALLBACK finds none either; the message names the node.
-        NotFoundError: no family of that name.
-    """
-    try:
-        return train(participant)
-    except FitError:
-        if participant.family == FALLBACK:
-            raise
-        return train(replace(participant, family=FALLBACK))
 
 
 def _fitted(participant: Participant, family: Family) -> Trained:
