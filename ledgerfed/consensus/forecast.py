@@ -4,6 +4,8 @@ Rules:
 - V7 an update that passes V1-V6 must not be an outlier; `standing` computes its weight;
 - V8 the median of its counted scores (`scores`) is at least `score_floor`, and its regret at most
   `regret_limit`; `consensus.regret` also says what share of its weight an update keeps;
+- neither refuses an update with a misfit up to `misfit_limit` (`consensus.claims`). Its author is unlike the
+  others and says so by the noise that it states, so distance and regret only lower its weight;
 - the new model is the exact weighted sum of the admitted information; if its autoregression has roots beyond
   `model_root_bound`, they are contracted (`consensus.stability`);
 - the federation drifts when more than f, at least two, and a share of `drift_share` of the admitted updates
@@ -55,13 +57,20 @@ def _judge(
     scores = counted_scores(given, scorer_weights, candidate.index)
     if scores:
         verdict = replace(verdict, score=lower_median(scores), heard=scores)
-    if standing.distance > standing.limit:
+    refusable = _is_refusable(given, verdict)
+    if refusable and standing.distance > standing.limit:
         return replace(verdict, reason=Reason.OUTLIER)
     if verdict.score is None:
         return replace(verdict, reason=Reason.UNSCORED)
-    if verdict.score < given.config.gates.score_floor:
+    if refusable and verdict.score < given.config.gates.score_floor:
         return replace(verdict, reason=Reason.LOW_SCORE)
     return verdict
+
+
+def _is_refusable(given: RoundInput, verdict: Verdict) -> bool:
+    """Return whether distance and scores may refuse an update: it states less error than its rows show."""
+    found = dict(verdict.measures).get("misfit")
+    return found is None or found > given.config.gates.misfit_limit
 
 
 def _regrets(
@@ -72,10 +81,11 @@ def _regrets(
     usual = usual_score([*scores.values()], [found[index].influence for index in scores])
     regrets = {index: regret(score, usual) for index, score in scores.items()}
     limit = given.config.gates.regret_limit
+    refused = {v.index for v in judged if regrets.get(v.index, 0) > limit and _is_refusable(given, v)}
     verdicts = [_with_measures(v, {"regret": regrets[v.index]}) if v.index in regrets else v for v in judged]
     return (
-        [replace(v, reason=Reason.LOW_SCORE) if regrets.get(v.index, 0) > limit else v for v in verdicts],
-        {index: r for index, r in regrets.items() if r <= limit},
+        [replace(v, reason=Reason.LOW_SCORE) if v.index in refused else v for v in verdicts],
+        {index: r for index, r in regrets.items() if index not in refused},
     )
 
 

@@ -14,7 +14,7 @@ from typing import Any
 
 from ledgerfed.aggregation.information import ExactInformation
 from ledgerfed.aggregation.space import SPACES
-from ledgerfed.consensus.claims import are_consistent, claims_of
+from ledgerfed.consensus.claims import are_consistent, claims_of, misfit
 from ledgerfed.consensus.copies import Copied, Shown, find_copies, find_rings
 from ledgerfed.consensus.round_input import (
     Candidate,
@@ -61,23 +61,26 @@ def check_values(config: FederationConfig, base: GlobalModel, candidate: Candida
         return replace(candidate, reason=Reason.OUT_OF_RANGE)
     if not is_stable(theta.values[: len(lags)], theta.scale, lags, gates.root_bound):
         return replace(candidate, reason=Reason.UNSTABLE)
-    candidate = _check_claims(config, candidate)
+    candidate = _check_claims(config, base, candidate)
     if candidate.reason is None and measures["base_distance"] < gates.base_distance:
         return replace(candidate, reason=Reason.BASE_COPY)
     return candidate
 
 
-def _check_claims(config: FederationConfig, candidate: Candidate) -> Candidate:
+def _check_claims(config: FederationConfig, base: GlobalModel, candidate: Candidate) -> Candidate:
     information = information_of(candidate)
     if not isinstance(information, ExactInformation):  # predictions claim nothing about rows
         return candidate
-    claims = claims_of(information.update, information, config.lags)
-    claimed = {
+    update, limited = information.update, bool(config.gates.misfit_limit)
+    claims = claims_of(update, information, config.lags, of_largest=limited)
+    measures = dict(candidate.measures) | {
         "lag_spread": claims.spread,
         "moment_highest": max(claims.moments),
         "moment_lowest": min(claims.moments),
     }
-    found = replace(candidate, measures=measured(dict(candidate.measures) | claimed))
+    if limited:
+        measures["misfit"] = misfit(update, measures["base_distance"], base, claims)
+    found = replace(candidate, measures=measured(measures))
     if are_consistent(claims, config):
         return found
     return replace(found, reason=Reason.INCONSISTENT_INFORMATION)

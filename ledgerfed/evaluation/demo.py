@@ -35,7 +35,6 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel, Split, Window, split
 from ledgerfed.series.frequency import HOUR
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
@@ -124,7 +123,7 @@ class DemoScenario:
     """One scenario: `lacking` are the modalities that a node does without, by its index.
 
     `tested` says what the test window is.
-    `limits` are the thresholds of its gates, where they differ from the demonstration's.
+    `limits` replace default thresholds by name; no scenario of the demonstration has any.
     `naive_lag` is how many rows back the naive forecast of the one-step errors looks.
     """
 
@@ -181,7 +180,6 @@ HEALTH: Final = DemoScenario(
     partial(by_episodes, 4, 6),
     "the ward's last six patients",
     {1: ("labs",), 3: ("ventilation", "neuro"), 6: ("labs", "neuro")},
-    {"moment_band": 64 * ONE, "copy_alignment_bits": 6, "twin_alignment_bits": 3},
 )
 INDUSTRY: Final = DemoScenario(
     "industry",
@@ -190,17 +188,7 @@ INDUSTRY: Final = DemoScenario(
     partial(by_episodes, 1, 2),
     "the last two batches",
     {2: ("pressures",), 5: ("level", "pressures")},
-    {
-        "moment_band": 16 * ONE,
-        "copy_alignment_bits": 6,
-        "twin_alignment_bits": 5,
-        "outlier_factor": 12 * ONE,
-        "base_distance": ONE // 64,
-        "regret_limit": 32 * ONE,
-    },
 )
-"""Batches differ more than days, and dryers more than stations. The limits were set on the very batches that
-the nodes train on: `python -m studies.gate_limits`."""
 SCENARIOS: Final = (TRANSIT, HEALTH, INDUSTRY)
 
 NEWEST_ROWS: Final = 420

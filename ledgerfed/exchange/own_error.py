@@ -1,11 +1,12 @@
 """Gives an update enough error of its own that gate V6 tells it from other members' and from the base model.
 
 The gate relies on sampling error: members that each measured differ by about the noise that they state. An
-honest update has less if it claims a small share of its rows (`exchange.random_effects`), or if its residuals
-are mostly a pattern that the basis misses and that other members have too. Rules:
-- if the residuals repeat or are mostly a few events, or the share is too small for so few columns, an error
-  is added. It is that of pseudo-residuals, as in a wild bootstrap (Wu 1986, Annals of Statistics 14), and
-  less than the stated one;
+honest update has less if it claims a small share of its rows (`exchange.random_effects`), if it is distilled
+from a model with few parameters, or if its residuals are mostly a pattern that the basis misses and that
+other members have too. Rules:
+- if the residuals repeat or are mostly a few events, or the sampling error is too small for so few columns,
+  an error is added. It is that of pseudo-residuals, as in a wild bootstrap (Wu 1986, Annals of Statistics
+  14), and less than the stated one;
 - pseudo-residuals are a fast wave in the real ones: members with noise of their own get independent errors,
   and the same rows in another unit, or slightly rounded, get the same error and remain copies;
 - an update that is still too near the base model moves away from it, in the direction that it measured;
@@ -25,7 +26,7 @@ from ledgerfed.exchange.information import Information
 from ledgerfed.series.arrays import Booleans, Floats
 
 TWINS: Final = 1 / 256
-"""The default `twin_distance` of gate V6."""
+"""The largest `twin_distance` of gate V6 that a federation is founded with."""
 FROM_BASE: Final = 1 / 16
 """The least distance from the base model, per coefficient; gate V6 asks for 3/128."""
 CHANCE: Final = 1e-5
@@ -44,14 +45,17 @@ _INFORMED: Final = 0.5
 """The least singular value of R in a direction that rows tell of; in others, only the ridge does."""
 
 
-def with_own_error(info: Information, train: Design) -> Information:
-    """Return the claimed information of the `train` rows, with an added error if it has too little."""
+def with_own_error(info: Information, train: Design, exact: float = 1.0) -> Information:
+    """Return the claimed information of the `train` rows, with an added error if it has too little.
+
+    `exact` is the weight of the observed targets in it, against a local model's predictions.
+    """
     X, y = train.sample()
     residuals, least = y - X @ info.theta(), least_variance(info.width)
     noise = float(np.mean(residuals**2))
     is_pattern = np.median(residuals**2) < EVENTS * noise or _repeat(residuals, train.rows)
     least = least if is_pattern else min(least, MOST_FOR_NOISE)
-    if not noise or (not is_pattern and info.n >= least * len(y)):
+    if not noise or (not is_pattern and exact**2 * info.residual >= least * len(y)):
         return info
     pseudo = np.sin(GAIN * residuals / math.sqrt(noise))
     error = np.asarray(np.linalg.solve(info.R.T, X.T @ pseudo), np.float64)
@@ -72,12 +76,19 @@ def apart_from_base(info: Information, theta: Floats) -> Information:
 def least_variance(width: int) -> float:
     """Return the variance of the error, per coefficient, with which updates are twins only by CHANCE.
 
-    Their distance is twice this times χ²/d, with d - 1 degrees of freedom since z may be stretched. The
-    quantile is the first term of its series, which is a lower bound.
+    It is MOST at most; and where the residuals are noise, no more than MOST_FOR_NOISE is added.
+    """
+    return min(MOST, TWINS / nearest(width, CHANCE))
+
+
+def nearest(width: int, chance: float) -> float:
+    """Return how near two updates with errors of variance 1 come with this `chance`, per coefficient.
+
+    Their distance is 2χ²/d, with d - 1 degrees of freedom since z may be stretched. The quantile is the first
+    term of its series, which is a lower bound.
     """
     half = max(1, width - 1) / 2
-    quantile = 2 * math.exp((math.log(CHANCE) + math.lgamma(half + 1)) / half)
-    return min(MOST, TWINS * width / (2 * quantile))
+    return 4 * math.exp((math.log(chance) + math.lgamma(half + 1)) / half) / width
 
 
 def _repeat(residuals: Floats, rows: Booleans) -> bool:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from functools import lru_cache
 
 import numpy as np
 
@@ -25,7 +26,7 @@ from ledgerfed.protocol.payload import (
     Z_BITS,
     Update,
 )
-from ledgerfed.series.arrays import Floats
+from ledgerfed.series.arrays import Booleans, Floats
 
 
 def quantise(
@@ -50,7 +51,7 @@ def quantise(
     r_max, z_max = (1 << bits - 1) - 1, (1 << Z_BITS - 1) - 1
     d, z = info.width, info.z.tolist()
     exponents = np.array([_exponent(i, info.R[i, i:], z[i], r_max, z_max) for i in range(d)])
-    upper = np.ldexp(info.R, exponents[:, None])[np.triu_indices(d)]
+    upper = np.ldexp(info.R, exponents[:, None])[_upper(d)]
     return Update(
         schema=schema,
         base_model=base_model,
@@ -90,10 +91,16 @@ def model_to_precision(model: GlobalModel) -> Floats:
     return upper + np.triu(upper, 1).T
 
 
+@lru_cache(maxsize=16)
+def _upper(d: int) -> Booleans:
+    """Return which entries of a matrix are in its upper triangle, bool [d, d]."""
+    return np.triu(np.ones((d, d), np.bool_))
+
+
 def _triangle(d: int, values: Sequence[float]) -> Floats:
     """Return an upper triangular matrix, float64 [d, d], from its values row by row."""
     matrix = np.zeros((d, d))
-    matrix[np.triu_indices(d)] = values
+    matrix[_upper(d)] = values
     return matrix
 
 

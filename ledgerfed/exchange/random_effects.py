@@ -7,6 +7,9 @@ its information by that distance (Birge 1932, Physical Review 40; random effects
 Controlled Clinical Trials 7). So a long history does not become an outlier through small differences (gate
 V7), and members that do not differ keep the precision of all their rows.
 
+It cannot claim fewer rows than gate V5 asks for. So it also counts what the base model misses in its rows as
+noise, which is the same discount without a floor; gates V7 and V8 refuse no update that does so.
+
 Information adds exactly: the sums of RᵀR and of Rᵀz over the series are the statistics of all their rows,
 each weighted by the noise of its own series.
 """
@@ -31,6 +34,23 @@ from ledgerfed.series.arrays import Booleans, Floats
 LEAST: Final = 1 / 64
 """The least share that a member claims. With less, two members with long and similar series would look like
 copies (`twin_distance` of gate V6 is a quarter of this)."""
+FAINTEST: Final = 1 / 4
+"""The least residual per row that an update states; twice what gate V5 asks for."""
+
+
+def with_misfit_as_noise(info: Information, theta: Floats) -> Information:
+    """Return the information with a noise variance of at least the mean squared error of the model `theta`.
+
+    The coefficients and the number of rows stay; `theta` is float64 [d].
+    """
+    error = info.z - info.R @ theta
+    misfit = (float(error @ error) + info.residual) / info.n
+    return replace(forget(info, 1 / misfit), n=info.n, s2=info.s2 * misfit) if misfit > 1 else info
+
+
+def with_least_residual(info: Information) -> Information:
+    """Return the information with a residual of at least FAINTEST a row, which overstates a fainter one."""
+    return replace(info, residual=max(info.residual, FAINTEST * info.n))
 
 
 def claimed(info: Information, theta: Floats) -> Information:

@@ -2,8 +2,8 @@
 
 `configuration` derives it from the number of members and the basis, which `exchange.features` chooses.
 
-The thresholds were set on years that end before the demonstration's first row: `python -m
-studies.gate_limits` prints the values measured there on honest nodes beside each limit.
+`init`, `simulate`, the demonstration and the attack tables all use it. The thresholds that depend on chance
+are derived in `membership.thresholds`; `python -m studies.gate_limits` prints how near honest members come.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.exchange import Basis
+from ledgerfed.membership.thresholds import derived
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
 from ledgerfed.protocol.reputation import Evidence, Reputation
@@ -46,7 +47,9 @@ GATES: Final = Gates(
     model_root_bound=ONE,
     drift_share=ONE // 3,
 )
-"""The R of members with one pattern approach each other as rows and series grow and noise shrinks. So R alone
+"""The gates before `thresholds.derived` has set those that depend on the federation.
+
+The R of members with one pattern approach each other as rows and series grow and noise shrinks. So R alone
 makes a copy only if it differs by no more than rounding; any other copy is told by its coefficients."""
 PRIOR: Final = 1 << 16
 """Precision of the zero model, at PRECISION_SCALE: 1, as much as a single row."""
@@ -65,8 +68,7 @@ def configuration(
 ) -> FederationConfig:
     """Return the configuration of a new federation with so many members.
 
-    The first members, `committee` at most, form the committee. `limits` replaces thresholds of `GATES` by
-    name.
+    The first members, `committee` at most, form the committee. `limits` replaces thresholds by name.
     """
     committee = min(members, committee)
     hostile = hostile_bound(committee)
@@ -78,7 +80,7 @@ def configuration(
         committee=tuple(range(committee)),
         min_updates=fewest_updates(committee),
         windows=WINDOWS,
-        gates=replace(GATES, **(limits or {})),
+        gates=replace(derived(GATES, basis.width, members), **(limits or {})),
         genesis_reputation=Reputation(EARNED, EARNED),
         prior=PRIOR,
         theta_scale=THETA_SCALE,

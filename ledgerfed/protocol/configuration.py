@@ -15,7 +15,7 @@ from typing import Annotated, Any, ClassVar
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
-from ledgerfed.protocol.document import Document, Record, read_value
+from ledgerfed.protocol.document import Document, Readers, Record, read_value
 from ledgerfed.protocol.hashing import keccak, require_range
 from ledgerfed.protocol.merkle import MAX_DEPTH
 from ledgerfed.protocol.model import GlobalModel, decode_model, genesis_model
@@ -100,6 +100,9 @@ class Gates(Record):
     - model_root_bound: every root of the global model's autoregression has a smaller modulus (1.0 allows none
       on the unit circle).
     - drift_share: the share of admitted updates that must report a drift for the federation to declare one.
+    - misfit_limit: V7 and V8 refuse no update whose misfit, the base model's error on its rows over the
+      error that it states, is at most this; and V5 measures `lag_spread` against the largest variance of a
+      lag (`consensus.claims`). 0, which a document leaves out, turns both off.
     """
 
     max_payload_bytes: Annotated[int, 1, 1 << 26]
@@ -124,10 +127,20 @@ class Gates(Record):
     sample_cap: _Factor
     model_root_bound: Annotated[int, ONE // 2, 1 << 40]
     drift_share: Annotated[int, 1, ONE]
+    misfit_limit: _Distance = 0
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
         require_range("twin_alignment_bits", self.twin_alignment_bits, 1, self.copy_alignment_bits)
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object; fields with the values of `_USUAL_GATES` are left out."""
+        return _without_usual(Record.document(self), _USUAL_GATES)
+
+    @classmethod
+    def from_document(cls, document: object) -> Gates:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        return cls.completed(document, **_left_out(document, _USUAL_GATES))
 
 
 @dataclass(frozen=True, slots=True)
@@ -289,7 +302,7 @@ class FederationConfig(Document):
         found = Document.document(self) | {"basis": parse_canonical(self.basis), "prior": str(self.prior)}
         if self.predecessor is not None or self.exchange is Exchange.NEWTON:
             found["rules"] = self.least_rules
-        return {name: value for name, value in found.items() if name not in _USUAL or value != _USUAL[name]}
+        return _without_usual(found, _USUAL)
 
     @classmethod
     def from_document(cls, document: object) -> FederationConfig:
@@ -307,13 +320,8 @@ class FederationConfig(Document):
             if named.get("rules") != rules.version:
                 raise InvalidValueError(f"a configuration with {what} names rules {rules.version}")
             document = {name: value for name, value in named.items() if name != "rules"}
-        for name, usual in _USUAL.items():
-            if name in named and named[name] == usual:
-                raise InvalidValueError(
-                    f"a configuration has one spelling: leave out {name} if it is {usual}"
-                )
-        left_out = {name: usual for name, usual in _USUAL.items() if name not in named}
-        return cls.completed(document, {"basis": canonical_json, "prior": _read_prior}, **left_out)
+        readers: Readers = {"basis": canonical_json, "prior": _read_prior}
+        return cls.completed(document, readers, **_left_out(document, _USUAL))
 
 
 def require_known_protocol(document: Mapping[str, Any], source: object) -> None:
@@ -324,6 +332,19 @@ def require_known_protocol(document: Mapping[str, Any], source: object) -> None:
     later = re.fullmatch("LFR-([1-9][0-9]{0,8})", protocol) if isinstance(protocol, str) else None
     if later:
         Format("protocol", int(PROTOCOL.removeprefix("LFR-"))).require(int(later[1]), source)
+
+
+def _without_usual(document: Mapping[str, Any], usual: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in document.items() if name not in usual or value != usual[name]}
+
+
+def _left_out(document: object, usual: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the `usual` values of the fields that a document lacks; InvalidValueError: it names one."""
+    named = document if isinstance(document, dict) else {}
+    for name, value in usual.items():
+        if name in named and named[name] == value:
+            raise InvalidValueError(f"a configuration has one spelling: leave out {name} if it is {value}")
+    return {name: value for name, value in usual.items() if name not in named}
 
 
 def _read_prior(text: object) -> int:
@@ -372,6 +393,7 @@ def _lags_of(basis: bytes, width: int) -> tuple[int, ...]:
 
 _USUAL: Mapping[str, Any] = {"min_series": 1, "anchors": None, "predecessor": None}
 """Fields that a document has only if their value is another one."""
+_USUAL_GATES: Mapping[str, Any] = {"misfit_limit": 0}
 _FIXED = (
     "name",
     "basis",

@@ -18,7 +18,7 @@ import numpy as np
 
 from ledgerfed.consensus import PastUpdate
 from ledgerfed.exchange import Information, dequantise
-from ledgerfed.exchange.random_effects import forget
+from ledgerfed.exchange.random_effects import forget, with_least_residual
 from ledgerfed.protocol.payload import Update
 from ledgerfed.series.arrays import Floats
 
@@ -28,8 +28,6 @@ APART: Final = 1 / 16
 """The least variance of an update's error, as a share of the stated one; with less, gate V6 finds twins."""
 FROM_BASE: Final = 1 / 8
 """The least expected distance from the base model, per coefficient; five times what gate V6 asks for."""
-_FAINTEST: Final = 1 / 4
-"""The least residual per row that an update states; twice what gate V5 asks for."""
 _UNINFORMED: Final = 1e-3
 """A direction with so small a share of the largest singular value is that of a lacking covariate."""
 
@@ -50,8 +48,7 @@ def discounted(
     share = info.n / max(info.n, _miss(info, theta), of_half)
     if share >= 1:
         return info
-    residual = max(share * info.residual, _FAINTEST * info.n)
-    noisier = replace(forget(info, share), n=info.n, s2=info.s2 / share, residual=residual)
+    noisier = with_least_residual(replace(forget(info, share), n=info.n, s2=info.s2 / share))
     sampling = share * info.residual / rows
     variance = max(0.0, APART - sampling, FROM_BASE - _miss(noisier, theta) / info.width)
     error = info.R @ np.linalg.pinv(info.R, _UNINFORMED) @ rng.normal(size=info.width)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from functools import lru_cache
 from typing import Final
 
 import numpy as np
@@ -101,13 +102,10 @@ def _improvement(
     if not isinstance(update, Update):
         raise InvalidValueError("a candidate that passed the gates has no information")
     X, y = rows
-    theta, precision = model_to_theta(base), model_to_precision(base) / max(1, base.contributors)
-    own, weight = dequantise(update), cap / ONE
+    (theta, precision), (own, eta), weight = _one_contributor(base), _products(update), cap / ONE
     try:
         before = mean_square(y - X @ (_solved(precision, precision @ theta, without) if without else theta))
-        joined = _solved(
-            precision + weight * own.precision(), precision @ theta + weight * own.eta(), without
-        )
+        joined = _solved(precision + weight * own, precision @ theta + weight * eta, without)
     except np.linalg.LinAlgError:  # what it claims drowns everything else in rounding
         return -ONE
     with np.errstate(over="ignore", invalid="ignore"):
@@ -117,8 +115,23 @@ def _improvement(
     return clip_score(round(ONE * max(-2.0, (before - after) / (before + spared))))
 
 
+@lru_cache(maxsize=2)
+def _one_contributor(base: GlobalModel) -> tuple[Floats, Floats]:
+    """Return the coefficients [d] of a model, and the precision [d, d] of an average contributor to it."""
+    return model_to_theta(base), model_to_precision(base) / max(1, base.contributors)
+
+
+@lru_cache(maxsize=64)
+def _products(update: Update) -> tuple[Floats, Floats]:
+    """Return RᵀR [d, d] and Rᵀz [d]; cached, as every validator of a simulation needs the same."""
+    own = dequantise(update)
+    return own.precision(), own.eta()
+
+
 def _solved(precision: Floats, eta: Floats, without: Collection[int]) -> Floats:
     """Return the coefficients, float64 [d], if those of the columns `without` must be 0."""
+    if not without:
+        return np.asarray(np.linalg.solve(precision, eta), np.float64)
     kept = [column for column in range(len(eta)) if column not in without]
     theta = np.zeros(len(eta))
     theta[kept] = np.linalg.solve(precision[np.ix_(kept, kept)], eta[kept])

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
@@ -17,8 +17,9 @@ from ledgerfed.exchange import (
     noise_about,
     quantise,
 )
+from ledgerfed.exchange.distillation import missed_share
 from ledgerfed.exchange.own_error import apart_from_base, with_own_error
-from ledgerfed.exchange.random_effects import age_weights, claimed
+from ledgerfed.exchange.random_effects import age_weights, claimed, with_least_residual, with_misfit_as_noise
 from ledgerfed.models.state_space import restarts
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.protocol.hashing import keccak
@@ -33,8 +34,8 @@ from ledgerfed.training.local import LocalModel, PreparedSeries
 FORGET: Final = 0.99
 """The factor by which a row's weight falls per day of age, once a drift is known."""
 MOST_FOREIGN: Final = 4.0
-"""The stated noise of a series that the base model fits badly is at most so many times its own. That is half
-of what gate V5 allows, so that a series unlike the others gets little weight instead of a refusal."""
+"""In `inform`, the noise of a series that the base model fits badly is at most so many times its own, so that
+its rows still count when it personalises that model. An update states the whole of it."""
 
 
 def notices_drift(prepared: PreparedSeries, base: GlobalModel) -> bool:
@@ -91,18 +92,32 @@ def make_update(
     for `forgets` see `inform`, and for `history` `training.discount`. InvalidValueError: a value does not
     fit its integers.
     """
+    local, exact = _corrected(prepared, local)
     whole, theta = inform(prepared, local, base, forgets=forgets), model_to_theta(base)
-    sent = apart_from_base(with_own_error(claimed(whole, theta), prepared.train), theta)
+    if base.contributors:
+        whole = with_misfit_as_noise(whole, theta)
+    sent = apart_from_base(with_own_error(claimed(whole, theta), prepared.train, exact), theta)
     if prepared.train.basis.observed:
         seed = keccak(base.hash() + prepared.train.sample()[1].astype("<f2").tobytes())
         sent = discounted(sent, whole.n, theta, last_fits(history), np.random.default_rng(list(seed)))
     return quantise(
-        sent,
+        with_least_residual(sent),
         schema=prepared.train.basis.basis_id,
         base_model=base.hash(),
         family=family_tag(local.family.name),
         drift=drift,
     )
+
+
+def _corrected(prepared: PreparedSeries, local: LocalModel) -> tuple[LocalModel, float]:
+    """Return the model with the predictions that an update distils, and the weight of the targets in it."""
+    weight = local.family.exchange_weight
+    if weight == 1:
+        return local, weight
+    X, y = prepared.train.sample()
+    errors = y - local.predictions
+    added = missed_share(X, errors)
+    return replace(local, predictions=local.predictions + added * errors), weight + (1 - weight) * added
 
 
 @dataclass(frozen=True, slots=True, eq=False)
