@@ -24,6 +24,11 @@ groups:
         for: 1h
         annotations:
           summary: The node here does not hear all members. `ledgerfed peers` names them.
+      - alert: NodeSitsOut
+        expr: ledgerfed_node_sits_out > 0
+        for: 1h
+        annotations:
+          summary: The node here sends no update. `ledgerfed peers` gives the reason and a remedy.
       - alert: AccountNearlyEmpty  # a round costs some 150,000 gas, which the committee pays by turns
         expr: ledgerfed_account_wei < 1e16
         annotations:

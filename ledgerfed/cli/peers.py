@@ -7,7 +7,7 @@ from typing import Any
 from ledgerfed.cli import options
 from ledgerfed.cli.output import aligned, emit
 from ledgerfed.errors import ConfigurationError, NotFoundError
-from ledgerfed.network.peers_note import FILE, read_note, silence
+from ledgerfed.network.peers_note import FILE, read_note, silence, sitting_out
 
 
 def peers(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False) -> None:
@@ -23,7 +23,7 @@ def peers(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opti
     try:
         age, document = read_note(directory)
         seen = document["peers"]
-        shown = _shown(seen, age)
+        shown, absent = _shown(seen, age), sitting_out(document)
     except FileNotFoundError as error:
         raise NotFoundError(
             f"no node has met others in {directory}; start it, or name its directory with --dir"
@@ -31,8 +31,9 @@ def peers(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opti
     except (ValueError, KeyError, TypeError) as error:
         raise ConfigurationError(f"{directory / FILE} is damaged; the node writes it anew") from error
     place = document["url"] or "nowhere: this node dials the others"
-    lines = [f"{age} s ago; others dial {place}", *aligned(shown)]
-    emit({"age": age, "url": document["url"], "peers": seen}, as_json=as_json, lines=lines)
+    lines = [f"{age} s ago; others dial {place}", *aligned(shown), *([absent] if absent else [])]
+    found = {"age": age, "url": document["url"], "peers": seen, "sits_out": absent}
+    emit(found, as_json=as_json, lines=lines)
 
 
 def _shown(peers: list[dict[str, Any]], age: int) -> dict[str, list[str]]:

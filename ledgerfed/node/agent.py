@@ -172,8 +172,9 @@ class NodeAgent:
         return before != (node.chain.view.transcript, node.reporter.actions_taken)
 
     def under_way(self) -> dict[str, object]:
-        """Return the current round, its phase, and which members' parts in that phase have come here."""
-        return {"round": self.view.round, "phase": int(self.view.phase), "heard": self.heard()}
+        """Return the current round, its phase, whose parts in it have come, and why this node sits out."""
+        view, sits_out = self.view, self.node.reporter.sits_out
+        return {"round": view.round, "phase": int(view.phase), "heard": self.heard(), "sits_out": sits_out}
 
     def heard(self) -> list[int]:
         """Return the members whose parts in the current phase have come here."""

@@ -90,6 +90,20 @@ def test_the_overview_names_whose_part_of_the_round_has_come_to_the_node_here(se
         note.unlink()
 
 
+def test_only_the_member_reads_why_its_node_sits_out(served, show):
+    at_home = TestClient(served.client.app, client=("127.0.0.1", 50_000), headers={"host": "localhost:8080"})
+    note, under_way = served.workspace / "peers.json", {"sits_out": {"round": 5, "why": "<b> has no rows"}}
+    try:
+        note.write_text(
+            json.dumps({"at": int(time.time()), "url": None, "peers": [], "under_way": under_way})
+        )
+        assert "This member sent no update in round 5: <b> has no rows" in str(Text(at_home.get("/").text))
+        assert "has no rows" not in str(show("/"))
+        assert "ledgerfed_node_sits_out 1.0" in served.client.get("/metrics").text
+    finally:
+        note.unlink()
+
+
 def test_the_clock_of_a_round_counts_to_where_its_step_can_begin_or_must_be_over():
     step = RoundRecord(1, Phase.SEALED, b"", b"", opened_block=1, window_end=40, transcript=b"")
     assert next_step(step, 39) == "The next step comes not before 1 more block of the chain."

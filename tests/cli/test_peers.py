@@ -47,3 +47,11 @@ def test_the_command_shows_who_is_reached_and_who_is_silent(
     (tmp_path / FILE).write_text(json.dumps(document))
     assert "silent for 6" in called("peers", "--dir", str(tmp_path)).out
     assert called("peers", "--dir", str(tmp_path), "--json").document["peers"][0]["name"] == "south"
+
+
+def test_the_command_says_why_the_node_sits_out(tmp_path: Path) -> None:
+    under_way = {"sits_out": {"round": 3, "why": "give more rows"}}
+    (tmp_path / FILE).write_text(json.dumps({"at": 0, "url": None, "peers": [], "under_way": under_way}))
+    said = "This member sent no update in round 3: give more rows"
+    assert called("peers", "--dir", str(tmp_path)).out.splitlines()[-1] == said
+    assert called("peers", "--dir", str(tmp_path), "--json").document["sits_out"] == said

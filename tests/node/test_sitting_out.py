@@ -31,7 +31,7 @@ def test_a_copy_of_an_earlier_round_is_not_sent_and_costs_no_reputation(world, s
     (why,) = said(world, 3, "sit out")
     assert "V6:copy" in why
     assert why.endswith("(node 0); give only rows that no other member trains on")
-    assert world.agents[3].node.reporter.sits_out == {"round": 2, "why": why}
+    assert world.agents[3].under_way()["sits_out"] == {"round": 2, "why": why}
 
 
 def test_a_series_that_spoils_the_sum_is_left_out_and_the_member_is_admitted(new_world, series) -> None:
@@ -59,7 +59,7 @@ def test_a_member_that_sits_out_starts_no_rounds_and_returns_once_its_table_is_r
         table.rows += 5
     run_to_certificate(world, 2)
     assert world.reasons(world.view().certified[-1].round) == ["admitted"] * NODES
-    assert world.agents[3].node.reporter.sits_out is None
+    assert world.agents[3].under_way()["sits_out"] is None
 
 
 @pytest.mark.slow

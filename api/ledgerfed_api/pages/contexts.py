@@ -10,7 +10,7 @@ from ledgerfed.audit.risk_sections import predicted, questions, risk_sections
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
 from ledgerfed.measures.figures import NO_DEVICE, RiskRound
-from ledgerfed.network.peers_note import read_note
+from ledgerfed.network.peers_note import read_note, sitting_out
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
@@ -79,8 +79,11 @@ class Page:
         contract = to_hex(self.view.record.federation.contract)
         return {"federation": contract, "node": "0", "update_id": "0", "epoch_id": "0", **models}
 
-    def overview(self) -> Context:
-        """Return how the federation is, the round under way, the last result, and the members."""
+    def overview(self, *, at_home: bool = False) -> Context:
+        """Return how the federation is, the round under way, the last result, and the members.
+
+        Why the node here sits out concerns the member's data, so it is told only `at_home`.
+        """
         view = self.view
         head, rounds = read_head(view.connection, view.id), self._rounds(None)
         last = next((entry for entry in rounds if entry["phase"] == Phase.CERTIFIED), None)
@@ -88,6 +91,7 @@ class Page:
         return {
             "health": health,
             "well": well,
+            "sits_out": sitting_out(self._note()[1]) if at_home else None,
             "head": head,
             "steps": [] if head is None else self._steps(head),
             "heard": [] if head is None else self._heard(head),

@@ -15,7 +15,7 @@ from prometheus_client.metrics_core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from ledgerfed.errors import ChainUnreachableError
-from ledgerfed.network.peers_note import read_note, silence
+from ledgerfed.network.peers_note import read_note, silence, sitting_out
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.transcript import Phase
@@ -77,6 +77,8 @@ class _Machine(Collector):
             return
         yield GaugeMetricFamily("ledgerfed_node_silent_seconds", "Since the node here was last seen", age)
         yield GaugeMetricFamily("ledgerfed_members_silent", "Members that the node does not hear", silent)
+        absent = float(sitting_out(note) is not None)
+        yield GaugeMetricFamily("ledgerfed_node_sits_out", "1 while the node here sends no update", absent)
 
 
 def _accounts(view: View, balances: Balances | None) -> Iterator[tuple[str, str, dict[str, str], float]]:

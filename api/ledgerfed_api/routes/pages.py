@@ -46,7 +46,7 @@ _WRITING = Lock()
 def show_overview(request: Request, desk: DeskOf) -> Response:
     """How the federation is, the round under way, what the last one decided, and its members."""
     with _page(desk) as page:
-        return _rendered(request, desk, page, "overview.html", page.overview())
+        return _rendered(request, desk, page, "overview.html", page.overview(at_home=is_at_home(request)))
 
 
 @router.get("/rounds")
