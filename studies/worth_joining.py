@@ -6,8 +6,9 @@
 It needs the extra `compare`. Six series are members. At five places of their history they know so many rows,
 and forecast four times: 7 days or 24 hours ahead, refitted each time. `ledgerfed compare` does the same with
 the newest rows of a table. Errors are over those of the best own model (geometric mean over members);
-`no worse` is the share of members whose error is at most 1 % larger. The last lines are about a series that
-comes with few days to others with long histories. docs/results.md has the table.
+`no worse` is the share of members whose error is at most 1 % larger. `to alone` is the error over that of
+ledgerfed without partners, with its 95 % confidence interval over the places. The last lines are about a
+series that comes with few days to others with long histories. docs/results.md has the table.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ import pandas as pd
 
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange.features import shared_columns
+from ledgerfed.measures.gain import gain_over_trials
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.comparison import (
@@ -84,20 +86,20 @@ def worth(
     seen = [panel.head(stop).newest(known + cutoffs[0]) for panel in members]
     first = [until(panel.head(known), h) for panel in seen]
     basis = shared_columns(members[0].target_name, members[0].unit, step, known)
-    model = play(first, basis, h, {}, 2, lambda _: None).model
+    model = play(first, basis, h, {}, 2, lambda _: None, steps=h).model
     if newcomer is not None:
         seen = [newcomer[0].head(stop).newest(newcomer[1] + cutoffs[0])]
     return against_rivals(seen, basis, model, cutoffs, h, lambda _: None)
 
 
-def newcomers(panels: Sequence[Panel], known: int) -> list[Worth]:
-    """Return what joining was worth to each series, had it come with so many rows to the long others."""
-    found = []
-    for new in panels:
-        others = [panel for panel in panels if panel is not new]
-        long = KNOWN[new.period][1]
-        found += merged([worth(others, stop, long, (new, known)) for stop in ends(others, long)])
-    return found
+def newcomers(panels: Sequence[Panel], known: int) -> list[tuple[Worth, ...]]:
+    """Return by place what joining was worth to each series, had it come with so many rows to the others."""
+    long = KNOWN[panels[0].period][1]
+    others = {new: [panel for panel in panels if panel is not new] for new in panels}
+    return [
+        tuple(found for new in panels for found in worth(others[new], stop, long, (new, known)))
+        for stop in ends(panels, long)
+    ]
 
 
 def merged(parts: Sequence[tuple[Worth, ...]]) -> list[Worth]:
@@ -111,7 +113,7 @@ def merged(parts: Sequence[tuple[Worth, ...]]) -> list[Worth]:
 
 def main() -> None:
     """Print a line for each table and length of history."""
-    print_line("", "known", TOGETHER, "no worse", "worst", *WAYS)
+    print_line("", "known", TOGETHER, "no worse", "worst", "to alone", "from", "to", *WAYS)
     read = list(tables(sys.argv[1:]))
     for length in range(2):  # short histories, then long ones
         for name, panels in read:
@@ -120,18 +122,20 @@ def main() -> None:
                 KNOWN[panels[0].period][length],
             )
             parts = [worth(members, stop, known) for stop in ends(members, known)]
-            print_found(name, known * panels[0].period // DAY, merged(parts))
+            print_found(name, known * panels[0].period // DAY, parts)
     for name, panels in read:
         members, step = panels[:: max(1, len(panels) // MEMBERS)][:MEMBERS], panels[0].period
         for known in NEW[step]:
             print_found(f"new: {name}", known * step // DAY, newcomers(members, known))
 
 
-def print_found(name: str, days: int, found: Sequence[Worth]) -> None:
+def print_found(name: str, days: int, parts: Sequence[tuple[Worth, ...]]) -> None:
     """Print the line of a case in which so many days were known.
 
     For a newcomer, the model on everybody's rows has its own rows only.
     """
+    found = merged(parts)
+    gain = gain_over_trials(np.log([average(part, to=ALONE) for part in parts]))
     ratios = np.array([one.ratio() for one in found])
     print_line(
         name,
@@ -139,6 +143,8 @@ def print_found(name: str, days: int, found: Sequence[Worth]) -> None:
         f"{average(found):.3f}",
         f"{np.mean(ratios <= 1.01):.0%}",
         f"{ratios.max():.2f}",
+        f"{gain.ratio:.3f}",
+        *(f"{end:.3f}" for end in gain.ratios() or (np.nan, np.nan)),
         *(f"{average(found, way, OWN):.3f}" for way in WAYS if way in found[0].errors),
     )
 

@@ -84,18 +84,6 @@ def backtest(members: Sequence[Forecaster], h: int, rows: int) -> dict[str, dict
     return {name: losses.errors() for name, losses in tested.items() if losses.keys.size}
 
 
-def backtest_all(
-    panels: Sequence[Panel],
-    played: Played,
-    h: int,
-    rows: int,
-    executor: Executor | None,
-    on_progress: Callable[[str], None],
-) -> dict[str, dict[str, float]]:
-    found = backtested(panels, played, h, rows, executor, on_progress)
-    return {name: losses.errors() for name, losses in found.losses.items()}
-
-
 def backtested(
     panels: Sequence[Panel],
     played: Played,

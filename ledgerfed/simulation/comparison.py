@@ -27,6 +27,7 @@ from ledgerfed.models.chronos import MEDIAN
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats, Integers, Times
+from ledgerfed.simulation.backtest import MOST_WINDOWS as MOST_WINDOWS
 from ledgerfed.simulation.backtest import forecasts_at, truth
 from ledgerfed.simulation.backtest import places as places
 from ledgerfed.simulation.baselines import by_best_own, known_rows, own_models, pooled

@@ -5,10 +5,8 @@ A sentence names a gain or a loss only where its confidence interval excludes ze
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from typing import Final
-
-import numpy as np
 
 from ledgerfed.forecasting.notes import condensed
 from ledgerfed.limits import MOST_NAMED, some_of
@@ -19,50 +17,9 @@ from ledgerfed.simulation.comparison import ALONE, NAIVE, NO_DIFFERENCE, TOGETHE
 from ledgerfed.simulation.rounds import Played
 
 ENOUGH_HORIZONS: Final = 4
-"""With fewer tested horizons the summary warns that a comparison may be chance."""
+"""With fewer tested horizons the summary says how few rows it rests on."""
 Rows = Mapping[str, Mapping[str, float | None]]
-Errors = Mapping[str, Mapping[str, float]]
-"""Root mean squared errors by series or member, and by model."""
-
-
-def by_member(errors: Errors, owners: Mapping[str, str]) -> Errors:
-    """Return each member's errors: the root mean squares of those of its series."""
-    own: dict[str, list[Mapping[str, float]]] = {}
-    for series, found in errors.items():
-        own.setdefault(owners[series], []).append(found)
-    return {
-        member: {
-            model: float(np.hypot.reduce([e[model] for e in all_]) / len(all_) ** 0.5) for model in all_[0]
-        }
-        for member, all_ in own.items()
-    }
-
-
-def with_gain(errors: Mapping[str, float], *, together: bool) -> dict[str, float]:
-    """Return a row of `Simulation.compare`; without a federation it has only `naive` and `alone`."""
-    if not together:
-        return {"naive": errors["naive"], "alone": errors["together"]}
-    return {**errors, "gain": 100 * (1 - _ratio(errors))}
-
-
-def gains(errors: Errors, members: Sequence[str], h: int, tested: int, frequency: Frequency) -> Iterator[str]:
-    """Yield sentences on the average gain, measured up to `h` rows ahead on the newest `tested` rows."""
-    ratios = np.maximum([_ratio(found) for found in errors.values()], np.finfo(float).tiny)
-    gain = 100 * (1 - float(np.exp(np.mean(np.log(ratios)))))
-    if abs(gain) < NO_DIFFERENCE:
-        worth = "joining makes practically no difference: errors are as large together as alone"
-    else:
-        worth = f"errors are {abs(gain):.0f} % {'smaller' if gain > 0 else 'larger'} together than alone"
-    yield (
-        f"{span(h, frequency)} ahead, {worth}, on average over {len(ratios)} members; "
-        f"{int((ratios < 1).sum())} of them forecast better together"
-    )
-    if tested < ENOUGH_HORIZONS * h:
-        yield f"that rests on the newest {span(tested, frequency)} alone, and may be chance"
-    if young := [name for name in members if name not in errors]:
-        yield f"too few rows to compare: {some_of(young)}"
-    if naive := [name for name, e in errors.items() if e["naive"] < min(e["alone"], e["together"])]:
-        yield f"repeating {last_season(frequency)} was better than both models for {some_of(naive)}"
+"""The cells of a table of errors, by member or series and by column."""
 
 
 def compared(found: Backtest, owners: Mapping[str, str] | None, *, together: bool) -> Rows:
@@ -155,7 +112,3 @@ def setbacks(played: Played) -> Iterator[str]:
         if others := [*members][MOST_NAMED:]:
             yield f"likewise {some_of(others)}"
     yield from (f"a round was given up: {reason}" for reason in played.given_up)
-
-
-def _ratio(errors: Mapping[str, float]) -> float:
-    return errors["together"] / errors["alone"] if errors["alone"] else 1.0

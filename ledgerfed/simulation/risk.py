@@ -31,6 +31,7 @@ from ledgerfed.risk.founding import Survey, basis_of, survey
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import doubts
 from ledgerfed.risk.units import design_of
+from ledgerfed.simulation.played import absences
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.risk_comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.simulation.risk_federation import ATTACKS, Attack, RiskFederation
@@ -102,13 +103,14 @@ def simulate_risk(
     hostile, home = _attacks(attacks or {}, cohorts), Path(workspace) if workspace else None
     with shown.steps() as tell:
         federation = RiskFederation.train(basis, cohorts, hostile, tell, home)
-    _warn(federation.rounds.notes)
+    of_rounds = (*federation.rounds.notes, *_sat_out(federation))
+    _warn(of_rounds)
     notes = (
         *doubtful,
         *notes_of(found.encoded),
         *left_out,
         *_lacking(cohorts, basis),
-        *federation.rounds.notes,
+        *of_rounds,
     )
     return RiskSimulation(federation, data, member_col, hostile, shown, notes)
 
@@ -354,6 +356,14 @@ def _about(cohorts: Mapping[str, Cohort], basis: RiskBasis) -> Iterator[str]:
             yield f"{name!r} has {short}"
         if empty := int((~cohort.design.present.any(1)).sum()):
             yield f"{name!r} has {empty} cases without any data by their time; check their ids and ds"
+
+
+def _sat_out(federation: RiskFederation) -> Iterator[str]:
+    """Yield why members sent no step, except those of whom `_about` says that they have too few events."""
+    short = [shortage(cohort, federation.basis) for cohort in federation.cohorts.values()]
+    return absences(
+        [*federation.cohorts], (one for one in federation.rounds.sat_out if not short[one.index]), ()
+    )
 
 
 def _lacking(cohorts: Mapping[str, Cohort], basis: RiskBasis) -> Iterator[str]:

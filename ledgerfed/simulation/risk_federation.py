@@ -39,7 +39,7 @@ SETTLED: Final = 1e-4
 
 def flip_labels(honest: RiskTask) -> Task:
     """Train on reversed outcomes."""
-    return RiskTask(honest.cohort and honest.cohort.flipped(), honest.basis)
+    return RiskTask(honest.cohort and honest.cohort.flipped(), honest.basis, is_honest=False)
 
 
 ATTACKS: Final[Mapping[str, Attack]] = {"flip": flip_labels}

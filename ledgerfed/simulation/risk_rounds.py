@@ -10,6 +10,7 @@ from typing import Final
 
 from ledgerfed.errors import ConfigurationError, FitError, RoundAbortedError
 from ledgerfed.membership.risk_defaults import risk_configuration
+from ledgerfed.node.reporting import Progress
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
@@ -17,7 +18,7 @@ from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.task import MOST_ROUNDS
 from ledgerfed.simulation.dry_run import TaskRun
-from ledgerfed.training.task import Task
+from ledgerfed.training.task import SatOut, Task
 
 NAME: Final = "simulation"
 
@@ -26,13 +27,15 @@ NAME: Final = "simulation"
 class RiskRounds:
     """The last certified `model` with its `fit`, the certified manifests, and why the rounds ended early.
 
-    Rounds in memory also keep each certified round's model, and the bytes of each round's updates by index.
+    `sat_out` says who sent no step, and why. Rounds in memory also keep each certified round's model, and the
+    bytes of each round's updates by index.
     """
 
     model: GlobalModel
     fit: Fit
     decided: tuple[Manifest, ...]
     notes: tuple[str, ...]
+    sat_out: tuple[SatOut, ...] = ()
     models: tuple[GlobalModel, ...] = ()
     payload_sizes: tuple[Mapping[int, int], ...] = ()
 
@@ -59,7 +62,12 @@ def play_risk(
         return str(outcome) if isinstance(outcome, RoundAbortedError) else outcome.manifest()
 
     found = _until_converged(play, lambda: run.models[-1], on_progress)
-    return replace(found, models=tuple(run.models[1:]), payload_sizes=tuple(run.payload_sizes))
+    return replace(
+        found,
+        sat_out=tuple(run.sat_out),
+        models=tuple(run.models[1:]),
+        payload_sizes=tuple(run.payload_sizes),
+    )
 
 
 def _until_converged(
@@ -97,9 +105,15 @@ def _on_ledger(
     if workspace.exists() and any(workspace.iterdir()):
         raise ConfigurationError(f"{workspace} is not empty; choose another directory")
     members = [TaskMember(name, task, demo_key(0, place)) for place, (name, task) in enumerate(tasks.items())]
+    sat_out: list[SatOut] = []
+
+    def told(progress: Progress) -> None:
+        if progress.step == "sit out":
+            sat_out.append(SatOut(progress.round, progress.index, progress.detail))
+
     with (
         own_chain(workspace, clock=lambda: int(time())) as url,
-        simulated_tasks(workspace, url, config, members) as federation,
+        simulated_tasks(workspace, url, config, members, told) as federation,
     ):
 
         def play(number: int) -> Manifest | str:
@@ -107,4 +121,5 @@ def _on_ledger(
             certified = {manifest.round: manifest for manifest in federation.agents[0].manifests()}
             return certified.get(number, "too few updates were admitted")
 
-        return _until_converged(play, federation.agents[0].base_model, on_progress)
+        found = _until_converged(play, federation.agents[0].base_model, on_progress)
+    return replace(found, sat_out=tuple(sat_out))

@@ -33,7 +33,8 @@ def test_joining_comes_near_pooling_and_pays_without_labs_too(demonstration: Dem
     assert set(loss.index) == set(risk["members"]) - set(risk["hostile"])
     assert loss["federated"].mean() < loss["local"].mean()
     assert loss["federated"].mean() == pytest.approx(loss["centralized"].mean(), rel=0.1)
-    assert set(risk["gain"]) == set(loss.index[loss["federated"] < loss["local"]])
+    low = pd.DataFrame(risk["compare"]).pivot_table("gain-lo-95", "member", "model")["federated"]
+    assert set(risk["gain"]) == set(low.index[low > 0]) < set(loss.index[loss["federated"] < loss["local"]])
     assert [loss["federated"].idxmax()] == risk["without_labs"]
     assert risk["without_labs"][0] in risk["gain"]
 

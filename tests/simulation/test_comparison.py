@@ -1,6 +1,7 @@
 """Whoever asks whether to join is told by how much, beside the best that a member can have alone."""
 
 import json
+import re
 import sys
 from dataclasses import replace
 
@@ -10,6 +11,7 @@ from support.daily_series import NAMES, daily
 
 from ledgerfed.cli.simulate import compare
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.measures.gain import Losses
 from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation import baselines as rivals
 from ledgerfed.simulation.baselines import Rows, choose, own_models
@@ -26,36 +28,51 @@ from ledgerfed.simulation.comparison import (
 )
 
 
-def worth(own, alone, together, name="AutoETS"):
-    errors = {NAIVE: 2.0, OWN: own, ALONE: alone, TOGETHER: together, POOLED: 1.0}
-    return Worth("north", name, errors)
+def worth(own, alone, together, name="AutoETS", noise=0.0):
+    """Six windows of a week with errors of these sizes, which differ from row to row by `noise`."""
+    rng, sizes = (
+        np.random.default_rng(0),
+        {NAIVE: 2.0, OWN: own, ALONE: alone, TOGETHER: together, POOLED: 1.0},
+    )
+    missed = {way: size * (1 + noise * rng.normal(size=42)) for way, size in sizes.items()}
+    losses = Losses.of_errors(np.arange(42), missed)
+    return Worth("north", name, losses.errors(), losses, 7)
 
 
 @pytest.mark.parametrize(
     ("found", "said"),
     [
-        (worth(1.0, 0.95, 0.9), "join: 10 % smaller errors than your own AutoETS, and 5 % smaller"),
-        (worth(1.0, 0.9, 0.9), "no need to join: ledgerfed makes 10 % smaller errors than your own AutoETS"),
-        (worth(1.0, 1.1, 0.99), "no gain: your own AutoETS is as good"),
-        (worth(0.9, 1.1, 1.0), "do not join: your own AutoETS makes 10 % smaller errors"),
+        (
+            worth(1.0, 0.95, 0.9),
+            r"join: 10 % smaller errors than your own AutoETS \(gain 10.0 to.*; 5 % smaller",
+        ),
+        (
+            worth(1.0, 0.9, 0.9),
+            "no need to join: 10 % smaller errors than your own AutoETS.*; errors not shown",
+        ),
+        (worth(1.0, 1.1, 0.99), "no gain is shown: 1 % smaller errors than your own AutoETS"),
+        (worth(0.9, 1.1, 1.0), "do not join: 11 % larger errors than your own AutoETS"),
+        (worth(1.0, 0.8, 0.9), "do not join: 10 % smaller.*; 1[23] % larger errors than ledgerfed without"),
+        (worth(1.0, 1.0, 0.8, noise=2), r"no gain is shown: errors not shown to differ.*\(gain -\d"),
+        (replace(worth(1.0, 1.0, 0.5), losses=None), "no gain is shown: .*too little was tested"),
     ],
 )
-def test_the_verdict_is_join_only_if_the_others_make_the_difference(found, said):
-    assert verdict([found]).startswith(said)
+def test_the_verdict_is_join_only_if_the_others_are_shown_to_make_the_difference(found, said):
+    assert re.match(said, verdict([found]))
 
 
 def test_without_one_best_model_for_all_none_is_named():
     both = [worth(1.0, 1.0, 1.0), worth(1.0, 1.0, 1.0, "MSTL")]
-    assert verdict(both) == "no gain: the best of your own models is as good"
+    assert "not shown to differ from those of the best of your own models" in verdict(both)
 
 
-def test_series_that_the_others_help_are_named_whatever_the_verdict_for_all():
+def test_series_that_the_others_are_shown_to_help_are_named_whatever_the_verdict_for_all():
     """A newcomer gains where most do not."""
-    alike, new = worth(1.0, 1.1, 1.1), worth(1.0, 1.0, 0.8)
+    alike, new = replace(worth(1.0, 1.1, 1.1), series="south"), worth(1.0, 1.0, 0.8)
     assert "the others help north (20 %): so much smaller are errors than by ledgerfed alone" in details(
         [alike, new]
     )
-    assert not any("the others help" in line for line in details([alike]))
+    assert not any("the others help" in line for line in details([alike, worth(1.0, 1.0, 0.7, noise=2)]))
 
 
 def test_forecasts_begin_at_other_days_of_the_week_and_stay_in_the_tested_rows():
@@ -108,6 +125,7 @@ def test_a_table_gets_its_verdict_and_a_picture(tmp_path, capsys, monkeypatch):
     }
     for row in document["errors"]:
         assert row["gain"] == pytest.approx(100 * (1 - row["together"] / row["best own"]))
+        assert row["gain-lo-95"] <= row["gain"] <= row["gain-hi-95"]
         assert max(row["best own"], row["together"], row["pooled"]) < 1.5 * row["naive"]
     assert "join" in document["verdict"] or "no gain" in document["verdict"]
     assert picture.stat().st_size > 10_000

@@ -67,6 +67,20 @@ def test_members_with_few_events_gain_and_match_the_centralized_model():
     loss = found.pivot(index="member", columns="model", values="log_loss")
     assert (loss.federated < loss.local).all()
     assert loss.federated.mean() < 1.03 * loss.centralized.mean()
+    federated = found[found.model == "federated"].set_index("member").loc[loss.index]
+    assert federated.gain.tolist() == pytest.approx([*100 * (1 - loss.federated / loss.local)])
+    assert federated.gain.between(federated["gain-lo-95"], federated["gain-hi-95"]).all()
+
+
+def test_a_member_s_local_model_owes_nothing_to_the_others_outcomes_and_the_gain_over_it_is_said(fed):
+    outcomes, tables = sites()
+    own = outcomes.site == outcomes.site[0]
+    flipped = trained(outcomes.assign(y=outcomes.y.where(own, 1 - outcomes.y)), tables)
+    ours, theirs = (one.compare(TEST, TEST_TABLES).iloc[0] for one in (fed, flipped))
+    assert (ours.model, ours.log_loss) == ("local", pytest.approx(theirs.log_loss))
+    assert re.match(
+        r"the log loss is \d+ % smaller together than alone \(gain \d", fed.summary(TEST, TEST_TABLES)[0]
+    )
 
 
 def test_the_default_comparison_holds_out_whole_units():

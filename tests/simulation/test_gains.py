@@ -1,0 +1,69 @@
+"""What a simulation says of joining: only what its intervals show, of the forecast that members get."""
+
+from __future__ import annotations
+
+import numpy as np
+import pytest
+from support.daily_series import NAMES, daily
+
+import ledgerfed as lf
+from ledgerfed.measures.gain import Losses
+from ledgerfed.series.frequency import DAY, Frequency
+from ledgerfed.simulation import backtest
+from ledgerfed.simulation.backtest import Backtest
+from ledgerfed.simulation.gains import worth_joining
+
+
+def said(ratios, noise):
+    rng, losses = np.random.default_rng(0), {}
+    for name, ratio in ratios.items():
+        both, ours, theirs = rng.normal(size=(3, 60))
+        missed = {
+            "naive": 9 * both,
+            "alone": both + noise * theirs,
+            "together": ratio * (both + noise * ours),
+        }
+        losses[name] = Losses.of_errors(np.arange(60), missed)
+    return [*worth_joining(Backtest(7, losses), {name: name for name in ratios}, 60, Frequency(DAY))]
+
+
+def test_a_gain_that_may_be_chance_is_not_announced():
+    (sentence,) = said(dict.fromkeys(NAMES[:2], 0.9), noise=3)
+    assert sentence.startswith("7 rows ahead, no difference between together and alone is shown (gain -")
+
+
+def test_a_gain_that_is_shown_comes_with_its_interval_and_members_that_stand_out_are_named():
+    assert said({"north": 0.5, "south": 1.0, "east": 1.458}, noise=0) == [
+        "7 rows ahead, errors are 10 % smaller together than alone (gain 10.0 to 10.0 % at 95 % confidence), "
+        "on average over 3 members",
+        "a gain from joining is shown for north (50 % smaller)",
+        "a loss from joining is shown for east (46 % larger)",
+    ]
+
+
+def test_a_failed_test_names_its_cause_and_stops_no_other(monkeypatch):
+    def trained(panel, *given):
+        if panel.name == NAMES[0]:
+            raise FloatingPointError("overflow")
+        return real(panel, *given)
+
+    real, fed = backtest.trained, lf.simulate(daily(90, NAMES[:4]), h=3)
+    monkeypatch.setattr(backtest, "trained", trained)
+    with pytest.warns(UserWarning, match="failed with FloatingPointError: overflow"):
+        compared = fed.compare()
+    assert sorted(compared["unique_id"]) == sorted(NAMES[1:4])
+    assert (compared["gain-lo-95"] <= compared["gain"]).all()
+    assert (compared["gain"] <= compared["gain-hi-95"]).all()
+    assert "FloatingPointError: overflow" in repr(fed)
+    assert "too few rows" not in repr(fed)
+
+
+def test_a_member_s_own_model_is_part_of_the_forecast_that_is_compared(tmp_path, monkeypatch):
+    table = daily(60, NAMES[:1])
+    plain = lf.simulate(table, h=7).compare()
+    (tmp_path / "mine.py").write_text("def forecast(past, h, future):\n    return [past.y.max()] * h\n")
+    monkeypatch.setenv("LEDGERFED_MODEL", str(tmp_path / "mine.py"))
+    fed = lf.simulate(table, h=7)
+    made = fed.cross_validation(n_windows=2, step_size=8)
+    assert fed.compare()["alone"][0] == pytest.approx(np.mean((made["y"] - made["ledgerfed"]) ** 2) ** 0.5)
+    assert fed.compare()["alone"][0] != pytest.approx(plain["alone"][0], rel=0.01)
