@@ -3,7 +3,7 @@
     LEDGERFED_PRETRAINED= ledgerfed evaluate --dir docs/evaluation
     python -m studies.results_page
 
-Run it in the top folder of a clone.
+Run it in the top folder of a clone. Both pages get the four measures, and docs/results.md every rival too.
 """
 
 from __future__ import annotations
@@ -15,23 +15,27 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.evaluation.check import read_series
-from ledgerfed.evaluation.evaluate import tables
+from ledgerfed.evaluation.check import read_results, read_series
+from ledgerfed.evaluation.four_measures import table
+from ledgerfed.evaluation.ratios import tables
 from studies.attack_study.page import replace_table
 
 BEGIN: Final = "<!-- evaluate: python -m studies.results_page -->"
 END: Final = "<!-- /evaluate -->"
+MEASURES: Final = ("<!-- measures: python -m studies.results_page -->", "<!-- /measures -->")
 
 
 def main(arguments: Sequence[str]) -> int:
-    """Replace the tables between the two marks, README.md's by the first alone; return the exit code."""
+    """Replace the tables between their marks, and return the exit code; on an error no page is changed."""
     parser = argparse.ArgumentParser(prog="python -m studies.results_page", description=__doc__)
     parser.add_argument("results", nargs="?", type=Path, default=Path("docs/evaluation/results.json"))
+    results, pages = parser.parse_args(arguments).results, (Path("README.md"), Path("docs/results.md"))
     try:
-        both = list(tables(read_series(parser.parse_args(arguments).results)))
-        for page, shown in (("README.md", both[: both.index("")]), ("docs/results.md", both)):
-            path = Path(page)
-            path.write_text(replace_table(path.read_text("utf-8"), shown, BEGIN, END), "utf-8")
+        four = list(table(read_results(results, frozenset({"measures"}))["measures"]))
+        readme, page = (replace_table(path.read_text("utf-8"), four, *MEASURES) for path in pages)
+        page = replace_table(page, list(tables(read_series(results))), BEGIN, END)
+        for path, text in zip(pages, (readme, page), strict=True):
+            path.write_text(text, "utf-8")
     except (LedgerFedError, OSError) as error:
         sys.stderr.write(f"{error}\n")
         return 1

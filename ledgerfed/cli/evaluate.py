@@ -31,21 +31,36 @@ def evaluate(
         Path, typer.Option("--dir", help="Where results are kept.", file_okay=False)
     ] = DEFAULT_EVALUATION,
     workers: Annotated[int, typer.Option(min=0, max=64, help="Processes; 0 for one per processor core.")] = 0,
-    quick: Annotated[bool, typer.Option("--quick", help="Only four series of one table.")] = False,
+    quick: Annotated[bool, typer.Option("--quick", help="Forecast only four series of one table.")] = False,
     fresh: Annotated[bool, typer.Option("--fresh", help="Forget what an earlier run computed.")] = False,
     as_json: options.AsJson = False,
+    attacks: Annotated[
+        bool,
+        typer.Option(
+            "--attacks", help="Measure Byzantine attacks instead, on transit, health, industry or all."
+        ),
+    ] = False,
 ) -> None:
     """Measure the federated gain on public data.
 
-    The forecasts and the baselines are those of `compare`.
+    For forecasts and risks: rounds to converge, bytes, errors against local and centralized, and fairness.
 
     It takes some minutes, and goes on where it was interrupted.
 
     Example: ledgerfed evaluate riders
     """
-    from ledgerfed.evaluation.tables import find_cases
+    if attacks:
+        from ledgerfed.evaluation.attacks.report import evaluate_attacks, report_lines
 
-    show(run_cases(find_cases(data), directory, workers, quick=quick, fresh=fresh), as_json=as_json)
+        found = evaluate_attacks(data, directory, workers, quick=quick, fresh=fresh)
+        emit(found, as_json=as_json, lines=report_lines(found))
+        return
+    from ledgerfed.evaluation.tables import RISK, find_cases
+
+    risk = data in ("all", RISK)
+    show(
+        run_cases(find_cases(data), directory, workers, quick=quick, fresh=fresh, risk=risk), as_json=as_json
+    )
 
 
 def run_cases(
@@ -56,43 +71,52 @@ def run_cases(
     quick: bool,
     fresh: bool,
     spare: Path | None = None,
+    risk: bool = False,
 ) -> dict[str, Any]:
     """Evaluate the cases, write FILES without writing over `spare`, and return the document of `--json`."""
     from importlib.metadata import version
 
     from ledgerfed.evaluation.check import output_folder
-    from ledgerfed.evaluation.evaluate import beside_all, draw, trials
+    from ledgerfed.evaluation.evaluate import plan
     from ledgerfed.evaluation.pieces import compute, forget
+    from ledgerfed.evaluation.ratios import beside_all, draw
     from ledgerfed.evaluation.rows import as_csv, methods, rows
     from ledgerfed.forecasting.plugins import model_files
 
     require_spared(model_files(), [directory / name for name in FILES])
-    wanted = trials(cases, quick=quick, baselines=_has_baselines())
+    work = plan(cases, quick=quick, baselines=bool(cases) and _has_baselines(), risk=risk)
     kept = directory / "parts"
     if fresh:
         forget(kept)
-    with progress_bar(len(wanted)) as tell:
-        found = compute(wanted, kept, workers or os.cpu_count() or 1, lambda piece: tell(piece.name))
-    series = [errors for document in found.values() for errors in document["series"]]
+    with progress_bar(len(work.pieces)) as tell:
+        found = work.results(
+            compute(work.pieces, kept, workers or os.cpu_count() or 1, lambda p: tell(p.name))
+        )
+    series = found["series"]
     folder, long = output_folder(directory, FILES, spare), rows(series)
     results, table, picture = (folder / name for name in FILES)
-    results.write_text(json.dumps({"series": series}, separators=(",", ":")) + "\n", "utf-8")
+    results.write_text(json.dumps(found, separators=(",", ":")) + "\n", "utf-8")
     table.write_text(as_csv(long), "utf-8", newline="")
-    draw(series).savefig(picture, dpi=100)
-    lines = {line: {r: asdict(found) for r, found in of.items()} for line, of in beside_all(series).items()}
+    if series:
+        draw(series).savefig(picture, dpi=100)
+    plots = [str(picture)] if series else []
+    lines = {line: {r: asdict(one) for r, one in of.items()} for line, of in beside_all(series).items()}
     return {
-        **{"lines": lines, "series": series, "results": str(results), "picture": str(picture)},
-        **{"version": version("ledgerfed"), "methods": methods(series), "rows": long},
-        **{"plots": [str(picture)], "differences": []},  # released keys; only --check finds differences
+        **{"lines": lines, **found, "results": str(results), "picture": next(iter(plots), None)},
+        **{"version": version("ledgerfed"), "methods": methods(series) if series else [], "rows": long},
+        **{"plots": plots, "differences": []},  # released keys; only --check finds differences
     }
 
 
 def show(document: Mapping[str, Any], *, as_json: bool) -> None:
     """Print what `run_cases` returned, as tables or as JSON."""
-    from ledgerfed.evaluation.evaluate import tables
+    from ledgerfed.evaluation.four_measures import LEGEND, table
+    from ledgerfed.evaluation.ratios import tables
 
-    wrote = f"wrote {document['results']} and {document['picture']}"
-    emit(document, as_json=as_json, lines=[*tables(document["series"]), "", wrote])
+    rivals = [*tables(document["series"]), ""] if document["series"] else []
+    wrote = f"wrote {' and '.join([document['results'], *document['plots']])}"
+    lines = [*document["notes"], *rivals, *table(document["measures"]), "", *LEGEND, "", wrote]
+    emit(document, as_json=as_json, lines=lines)
 
 
 def _has_baselines() -> bool:

@@ -1,7 +1,10 @@
 """Work in pieces, each in a process of its own and kept in a file, so that a run can stop and go on.
 
-What an earlier run of the same program left is not computed again; a changed line of code makes another
-program.
+Rules:
+- what an earlier run of the same program left is not computed again; a changed line of code makes another
+  program;
+- a piece names what else its result depends on, such as data and libraries. One that does not depend on the
+  program is kept across its versions.
 """
 
 from __future__ import annotations
@@ -31,12 +34,15 @@ MOST_WORKERS = 61
 class Piece:
     """One piece: `do(part)` gives its document; both can be pickled.
 
-    `name` is the name of its file, without suffix.
+    `name` begins the name of its file. `inputs` is a `fingerprint` of what the document depends on, and the
+    program's code is added to it unless the piece is `independent`.
     """
 
     name: str
     part: Any
     do: Callable[[Any], dict[str, Any]]
+    inputs: str = ""
+    independent: bool = False
 
 
 def compute(
@@ -101,6 +107,12 @@ def begin() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
 
 
+def fingerprint(*parts: bytes | str) -> str:
+    """Return eight hexadecimal digits that change with any of the parts."""
+    digests = (hashlib.sha256(part.encode() if isinstance(part, str) else part).digest() for part in parts)
+    return hashlib.sha256(b"".join(digests)).hexdigest()[:8]
+
+
 @cache
 def _program(package: str) -> str:
     """Return a name for the code of ledgerfed and `package`, so that no other code's results are taken."""
@@ -113,8 +125,8 @@ def _program(package: str) -> str:
 
 
 def _file(directory: Path, piece: Piece) -> Path:
-    package = piece.do.__module__.partition(".")[0]
-    return directory / f"{piece.name}-{_program(package)}.json"
+    program = "" if piece.independent else _program(piece.do.__module__.partition(".")[0])
+    return directory / f"{piece.name}-{fingerprint(program, piece.inputs)}.json"
 
 
 def _read(directory: Path, piece: Piece) -> dict[str, Any] | None:

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 import numpy as np
 
-from ledgerfed.evaluation.evaluate import NO_WORSE, RIVALS, by_line
+from ledgerfed.evaluation.ratios import NO_WORSE, RIVALS, by_line
 from ledgerfed.evaluation.tables import CASES
 from ledgerfed.simulation.comparison import ALONE, NAIVE, TOGETHER
 

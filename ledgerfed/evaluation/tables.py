@@ -32,6 +32,8 @@ PATIENTS: Final = 8
 BATCHES: Final = 5
 """How many batches every dryer has at least."""
 LONGEST_BATCH: Final = 201
+RISK: Final = "risk"
+"""The name of the risk task's data, which has no tables to forecast."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,10 +46,10 @@ class Case:
 
 
 def find_cases(name: str) -> tuple[Case, ...]:
-    """Return the case of that name, or all; raises NotFoundError for another."""
+    """Return the case of that name, or all, and for RISK none; raises NotFoundError for another."""
     found = tuple(case for case in CASES if name in ("all", case.name))
-    if not found:
-        raise NotFoundError(f"no data {name!r}; one of all, {', '.join(case.name for case in CASES)}")
+    if not found and name != RISK:
+        raise NotFoundError(f"no data {name!r}; one of all, {', '.join(case.name for case in CASES)}, {RISK}")
     return found
 
 

@@ -8,7 +8,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from ledgerfed.evaluation.evaluate import beside, tables, trials
+from ledgerfed.evaluation import four_measures, pieces
+from ledgerfed.evaluation.evaluate import plan, trials
+from ledgerfed.evaluation.ratios import beside, tables
 from ledgerfed.evaluation.tables import CASES
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -64,8 +66,25 @@ def test_a_quick_trial_has_a_few_series_of_the_first_table() -> None:
     assert found.part[1:] == ("riders", 0, 4)
 
 
+def test_other_code_or_an_own_model_repeats_ledgerfed_s_part_but_not_the_rivals(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def files() -> list[Path]:
+        work = plan(CASES, quick=True, baselines=True, risk=False)
+        return [pieces._file(tmp_path, piece) for piece in (*work.own, *work.rivals)]
+
+    before = files()
+    monkeypatch.setattr(pieces, "_program", lambda _: "other code")
+    other_code = files()
+    (tmp_path / "mine.py").write_text("def forecast(past, h, future): ...", "utf-8")
+    monkeypatch.setenv("LEDGERFED_MODEL", str(tmp_path / "mine.py"))
+    own, rivals = map(set, zip(before, other_code, files(), strict=True))
+    assert (len(own), len(rivals)) == (3, 1)
+
+
 def test_the_pages_show_the_tables_of_the_committed_results() -> None:
     committed = json.loads((DOCS / "evaluation" / "results.json").read_text("utf-8"))
     both = "\n".join(tables(committed["series"]))
     assert both in (DOCS / "results.md").read_text("utf-8")
-    assert both.partition("\n\n")[0] in (DOCS.parent / "README.md").read_text("utf-8")
+    for page in (DOCS / "results.md", DOCS.parent / "README.md"):
+        assert "\n".join(four_measures.table(committed["measures"])) in page.read_text("utf-8")
