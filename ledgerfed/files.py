@@ -6,7 +6,7 @@ import os
 import secrets
 import stat
 import tomllib
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -82,9 +82,10 @@ def write_whole(path: Path, data: bytes, *, private: bool = False) -> None:
     sync_directory(path.parent)
 
 
-def read_toml(path: Path, remedy: str) -> dict[str, Any]:
+def read_toml(path: Path, remedy: str, revised: Callable[[str], str] = str) -> dict[str, Any]:
     """Return what a person has written; on Windows it may be saved as UTF-16, or begin with a mark.
 
+    The text is `revised` before it is parsed.
     Raises:
         NotFoundError: there is no such file; the message ends with the `remedy`.
         ConfigurationError: the file cannot be read, or is no TOML.
@@ -92,7 +93,7 @@ def read_toml(path: Path, remedy: str) -> dict[str, Any]:
     try:
         data = path.read_bytes()
         encoding = "utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig"
-        return tomllib.loads(data.decode(encoding))
+        return tomllib.loads(revised(data.decode(encoding)))
     except FileNotFoundError as error:
         raise NotFoundError(f"there is no {path}; {remedy}") from error
     except (OSError, ValueError) as error:

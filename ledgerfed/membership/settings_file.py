@@ -9,6 +9,7 @@ data = "north.csv"
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -215,7 +216,7 @@ def _observed_text(observed: Sequence[Observed]) -> str:
 
 def read_founder(path: Path) -> Founder:
     """Read `federation.toml`; NotFoundError: there is none."""
-    document = read_toml(path, "`ledgerfed init TABLE --target COLUMN` writes it")
+    document = read_toml(path, "`ledgerfed init TABLE --target COLUMN` writes it", _without_replaced_family)
     own, tables, task = (
         document.pop("own", {}),
         document.pop("modalities", {}),
@@ -242,6 +243,16 @@ def read_founder(path: Path) -> Founder:
             (*field_names(RiskDecisions), *field_names(RiskPlan)) if task == RISK else field_names(Decisions)
         )
         raise ConfigurationError(f"{path}: {error}{_LATER if document.keys() - {*known} else ''}") from error
+
+
+def _without_replaced_family(text: str) -> str:
+    """Return the text with `init`'s default family commented out, if a line with another has been added.
+
+    Earlier releases wrote no family, so programs add that line, and TOML allows a key once.
+    """
+    default = _FAMILY.format(spelled(_AUTO)).rstrip()
+    several = len(re.findall(r"^\s*family\s*=", text, re.MULTILINE)) > 1
+    return text.replace(default, f"# {default}", 1) if several else text
 
 
 def _forecast_decisions(document: dict[str, Any], modalities: Mapping[str, ModalitySettings]) -> Decisions:

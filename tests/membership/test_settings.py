@@ -58,7 +58,7 @@ def test_a_slip_in_the_file_is_named_with_its_value(
 def test_the_founder_may_name_the_model_family_of_its_node(tmp_path: Path) -> None:
     path = tmp_path / "federation.toml"
     write_founder(path, FOUNDER)
-    assert read_founder(path).family == "ar"
+    assert read_founder(path).family == "auto"
     path.write_text(path.read_text() + 'family = "arx"\n')
     assert read_founder(path).family == "arx"
 
