@@ -226,12 +226,13 @@ def _details(
         yield f"  model {entry['model_hash'][:18]}…  gas: {gas}"
     yield ""
     yield f"errors on {scenario.tested}, 1 to {AHEAD} rows ahead, over those of the last season again"
-    yield f"{'node':>4} {'':16}{'update by':14}" + "".join(f"{model:>13}" for model in models)
+    yield f"{'node':>4} {'':16}{'family':14}" + "".join(f"{model:>13}" for model in models)
     for index, (member, ratios) in enumerate(errors.items()):
         hostile = f"  hostile: {member.attack}" if member.attack else ""
         yield f"{index:>4} {member.panel.name:16}{member.family:14}" + _row(ratios, models) + hostile
     yield f"{'':>4} {'honest nodes':16}{'geom. mean':14}" + _row(document["errors"], models)
-    yield "`update by` is the family that makes a member's update; it makes neither forecast"
+    yield "a member's family makes its update and its local forecast (alone); together adds the global model"
+    yield "these are single measurements without confidence intervals; `ledgerfed evaluate` has those"
     values = "  ".join(f"{k}:{value:.2f}" for k, value in enumerate(document["reputations"]))
     yield f"reputations  {values}"
     yield ""

@@ -117,7 +117,10 @@ def _gain(demo: RiskDemo, compared: pd.DataFrame) -> Iterator[str]:
     yield ""
     yield f"on {patients} held-out patients, the mean of the {honest} honest clinics:"
     yield from risk_text.table_lines(mean_measures(compared).reset_index())
-    yield f"{len(gainers(compared))} of {honest} clinics gain: a lower log loss federated than local"
+    yield (
+        f"{len(gainers(compared))} of {honest} clinics gain: their log loss is lower federated than local, "
+        "at 95 % confidence"
+    )
 
 
 def _highest(risks: pd.DataFrame) -> Iterator[str]:

@@ -19,6 +19,8 @@ from ledgerfed.runtime.inputs import node_inputs
 if TYPE_CHECKING:
     import pandas as pd
 
+    from ledgerfed.forecasting.accuracy import Joining
+
 
 def forecast(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
@@ -107,13 +109,17 @@ def accuracy(
 
     Example: ledgerfed accuracy --dir ledgerfed-node
     """
+    from ledgerfed.forecasting.accuracy import accuracy as errors_of
+    from ledgerfed.forecasting.accuracy import gain_from_joining
     from ledgerfed.runtime.member import open_node
 
-    found = open_node(directory).accuracy(series)
-    emit({"accuracy": found.to_dict("list")}, as_json=as_json, lines=_in_words(found))
+    rows = open_node(directory).rows(series)
+    found, joining = errors_of(directory, rows), gain_from_joining(directory, rows)
+    document = {"accuracy": found.to_dict("list"), "gain": joining and joining.of_all.document()}
+    emit(document, as_json=as_json, lines=_in_words(found, joining))
 
 
-def _in_words(found: pd.DataFrame) -> Iterator[str]:
+def _in_words(found: pd.DataFrame, joining: Joining | None) -> Iterator[str]:
     from ledgerfed.forecasting.accuracy import (
         ALONE,
         ENOUGH,
@@ -125,7 +131,7 @@ def _in_words(found: pd.DataFrame) -> Iterator[str]:
     )
     from ledgerfed.forecasting.frame import MODEL, SERIES
 
-    if found.empty:
+    if joining is None:
         yield "no forecast has met its truth yet: the table has no rows after those that were forecast from"
         return
     names = found[SERIES].unique()
@@ -140,18 +146,15 @@ def _in_words(found: pd.DataFrame) -> Iterator[str]:
     }
     yield from aligned(columns)
     errors, met = errors_together(found), int(total["forecasts"].max())
-    said = [
-        f"{abs(1 - errors[MODEL] / errors[other]):.0%} {'less' if errors[MODEL] < errors[other] else 'more'} "
-        f"than {what}"
-        for other, what in ((ALONE, "a model of your own"), (NAIVE, "the naive forecast"))
-        if errors[other]
-    ]
     if met < ENOUGH:
         yield f"too early to say whether joining pays: {met} forecast values are known so far, of {ENOUGH}"
     else:
-        yield f"the shared model is off by {' and '.join(said)}"
+        yield from joining.in_words()
+        if errors[NAIVE]:
+            change = errors[MODEL] / errors[NAIVE] - 1
+            by = f"{abs(change):.0%} {'less' if change < 0 else 'more'}"
+            yield f"the forecasts are off by {by} than the naive forecast"
     if len(names) > 1:
-        by_series = found.groupby(SERIES)[[MODEL, ALONE, NAIVE]].mean()
-        for other, what in ((ALONE, "the member's own model"), (NAIVE, "the naive forecast")):
-            better = int((by_series[MODEL] < by_series[other]).sum())
-            yield f"better than {what}: {better} of {len(names)} series"
+        by_series = found.groupby(SERIES)[[MODEL, NAIVE]].mean()
+        better = int((by_series[MODEL] < by_series[NAIVE]).sum())
+        yield f"better than the naive forecast: {better} of {len(names)} series"

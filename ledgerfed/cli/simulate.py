@@ -18,7 +18,6 @@ from ledgerfed.limits import MOST_MEMBERS, checked_horizon, require_few_members
 if TYPE_CHECKING:
     from ledgerfed.simulation.simulated import Simulation
 
-_PRETRAINED = ", and without the pretrained one, which makes half of the forecasts above"
 _RIVALS_COST = 50
 """How many times as long a series takes with the baselines."""
 _ALL_ERRORS = "--json has all"
@@ -175,13 +174,17 @@ def _forecast(
             picture.parent.mkdir(parents=True, exist_ok=True)
             federation.plot(picture, levels[0])
             written.append(f"wrote a picture to {picture}")
-        errors = federation.compare_rows()
+        errors, gain = federation.compare_rows(), federation.gain()
     notes = [*found.notes, *federation.notes, *forecasts.notes]
+    if as_json or not federation.trained_together:  # otherwise the summary has them
+        notes += federation.not_compared()
     document = {
         "notes": notes,
         "forecasts": plain(federation.with_keys(columns), own.iso) if as_json else {},
         "errors": _keyed(federation, errors),
         "refused": federation.refused.to_dict("list"),
+        "gain": gain and gain.document(),
+        "summary": federation.summary(),
     }
     shown = [] if as_json else shortened(plain(headed, own), own.decimal)
     lines = [*notes, "", *shown, "", *_comparison(federation, own.decimal), *written]
@@ -222,7 +225,7 @@ def compare(
     _refuse_at_once(files or (), horizon, target, time, series, member_col, members, ignore)
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.simulation.baselines import own_models
-    from ledgerfed.simulation.comparison import details, verdict, verdict_alone
+    from ledgerfed.simulation.comparison import ALONE, OWN, details, gain_of, verdict, verdict_alone
     from ledgerfed.simulation.gains import span
     from ledgerfed.simulation.plots import draw_worth
 
@@ -266,9 +269,9 @@ def compare(
         "",
         *said,
     ]
-    emit(
-        {"notes": notes, "errors": _keyed(federation, rows), "verdict": said[0]}, as_json=as_json, lines=lines
-    )
+    document = {"notes": notes, "errors": _keyed(federation, rows), "verdict": said[0]}
+    gain = {to: gain_of(found, to=to).document() for to in (OWN, ALONE)}
+    emit(document | {"gain": gain}, as_json=as_json, lines=lines)
 
 
 def _require_spared(
@@ -295,10 +298,14 @@ def _keyed(federation: Simulation, rows: Sequence[Mapping[str, Any]]) -> list[di
 
 
 def _columns(rows: Sequence[Mapping[str, Any]]) -> dict[str, list[Any]]:
-    """Return a table of errors, with the gain in per cent if there is one."""
+    """Return a table of errors, with the gain and its interval in per cent if there is one."""
     columns = {name: [row[name] for row in rows] for name in rows[0]}
     if "gain" in columns:  # there is none without a federation
         columns["gain"] = [f"{gain:z.0f} %" for gain in columns["gain"]]
+        ends = zip(columns.pop("gain-lo-95"), columns.pop("gain-hi-95"), strict=True)
+        columns["95 % interval"] = [
+            "-" if low is None else f"{low:z.0f} to {high:z.0f} %" for low, high in ends
+        ]
     return columns
 
 
@@ -311,7 +318,6 @@ def _attack(text: str) -> tuple[str, str]:
 
 def _comparison(federation: Simulation, decimal: str) -> list[str]:
     """Return each member's errors, what joining is worth on average, and who was refused."""
-    from ledgerfed.forecasting.zero_shot import installed
     from ledgerfed.simulation.gains import last_season, span
 
     rows, worth = federation.compare_rows(), federation.summary()
@@ -320,7 +326,7 @@ def _comparison(federation: Simulation, decimal: str) -> list[str]:
     tested = span(federation.tested_rows, federation.frequency)
     return [
         f"how far off forecasts of the newest {tested} were (root mean square, in the "
-        f"target's unit), by models that had not seen them{_PRETRAINED * bool(installed())};",
+        f"target's unit), by models that had not seen them;",
         f"naive repeats {last_season(federation.frequency)}, alone are the member's own models:",
         *shortened(_columns(rows), decimal, _ALL_ERRORS),
         *(["", *worth] if worth else []),

@@ -80,10 +80,12 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
         )
         lines = ["", *shown, risk_text.NO_DEVICE]
     document = {"notes": notes, **{name: risk_text.json_columns(frame) for name, frame in found.items()}}
+    document["gain"] = federation.held_out().gain().document()
     compared = [
         "",
         "on each member's held-out patients or machines:",
         *risk_text.table_lines(found["compare"]),
+        *federation.summary(),
     ]
     ended = f"{len(found['rounds'])} rounds; --json has them, and the odds ratios"
     emit(document, as_json=as_json, lines=[*notes, *compared, ended, *lines])

@@ -6,6 +6,7 @@ import json
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime
+from math import isnan
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -202,10 +203,13 @@ def _of_risks(member: RiskMember) -> str:
     if shortage(member.cohort(), member.basis):
         return ""
     local, federated = member.compare().to_dict("records")
+    low, high = federated["gain-lo-95"], federated["gain-hi-95"]
+    gain = f" The gain in log loss is {low:z.0f} to {high:z.0f} % at 95 % confidence."
     return (
         f"On {federated['cases']} held-out cases with {federated['events']} events, the federated model "
         f"has an AUROC of {federated['auroc']:.2f} and a log loss of {federated['log_loss']:.3f}; the "
         f"member's local model has {local['auroc']:.2f} and {local['log_loss']:.3f}."
+        f"{'' if isnan(low) else gain}"
     )
 
 

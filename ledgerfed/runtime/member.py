@@ -16,7 +16,7 @@ import numpy as np
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.accuracy import accuracy, kept
+from ledgerfed.forecasting.accuracy import accuracy, gain_from_joining, kept
 from ledgerfed.forecasting.frame import TIME, forecast_columns
 from ledgerfed.forecasting.plugins import added_models
 from ledgerfed.forecasting.predict import forecast_all
@@ -24,6 +24,7 @@ from ledgerfed.forecasting.result import Forecast, Forecasts
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.tried import tried_columns
 from ledgerfed.limits import checked_horizon
+from ledgerfed.measures.gain import Gain
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.protocol.hashing import from_hex
@@ -296,6 +297,11 @@ class Member:
     def accuracy(self, series: str | None = None) -> pd.DataFrame:
         """Return the errors of earlier forecasts, by series and rows ahead (`kept_forecasts.accuracy`)."""
         return accuracy(self.directory, self.rows(series))
+
+    def gain(self, series: str | None = None) -> Gain | None:
+        """Return the gain of earlier forecasts over those made alone; None if none has met its truth."""
+        joining = gain_from_joining(self.directory, self.rows(series))
+        return None if joining is None else joining.of_all
 
     def rounds(self) -> pd.DataFrame:
         """Return the certified rounds since the node started: model, refused members and the reasons."""

@@ -12,9 +12,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Executor
-from contextlib import suppress
-from dataclasses import dataclass, field
-from functools import cached_property, partial
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from time import time
 from typing import Final
@@ -23,10 +22,8 @@ import numpy as np
 
 from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import ConfigurationError, InvalidValueError, RoundAbortedError
-from ledgerfed.exchange import Basis, model_to_theta
-from ledgerfed.exchange.random_effects import add_up
+from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.cold_start import fewest_values
-from ledgerfed.forecasting.forecaster import Forecaster, trained
 from ledgerfed.forecasting.named_fit import cause_of, fit_or_select
 from ledgerfed.forecasting.parallel import each, one_thread
 from ledgerfed.forecasting.selection import AUTO, named_family
@@ -39,68 +36,40 @@ from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.series import Panel
 from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.simulation.played import Played as Played
+from ledgerfed.simulation.played import absences
 from ledgerfed.training.forecast_task import ForecastTask
 from ledgerfed.training.local import LocalModel, PreparedSeries, prepare, windows
-from ledgerfed.training.task import RoundStart
+from ledgerfed.training.task import RoundStart, SatOut
 from ledgerfed.training.update import UpdateMaker, honest_update
 
 NAME: Final = "simulation"
-_Decided = tuple[GlobalModel, tuple[Manifest, ...], tuple[str, ...]]
-"""The last certified model, the manifests of the certified rounds, and why others were aborted."""
 _Fit = tuple[PreparedSeries, LocalModel]
 
 
-@dataclass(frozen=True, eq=False)
-class Played:
-    """The result of simulated rounds.
+@dataclass(frozen=True, slots=True)
+class _Decided:
+    """What came of the rounds; the fields are those of `Played`."""
 
-    `model` is the last certified model, on the columns of `basis`. `names` are the members that took part, by
-    registry index, and `panels` the series that were trained on, without their last `ahead` rows. `decided`
-    are the manifests of the certified rounds; `given_up` has the reason for each aborted round. `families`
-    has the name of each series' family, and `notes` say which series were not trained on as asked, and why.
-    """
-
-    names: tuple[str, ...]
-    panels: tuple[Panel, ...]
-    ahead: int
-    basis: Basis
     model: GlobalModel
     decided: tuple[Manifest, ...]
     given_up: tuple[str, ...]
-    families: Mapping[str, str] = field(default_factory=dict)
-    notes: tuple[str, ...] = ()
-
-    def family_of(self, series: str) -> str:
-        """Return the name of a series' family; AUTO if it has none."""
-        return self.families.get(series, AUTO)
-
-    @property
-    def together(self) -> bool:
-        """Whether any round was played."""
-        return bool(self.decided or self.given_up)
-
-    @cached_property
-    def members(self) -> tuple[Forecaster, ...]:
-        """The models of each of the `panels`."""
-        return tuple(
-            trained(panel, self.basis, self.ahead, self.model, self.family_of(panel.name))
-            for panel in self.panels
-        )
+    sat_out: tuple[SatOut, ...]
+    models: tuple[GlobalModel, ...] = ()
+    payload_sizes: tuple[Mapping[int, int], ...] = ()
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Task(ForecastTask):
-    """A member that leaves out a series whose update does not fit a payload, and says when it has sent."""
+    """A member that says when it has sent."""
 
     on_sent: Callable[[], None] = lambda: None
 
     def update(self, start: RoundStart) -> Update:
-        updates = []
-        for context in self.contexts(start):
-            with suppress(InvalidValueError, ArithmeticError, np.linalg.LinAlgError):
-                updates.append(self.make_update(context))
-        self.on_sent()
-        return add_up(updates, model_to_theta(start.base) if self.make_update is honest_update else None)
+        try:
+            return ForecastTask.update(self, start)
+        finally:
+            self.on_sent()
 
 
 class _Run(TaskRun):
@@ -179,7 +148,12 @@ def play(
                 f"federation on a ledger needs {config.min_updates} of at least {FEWEST_MEMBERS}"
             )
     trained_on = tuple(panels[index] for index in fits)
-    return Played(names, trained_on, ahead, basis, *decided, families, notes if rounds else ())
+    sat_out = tuple(one for one in decided.sat_out if one.index < len(names))  # the others are silent seats
+    notes += tuple(absences(names, sat_out, (one for task in tasks for one in task.left_out)))
+    return Played(
+        *(names, trained_on, ahead, basis, decided.model, decided.decided, decided.given_up),
+        *(families, notes if rounds else (), sat_out, decided.models, decided.payload_sizes),
+    )
 
 
 def steps_of(series: int, members: int, rounds: int) -> int:
@@ -196,7 +170,8 @@ def _in_memory(run: TaskRun, rounds: int, on_progress: Callable[[str], None]) ->
         else:
             decided.append(outcome.manifest())
         on_progress(f"round {number} is over")
-    return run.models[-1], tuple(decided), tuple(given_up)
+    made = tuple(run.models[1:]), tuple(run.payload_sizes)
+    return _Decided(run.models[-1], tuple(decided), tuple(given_up), tuple(run.sat_out), *made)
 
 
 def _on_ledger(
@@ -209,9 +184,11 @@ def _on_ledger(
 ) -> _Decided:
     """Run the rounds on a chain; members beyond the `tasks` fill its seats, and stay silent."""
     from ledgerfed.ledger.keys import demo_key
+    from ledgerfed.node import Progress
     from ledgerfed.runtime.devnet import own_chain
     from ledgerfed.simulation.federation import TaskMember, simulated_tasks
 
+    steps: list[Progress] = []
     seats = [*tasks, *[_Task([])] * (FEWEST_MEMBERS - len(tasks))]
     members = [
         TaskMember(names[place], task, demo_key(0, place), silent=not task.fits)
@@ -219,7 +196,7 @@ def _on_ledger(
     ]
     with (
         own_chain(workspace, clock=lambda: int(time())) as url,
-        simulated_tasks(workspace, url, config, members) as federation,
+        simulated_tasks(workspace, url, config, members, steps.append) as federation,
     ):
         for number in range(1, rounds + 1):
             federation.run(number)
@@ -228,7 +205,8 @@ def _on_ledger(
         model, decided = first.base_model(), first.manifests()
     certified = {manifest.round for manifest in decided}
     missing = (number for number in range(1, rounds + 1) if number not in certified)
-    return model, decided, tuple(f"round {number} was not certified" for number in missing)
+    sat_out = tuple(SatOut(one.round, one.index, one.detail) for one in steps if one.step == "sit out")
+    return _Decided(model, decided, tuple(f"round {number} was not certified" for number in missing), sat_out)
 
 
 def _who_trains(

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import Executor
 from dataclasses import replace
 from functools import cached_property, partial
+from math import nan
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -23,17 +24,18 @@ from ledgerfed.forecasting.result import Forecasts
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.tried import tried_columns
 from ledgerfed.limits import MOST_FORECASTS, checked_count, checked_horizon, require_at_most
+from ledgerfed.measures.gain import Gain
 from ledgerfed.membership.defaults import fewest_updates
 from ledgerfed.membership.log_transform import in_logarithms, suits_logarithm
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import Frequency
-from ledgerfed.simulation.backtest import backtest_all, most_tested, windows
-from ledgerfed.simulation.comparison import Worth, against_rivals, places
+from ledgerfed.simulation.backtest import Backtest, backtested, most_tested, places, windows
+from ledgerfed.simulation.comparison import Worth, against_rivals, gain_of
 from ledgerfed.simulation.covariates import Modalities, chosen_basis, usage
 from ledgerfed.simulation.frames import Frames
-from ledgerfed.simulation.gains import Errors, by_member, gains, refusals, setbacks, with_gain
+from ledgerfed.simulation.gains import average_gain, compared, not_compared, refusals, setbacks, worth_joining
 from ledgerfed.simulation.members import UNGROUPED, Grouping
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.rounds import Played, play, steps_of
@@ -134,14 +136,22 @@ class Simulation:
         return split | {name: list(cells) for name, cells in columns.items() if name != series}
 
     def summary(self) -> list[str]:
-        """Return sentences on the average gain from joining, and on refused members and the reasons."""
+        """Return sentences on the gain from joining, on series that failed their test, and on refusals.
+
+        A gain or a loss is named only where its 95 % confidence interval excludes zero.
+        """
         if not self._rounds:
             return []
-        errors = by_member(self._tested, self.member_of)
-        if not errors:
-            return ["too few rows to say whether joining helps", *setbacks(self._played)]
-        said = gains(errors, self.members, self.h, self.tested_rows, self.frequency)
-        return [*said, *setbacks(self._played)]
+        said = worth_joining(self._tested, self.member_of, self.tested_rows, self.frequency)
+        return [*said, *self.not_compared(), *setbacks(self._played)]
+
+    def gain(self) -> Gain | None:
+        """Return the members' mean gain from joining with its interval; None if it cannot be measured."""
+        return average_gain(self._tested, self.member_of) if self._rounds else None
+
+    def not_compared(self) -> tuple[str, ...]:
+        """Return sentences on the series that `compare` lacks because their test failed, with the causes."""
+        return not_compared(self._tested)
 
     def forecast(
         self,
@@ -165,8 +175,7 @@ class Simulation:
             NotFoundError: `simulate` was given no such modality.
         """
         found = self.forecasts(h, df, X_df, level, modalities)
-        for note in found.notes:
-            warnings.warn(note, stacklevel=2)
+        _warn(found.notes)
         return self._frames.made(forecast_columns(found.found, self._names.series, self._names.time))
 
     def forecasts(
@@ -201,8 +210,7 @@ class Simulation:
             h: for forecasts of how many rows; by default the `h` given to `simulate`.
         """
         found = self.forecasts(h)
-        for note in found.notes:
-            warnings.warn(note, stacklevel=2)
+        _warn(found.notes)
         taken = (*self._names.keys, self._names.time)
         return self._frames.made(tried_columns(found.found, self._names.series, taken))
 
@@ -212,7 +220,9 @@ class Simulation:
         `naive` repeats the last season, `alone` are the member's own models in ledgerfed, `together` is the
         federation's forecast; without a federation there are only `naive` and `alone`. Root mean squared
         errors over all horizons up to `h`, in the unit of the target; `gain` is how much smaller the error is
-        together than alone, in per cent. A member's errors are the root mean squares of its series'.
+        together than alone, in per cent, and `gain-lo-95` and `gain-hi-95` are the ends of its 95 %
+        confidence interval, NaN where too few rows were tested. A member's errors are the root mean squares
+        of its series'.
         Args:
             rivals: compare also with the best models outside ledgerfed, which takes minutes and the extra
                 `compare`. `best own` is the error of the model named in `own`, `pooled` that of one LightGBM
@@ -224,16 +234,22 @@ class Simulation:
             InvalidValueError: no series has rows enough.
         """
         rows = self.compare_rows(per_series=per_series) if not rivals else self.worth_rows(self.worth())
+        failed = () if rivals else self.not_compared()
         if not rows:
-            raise InvalidValueError("too few rows to compare models on; give longer histories")
+            raise InvalidValueError(
+                next(iter(failed), "too few rows to compare models on; give longer histories")
+            )
+        _warn(failed)
         frames = self._frames if rivals or per_series else self._of_members
-        return frames.made({name: [row[name] for row in rows] for name in rows[0]})
+        return frames.made(
+            {name: [nan if row[name] is None else row[name] for row in rows] for name in rows[0]}
+        )
 
     def compare_rows(self, *, per_series: bool = False) -> list[dict[str, Any]]:
         """Return the table of `compare` as one mapping for each member, or for each series."""
         heading = self._names.series if per_series else self._of_members.names.series
-        errors = self._tested if per_series else by_member(self._tested, self.member_of)
-        return [{heading: name, **with_gain(e, together=self.trained_together)} for name, e in errors.items()]
+        rows = compared(self._tested, None if per_series else self.member_of, together=self.trained_together)
+        return [{heading: name, **row} for name, row in rows.items()]
 
     def worth(self, *, baselines: bool = True) -> tuple[Worth, ...]:
         """Return each series' errors with the federation and with the best models that its member has alone.
@@ -255,14 +271,14 @@ class Simulation:
                 self.h,
                 tell,
                 baselines=baselines,
+                family=self._families,
                 executor=self.executor,
             )
 
     def worth_rows(self, found: Iterable[Worth]) -> list[dict[str, Any]]:
         """Return the results of `worth` as one mapping for each series."""
         return [
-            {self._names.series: w.series, **w.errors, "own": w.own, "gain": 100 * (1 - w.ratio())}
-            for w in found
+            {self._names.series: w.series, **w.errors, "own": w.own, **gain_of([w]).document()} for w in found
         ]
 
     def cross_validation(
@@ -294,7 +310,9 @@ class Simulation:
         played = self._without(max(cutoffs[0], self.tested_rows))
         given = panels, played.basis, played.model, cutoffs, steps, levels, self._names, warn
         with progress_bar(len(panels) * count) as tell:
-            return self._frames.made(windows(*given, executor=self.executor, on_progress=tell))
+            return self._frames.made(
+                windows(*given, family=self._families, executor=self.executor, on_progress=tell)
+            )
 
     @property
     def refused(self) -> Any:
@@ -329,17 +347,17 @@ class Simulation:
             return forecast_all(*given, family=self._families, executor=self.executor, on_progress=tell)
 
     @cached_property
-    def _tested(self) -> Errors:
+    def _tested(self) -> Backtest:
         """The errors by series and model; none where too few rows are left to train on."""
         panels, rows = self._table.panels, self.tested_rows
         try:
             played = self._without(rows)
         except InvalidValueError:
-            return {}
+            return Backtest(self.h)
         if self.trained_together and not played.together:
-            return {}
+            return Backtest(self.h)
         with progress_bar(len(panels)) as tell:
-            return backtest_all(panels, played, self.h, rows, self.executor, tell)
+            return backtested(panels, played, self.h, rows, self.executor, tell)
 
     @property
     def tested_rows(self) -> int:
@@ -401,3 +419,8 @@ class Simulation:
                 families=self._families,
                 steps=self.h,
             )
+
+
+def _warn(notes: Iterable[str]) -> None:
+    for note in notes:
+        warnings.warn(note, stacklevel=3)

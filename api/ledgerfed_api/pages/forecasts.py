@@ -33,7 +33,13 @@ def newest(directory: Path) -> dict[str, Any]:
     Raises:
         NotFoundError: it is no node's directory, or no round has been certified since it started.
     """
-    from ledgerfed.forecasting.accuracy import accuracy, newest_forecasts, over_all_series
+    from ledgerfed.forecasting.accuracy import (
+        ENOUGH,
+        accuracy,
+        gain_from_joining,
+        newest_forecasts,
+        over_all_series,
+    )
     from ledgerfed.forecasting.frame import SERIES
     from ledgerfed.runtime.member import open_node
 
@@ -45,12 +51,16 @@ def newest(directory: Path) -> dict[str, Any]:
         for name, table in islice(found.groupby(SERIES), MOST)
     ]
     errors = over_all_series(accuracy(directory, rows)).to_dict("records")
+    joining = (
+        gain_from_joining(directory, rows) if any(row["forecasts"] >= ENOUGH for row in errors) else None
+    )
     if not series:
         raise NotFoundError("the newest round has no forecasts; the node says why")
     return {
         "measured": member.basis.measured,
         "series": series,
         "errors": errors,
+        "joining": [] if joining is None else joining.in_words(),
         "warnings": member.warnings(rows),
         "readable": readable,
         "models": shown_models(directory),

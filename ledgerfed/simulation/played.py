@@ -1,0 +1,69 @@
+"""The result of simulated rounds, and notes on who took no part in them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+
+from ledgerfed.exchange import Basis
+from ledgerfed.forecasting.forecaster import Forecaster, trained
+from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.series import Panel
+from ledgerfed.training.task import LeftOut, SatOut
+
+
+@dataclass(frozen=True, eq=False)
+class Played:
+    """The result of simulated rounds.
+
+    `model` is the last certified model, on the columns of `basis`. `names` are the members that took part, by
+    registry index, and `panels` the series that were trained on, without their last `ahead` rows. `decided`
+    are the manifests of the certified rounds; `given_up` has the reason for each aborted round. `families`
+    has the name of each series' family, and `notes` say which series were not trained on as asked, and why.
+    `sat_out` are the members that sent no update in a round. Rounds in memory also leave the `models` of all
+    certified rounds, and the `payload_sizes` of each round's updates in bytes, by index.
+    """
+
+    names: tuple[str, ...]
+    panels: tuple[Panel, ...]
+    ahead: int
+    basis: Basis
+    model: GlobalModel
+    decided: tuple[Manifest, ...]
+    given_up: tuple[str, ...]
+    families: Mapping[str, str] = field(default_factory=dict)
+    notes: tuple[str, ...] = ()
+    sat_out: tuple[SatOut, ...] = ()
+    models: tuple[GlobalModel, ...] = ()
+    payload_sizes: tuple[Mapping[int, int], ...] = ()
+
+    def family_of(self, series: str) -> str:
+        """Return the name of a series' family; AUTO if it has none."""
+        return self.families.get(series, AUTO)
+
+    @property
+    def together(self) -> bool:
+        """Whether any round was played."""
+        return bool(self.decided or self.given_up)
+
+    @cached_property
+    def members(self) -> tuple[Forecaster, ...]:
+        """The models of each of the `panels`."""
+        return tuple(
+            trained(panel, self.basis, self.ahead, self.model, self.family_of(panel.name))
+            for panel in self.panels
+        )
+
+
+def absences(names: Sequence[str], sat_out: Iterable[SatOut], left_out: Iterable[LeftOut]) -> Iterator[str]:
+    """Yield why members sent no update and why series are in none, once for all rounds with that reason."""
+    rounds: dict[tuple[str, str], list[str]] = {}
+    for member in sat_out:
+        rounds.setdefault((f"{names[member.index]!r} sat out", member.why), []).append(str(member.round))
+    for series in left_out:
+        rounds.setdefault((f"{series.series!r} is left out of", series.why), []).append(str(series.round))
+    for (who, why), numbers in rounds.items():
+        yield f"{who} round {', '.join(numbers)}: {why}"
