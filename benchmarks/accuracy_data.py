@@ -272,10 +272,11 @@ SETS: Mapping[str, DataSet] = {
     "influenza": DataSet(partial(weekly, "flu.csv"), "weekly", GENERAL[1:]),
     "consultations": DataSet(partial(weekly, "rki.csv"), "weekly", GENERAL[1:]),
     "railway": DataSet(railway, "daily", GENERAL[1:]),
-    "hourly-24": DataSet(partial(hourly, 24, after_holiday=False), "hourly", WEEKLY_PATTERN),
-    "hourly-24-holiday": DataSet(partial(hourly, 24, after_holiday=True), "hourly", WEEKLY_PATTERN),
+    # the longer horizon first, since its rivals' forecasts serve the shorter one
     "hourly-168": DataSet(partial(hourly, 168, after_holiday=False), "hourly", WEEKLY_PATTERN),
     "hourly-168-holiday": DataSet(partial(hourly, 168, after_holiday=True), "hourly", WEEKLY_PATTERN),
+    "hourly-24": DataSet(partial(hourly, 24, after_holiday=False), "hourly", WEEKLY_PATTERN),
+    "hourly-24-holiday": DataSet(partial(hourly, 24, after_holiday=True), "hourly", WEEKLY_PATTERN),
     "electricity-30min": DataSet(half_hours, "5 to 30 minutes", WEEKLY_PATTERN[1:]),
     "calls-5min": DataSet(calls, "5 to 30 minutes", ("MSTL",)),
 }

@@ -20,6 +20,8 @@ from ledgerfed.series.arrays import Floats
 
 MEDIAN = "four-week median"
 STATSFORECAST = version("statsforecast")
+LONGEST_ETS_SEASON = 24
+"""AutoETS estimates a state for each row of the season: with 288 rows, a fit takes over ten seconds."""
 
 
 def model(rival: str, seasons: tuple[int, ...]) -> Any:
@@ -28,6 +30,8 @@ def model(rival: str, seasons: tuple[int, ...]) -> Any:
 
     if rival == "ADIDA":
         return models.ADIDA()
+    if rival == "AutoETS" and seasons[0] > LONGEST_ETS_SEASON:
+        return models.AutoETS()
     return models.MSTL(list(seasons)) if rival == "MSTL" else getattr(models, rival)(seasons[0])
 
 

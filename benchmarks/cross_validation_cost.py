@@ -1,11 +1,12 @@
 """Measures the CPU time of `cross_validation` on generated series, relative to statsforecast's.
 
-    python benchmarks/cross_validation_cost.py [--kinds KIND ...] [--series 4] [--windows 3]
+    python benchmarks/cross_validation_cost.py [--kinds KIND ...] [--series 4] [--windows 2]
 
 Both forecast the same windows of the same table, in this process and on one thread. statsforecast runs
 AutoETS, AutoTheta and MSTL with its defaults, which fit every window anew and make no intervals. ledgerfed's
 time includes `simulate`, and it uses no pretrained model. Both first run on a small table, so that no import
-is timed. The RMSE is printed so that a saving which costs accuracy shows.
+is timed. AutoETS gets no season of more than 24 rows, which would make it slow and the target easy. The RMSE
+is printed so that a saving which costs accuracy shows.
 """
 
 from __future__ import annotations
@@ -52,7 +53,8 @@ KINDS: Mapping[str, Kind] = {
     "monthly": Kind("MS", 120, 12, (12,)),
     "daily": Kind("D", 365, 14, (7,)),
     "hourly": Kind("h", 6 * 168, 24, (24, 168)),
-    "five-minute": Kind("5min", 5 * 288, 12, (288,)),
+    "hourly-week": Kind("h", 7 * 168, 168, (24, 168)),
+    "five-minute": Kind("5min", 7 * 288, 36, (288,)),
 }
 
 
@@ -109,7 +111,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--kinds", nargs="+", choices=KINDS, default=[*KINDS])
     parser.add_argument("--series", type=positive, default=4, help="fewer than 4 make no federation")
-    parser.add_argument("--windows", type=positive, default=3)
+    parser.add_argument("--windows", type=positive, default=2)
     asked = parser.parse_args()
     os.environ.update(ENVIRONMENT)
     names, small, rows = (TOGETHER, *GENERAL), Kind("MS", 60, 3, (12,)), []
