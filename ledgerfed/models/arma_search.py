@@ -1,10 +1,12 @@
 """The stepwise search for the order of an ARIMA (Hyndman & Khandakar 2008, J. Statistical Software 27).
 
 Rules:
-- the search begins with MA(1), MA(2) and AR(1), and moves on to the best neighbour while the AICc
+- the search begins with AR(1), AR(2) and the moving averages, and moves on to the best neighbour while the AICc
   falls. Candidates are fitted roughly, starting from the best so far, and only the chosen one exactly;
 - all candidates are compared on the same values: if some difference once more than others, the first value
   of every run does not count for any of them;
+- a drift costs what it does in the BIC: AICc gives one to every sixth random walk, and its error grows
+  with the horizon;
 - an order that cannot be fitted, or has a root on the unit circle, takes no part.
 """
 
@@ -67,7 +69,7 @@ def _score(order: Order, fit: Estimates, most: int) -> float:
         criterion, rows = criterion - fit.opening, rows - fit.runs
     if rows < ROWS_PER_COEFFICIENT * order.size:
         raise FitError(f"ARIMA{order} has too many coefficients for {rows} values")
-    return aicc(criterion, rows, order.size + 1)
+    return aicc(criterion, rows, order.size + 1) + order.drift * (math.log(rows) - 2)
 
 
 def _beside(one: Order, other: Order) -> bool:
@@ -83,4 +85,4 @@ def _beside(one: Order, other: Order) -> bool:
 def _first(order: Order) -> bool:
     """Return whether the search begins with an order."""
     terms = (order.p, order.q)
-    return terms == (0, 1) or (terms in ((1, 0), (0, 2)) and not order.drift and not order.d)
+    return terms == (0, 1) or (terms in ((1, 0), (2, 0), (0, 2), (0, 3)) and not order.drift and not order.d)

@@ -23,6 +23,7 @@ from ledgerfed.exchange.information import RIDGE
 from ledgerfed.models.hamilton import Regimes, Switching
 from ledgerfed.models.iterated import columns_known, iterated_paths, require_steps
 from ledgerfed.models.orders import ROWS_PER_COEFFICIENT, season_of
+from ledgerfed.models.regime_signs import hints_at_regimes
 from ledgerfed.models.regressors import regressors
 from ledgerfed.models.seasonality import season_too_long, significant
 from ledgerfed.models.state_space import Stretch, climb, newest, noisy, on_grid, stretch
@@ -34,10 +35,6 @@ _LEAST: Final = 24
 _TRIED_FROM: Final = 60
 """With fewer rows, `family = "auto"` does not look for regimes."""
 _INTERCEPTS: Final = 2
-_HINT: Final = 2.8
-"""The z score from which a sign of regimes counts."""
-_MEMORY: Final = 4
-"""Over how many rows the signs of a lasting regime are averaged."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,10 +125,11 @@ class MarkovSwitching:
     def work(self, design: Design) -> float:
         """Return the work of a fit and its paths; infinite unless the series has a sign of regimes."""
         design = newest(_with_lags(design), MOST_ROWS)
+        design = replace(design, rows=design.rows & ~np.isnan(design.X).any(axis=1) & ~np.isnan(design.y))
         if design.rows.sum() < max(_TRIED_FROM, _rows_needed(design)) or season_too_long(design):
             return math.inf
         columns = _needed_columns(design)
-        if not _hints_at_regimes(design.y[design.rows], _regression(design, columns)[1]):
+        if not hints_at_regimes(design.y[design.rows], _regression(design, columns)[1]):
             return math.inf
         return (15 + len(stretch(design).y) / 20) * (1 + len(columns) / 16) + len(design.y) / 300
 
@@ -195,25 +193,6 @@ def _regression(design: Design, columns: tuple[int, ...]) -> tuple[Floats, Float
     plain = np.column_stack([np.ones(int(seen.sum())), x[seen]])
     found = np.linalg.solve(plain.T @ plain + RIDGE * np.eye(plain.shape[1]), plain.T @ y[seen])
     return np.asarray(found), y[seen] - plain @ found
-
-
-def _hints_at_regimes(y: Floats, residuals: Floats) -> bool:
-    """Return whether a series is unlike a linear Gaussian one, as a series with regimes is.
-
-    The signs are residuals with heavy tails, residuals whose size clusters, and residuals that follow the
-    square or the cube of the recent level (Ramsey 1969, J. Royal Statistical Society B 31).
-    """
-    n = len(residuals)
-    if len(y) != n or residuals.std() < 1e-6:
-        return False
-    errors = residuals / residuals.std()
-    sizes = np.abs(errors) - np.abs(errors).mean()
-    recent = [np.convolve(kind, np.ones(_MEMORY) / _MEMORY, "valid")[:-1] for kind in (sizes, y - y.mean())]
-    powers, _ = np.linalg.qr(np.vander(recent[1], 4, increasing=True))
-    tails = (np.mean(errors**4) - 3) * math.sqrt(n / 24)
-    clusters = sizes[_MEMORY:] @ recent[0] * math.sqrt(_MEMORY / n) / max(sizes.var(), 1e-12)
-    bends = np.abs(errors[_MEMORY:] @ powers[:, 2:]).max()
-    return bool(max(tails, clusters, bends) > _HINT)
 
 
 def _model(given: Stretch, y: Floats, x: Floats) -> Switching:

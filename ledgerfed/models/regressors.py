@@ -21,6 +21,8 @@ from ledgerfed.models.state_space import Maximum, Stretch, maximise, stretch, wh
 from ledgerfed.series.arrays import Floats
 
 _TURNS: Final = 3
+_AWAY: Final = 0.01
+"""A turn starts where the last one ended, but this far from 0: no slope leads a deviation away from 0."""
 
 
 def regressors(design: Design, others: int, intercept: bool = False) -> tuple[int, ...]:
@@ -94,6 +96,7 @@ def regress(
     for _ in range(_TURNS):
         rest, _ = explained(design, columns, coefficients)
         found = maximise(family, models(rest), starts, prior)
+        starts = [np.where(np.abs(found.theta) < _AWAY, _AWAY, found.theta)]
         white = [
             whitened(models(replace(given, y=np.where(known, column, np.nan))), found.parameters)
             for column in (given.y, *x.T)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import subprocess
 import sys
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -202,12 +203,12 @@ def test_an_order_that_cannot_be_fitted_takes_no_part(
     train = transit.within(windows.train)
     best = ARMA().fit(train).order
 
-    def fails(y: np.ndarray, order: Order) -> Estimates:
+    def fails(y: np.ndarray, order: Order, *search: object) -> Estimates:
         if order == best:
             raise FitError("it did not converge")
-        return fit_likelihood(y, order)
+        return fit_likelihood(y, order, *search)
 
-    monkeypatch.setattr("ledgerfed.models.arima.fit_likelihood", fails)
+    monkeypatch.setattr("ledgerfed.models.arma_search.fit_likelihood", fails)
     assert ARMA().fit(train).order != best
 
 
@@ -232,15 +233,23 @@ def test_a_walk_is_differenced_and_not_taken_for_slow_reversion() -> None:
     assert fitted.order.d == 1
 
 
-def test_a_value_missing_in_the_first_season_is_held_from_before() -> None:
-    y = simulated(60, (0.8,), (0.5,))
-    y[3] = np.nan
+def test_gaps_in_a_differenced_series_are_bridged_as_a_filter_with_a_diffuse_start_does() -> None:
+    from statsmodels.tsa.statespace.sarimax import SARIMAX
+
+    y = np.cumsum(simulated(90, (0.8,), (0.5,)))
+    y[[3, 40, 41, 47]] = np.nan
     fitted = FittedARIMA(Order(0, 0, 1, 7), 0.0, (), (0.3,), (-0.5,))
-    filled = y.copy()
-    filled[3] = y[2]
-    predictions = fitted.one_step(_given(y, (1, 24)))
-    np.testing.assert_allclose(predictions, fitted.one_step(_given(filled, (1, 24))), atol=1e-12)
-    assert np.isfinite(predictions).all()
+    model = SARIMAX(y, order=(0, 0, 1), seasonal_order=(0, 1, 1, 7), use_exact_diffuse=True)
+    oracle = model.filter([0.3, -0.5, 1.0]).forecasts[0]
+    np.testing.assert_allclose(fitted.one_step(_given(y, (1, 24))), oracle, atol=1e-8)
+
+
+def test_a_trend_is_continued_by_a_drift() -> None:
+    y = np.cumsum(1.0 + simulated(40, (), (), seed=3))
+    fitted = ARIMA().fit(_given(y, (1, 2)))
+    assert fitted.described()["drift"] == pytest.approx(np.diff(y).mean(), abs=0.05)
+    later = fitted.paths(_given(np.append(y, np.full(10, np.nan)), (1, 2)), 10)[-1, -1]
+    assert later == pytest.approx(y[-1] + 10 * fitted.mean, abs=1.0)
 
 
 def test_the_seasonal_moving_average_is_recovered(transit: Design) -> None:
@@ -349,7 +358,7 @@ def test_coefficients_lie_on_the_grid(family: Family, transit: Design, windows: 
 def test_too_short_a_history_is_a_fit_error(transit: Design) -> None:
     for family in FAMILIES:
         with pytest.raises(FitError, match="for so few rows; train on more"):
-            family.fit(transit.within(Window(14, 20)))
+            family.fit(replace(transit, rows=~np.isnan(transit.y)).within(Window(0, 14)))
 
 
 @pytest.mark.integration

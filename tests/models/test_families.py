@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 import warnings
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -43,8 +44,8 @@ def test_the_registered_families_are_found_by_name() -> None:
 
 
 @pytest.mark.integration
-def test_only_the_two_families_that_extend_statsmodels_import_it() -> None:
-    lighter = sorted(set(NAMES) - {"dynamic_regression", "markov_switching"})
+def test_only_the_family_that_extends_statsmodels_imports_it() -> None:
+    lighter = sorted(set(NAMES) - {"dynamic_regression"})
     script = (
         "import sys; from ledgerfed.models import load_family;"
         f"[load_family(name) for name in {lighter}];"
@@ -144,8 +145,8 @@ def test_a_series_without_noise_is_a_fit_error(name: str, constant: Design) -> N
 
 @pytest.mark.parametrize("family", [LocalLevel()])
 def test_too_short_a_history_is_a_fit_error(family: Family, transit: Design, windows: Split) -> None:
-    with pytest.raises(FitError, match="needs 28 values"):
-        family.fit(transit.within(Window(14, 20)))
+    with pytest.raises(FitError, match="needs 8 values"):
+        family.fit(replace(transit, rows=~np.isnan(transit.y)).within(Window(0, 6)))
 
 
 @pytest.mark.parametrize("family", [ARMA(), LocalLevel()])

@@ -7,7 +7,9 @@ from support.single_series import HOURS, daily, hourly
 from ledgerfed.datasets.transit import TRANSIT_BASIS, load_transit
 from ledgerfed.errors import FitError
 from ledgerfed.exchange import design
-from ledgerfed.models.structural import LocalLevel
+from ledgerfed.models.state_space import stretch
+from ledgerfed.models.structural import Components, FittedStructural, LocalLevel
+from ledgerfed.models.structural_likelihood import contrasts
 from ledgerfed.series import align, split, standardisation
 
 
@@ -41,13 +43,13 @@ def test_episodes_share_variances_but_not_levels() -> None:
     assert together[1] != pytest.approx(alone[1], rel=1e-3)
 
 
-def test_a_week_of_days_brings_a_seasonal_and_anything_else_none() -> None:
+def test_a_weekly_pattern_brings_a_seasonal_and_days_without_one_none() -> None:
     y = level(80, 0.3) + np.resize([3.0, 0, 0, 0, 0, -2, -2], 80)
     weekly = LocalLevel().fit(daily(y, (1, 7)))
-    plain = LocalLevel().fit(daily(y, (1, 2)))
+    plain = LocalLevel().fit(daily(level(80, 0.3), (1, 7)))
     assert (weekly.components.season, len(weekly.variances)) == (7, 3)
     assert (plain.components.season, len(plain.variances)) == (0, 2)
-    assert weekly.variances[0] < 0.5 * plain.variances[0]
+    assert weekly.variances[0] == pytest.approx(plain.variances[0], rel=0.15)
 
 
 def test_a_seasonal_that_stands_still_is_no_failed_fit() -> None:
@@ -63,5 +65,21 @@ def test_a_stay_of_32_hours_is_enough_for_a_level_and_one_of_seven_is_not() -> N
     assert len(LocalLevel().fit(hourly(level(HOURS, 0.4))).variances) == 2
     with pytest.raises(FitError, match="'local_level' needs 8 values, got 7; train on more"):
         LocalLevel().fit(hourly(level(7, 0.4)))
-    with pytest.raises(FitError, match="'local_level' needs 28 values, got 27"):
-        LocalLevel().fit(daily(level(27, 0.4), (1, 7)))
+    weekly = level(27, 0.4) + np.resize([9.0, 0, 0, 0, 0, -9, -9], 27)
+    assert LocalLevel().fit(daily(weekly, (1, 7))).components.season == 0
+
+
+@pytest.mark.parametrize("trend", [False, True])
+@pytest.mark.parametrize("season", [0, 7])
+def test_likelihood_and_predictions_are_those_of_statsmodels_with_gaps_too(trend: bool, season: int) -> None:
+    y = level(300, 0.3)
+    y[[20, 21, 27, 100, *range(150, 175)]] = np.nan
+    components, rows = Components(trend, season), daily(y, (1, 7))
+    variances = np.array([0.8, 0.2, *[0.05] * trend, *[0.1] * (season > 0)])
+    models = components.models(stretch(rows))
+    theirs = [model.filter(variances) for model in models]
+    counted = [np.cumsum(~np.isnan(model.endog[:, 0])) > 8 for model in models]
+    expected = sum(found.llf_obs[late].sum() for found, late in zip(theirs, counted, strict=True))
+    assert contrasts(stretch(rows), trend, season, 8).loglike(variances) == pytest.approx(expected, abs=1e-6)
+    ours = FittedStructural(components, tuple(variances)).one_step(rows)
+    np.testing.assert_allclose(ours[:150], theirs[0].forecasts[0, :150], atol=1e-6)

@@ -11,11 +11,12 @@ from support.single_series import HOURS, daily, explained, hourly
 from ledgerfed.errors import FitError
 from ledgerfed.exchange import Design
 from ledgerfed.models import load_family
+from ledgerfed.models.hamilton import Switching
 from ledgerfed.models.markov_switching import FittedMarkovSwitching, MarkovSwitching, chosen_columns
 from ledgerfed.models.state_space import on_grid
 from ledgerfed.series import Split
 
-pytestmark = pytest.mark.integration  # statsmodels takes seconds for a fit
+pytestmark = pytest.mark.integration
 
 STAY = (0.95, 0.85)
 
@@ -151,3 +152,28 @@ def test_a_series_without_noise_and_a_climb_without_end_are_fit_errors(
     monkeypatch.setattr("ledgerfed.models.state_space._ITERATIONS", 2)
     with pytest.raises(FitError, match="'markov_switching' found no maximum within 2 steps"):
         MarkovSwitching().fit(hourly(switching(60)[0]))
+
+
+def test_the_gradient_of_the_likelihood_is_its_slope() -> None:
+    y, x, _ = switching(120)
+    seen, restarts = np.arange(120) % 11 != 5, np.arange(120) % 70 == 0
+    model = Switching(y * seen, (x * seen)[:, None], seen, restarts, jumps=True)
+    theta = np.array([2.0, -1.0, -0.4, 1.0, 0.3, 0.5, 0.6, 1.1])
+    slope = [(model.loglike(theta + s)[0] - model.loglike(theta - s)[0]) / 2e-6 for s in 1e-6 * np.eye(8)]
+    np.testing.assert_allclose(model.loglike(theta)[1], slope, atol=1e-5)
+
+
+def test_forecasts_return_to_the_mean_as_fast_as_regimes_end() -> None:
+    fitted = FittedMarkovSwitching((), (-1.0, 1.0), (0.01, 0.01), (0.9, 0.9), ())
+    paths = fitted.paths(hourly(np.array([1.0, 1.0, *[np.nan] * 6])), 6)
+    np.testing.assert_allclose(paths[:, 2:].diagonal(), 0.8 ** np.arange(1, 7))
+
+
+@pytest.mark.parametrize(("apart", "louder"), [(3.0, 1.0), (0.0, 3.0), (0.0, 1.0)])
+def test_selection_tries_the_family_only_on_series_with_signs_of_regimes(apart: float, louder: float) -> None:
+    tried = []
+    for seed in range(20):
+        regime, noise = switching(400, seed)[2], np.random.default_rng(100 + seed).normal(size=400)
+        y = apart * regime + np.where(regime, louder, 1.0) * noise
+        tried.append(np.isfinite(MarkovSwitching().work(hourly(y))))
+    assert sum(tried) <= 4 if (apart, louder) == (0.0, 1.0) else sum(tried) >= 18
