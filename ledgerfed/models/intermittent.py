@@ -8,7 +8,9 @@ European J. Operational Research 214).
 Rules:
 - zero is the least fitted value, since the series is standardised;
 - a series is intermittent if its mean interval between demands is 1.32 rows or more;
-- the methods are weighted by the likelihood of their past errors.
+- the methods are weighted by the likelihood of their past errors;
+- a mean of few demands is divided by 1 plus its relative variance, which gives the least squared error. That
+  lowers the forecast by about a tenth after ten demands, and a hundredth after a hundred.
 """
 
 from __future__ import annotations
@@ -21,6 +23,7 @@ import numpy as np
 from ledgerfed.exchange.design import Design
 from ledgerfed.models.univariate import (
     MOST_ORIGINS,
+    TINY,
     FromOrigins,
     counted,
     held,
@@ -35,8 +38,6 @@ LEAST_INTERVAL: Final = 1.32
 """From this mean interval between demands on, a series is intermittent (Syntetos et al. 2005)."""
 _SAME: Final = 1e-9
 """Values this close to zero are no demand."""
-_TEMPERED: Final = 0.5
-"""The power of the likelihood: errors of demand have heavy tails, so a few rows would decide."""
 
 
 def _adida(demand: Floats, alpha: float, bucket: int) -> Floats:
@@ -66,9 +67,9 @@ def _sizes(demand: Floats, alpha: float) -> Floats:
 
 _METHODS: Final = {"adida": _adida, "sba": _sba, "tsb": _tsb}
 _TRIED: Final = (
-    *(("adida", alpha) for alpha in (0.01, 0.05, 0.1, 0.2, 0.3)),
+    *(("adida", alpha) for alpha in (0.01, 0.1, 0.2, 0.3)),
     ("sba", 0.1),
-    *(("tsb", alpha) for alpha in (0.02, 0.05, 0.1, 0.2)),
+    *(("tsb", alpha) for alpha in (0.02, 0.05, 0.2)),
 )
 
 
@@ -105,7 +106,7 @@ class Intermittent:
     univariate: ClassVar[bool] = True
 
     def work(self, design: Design) -> float:
-        """Return the expected milliseconds of a fit and its paths; infinite unless the rows are intermittent."""
+        """Return the expected milliseconds of a fit and its paths; infinite without many zeros."""
         suits = span(design) and is_intermittent(design.y[design.rows])
         return 2 + span(design) / 500 if suits else np.inf
 
@@ -117,7 +118,7 @@ class Intermittent:
         demand = _demand(known, zero)
         bucket = _bucket(demand)
         missed = (demand[1:] - _rates(demand, bucket)[:, :-1])[:, -MOST_ORIGINS:]
-        weights = likelihood_weights((missed**2).mean(axis=1), _TEMPERED * missed.shape[1])
+        weights = likelihood_weights((missed**2).mean(axis=1), missed.shape[1])
         return FittedIntermittent(len(values), zero, bucket, rounded(weights))
 
 
@@ -142,4 +143,6 @@ def _rates(demand: Floats, bucket: int) -> Floats:
     """Return each method's mean demand a row, as estimated after each value, float64 [methods, n]."""
     if not len(demand):
         return np.zeros((len(_TRIED), 0))
-    return np.array([_METHODS[name](demand, alpha, bucket) for name, alpha in _TRIED])
+    rates = np.array([_METHODS[name](demand, alpha, bucket) for name, alpha in _TRIED])
+    relative_variance = np.cumsum(demand**2) / (np.cumsum(demand) ** 2 + TINY)
+    return np.asarray(rates / (1 + relative_variance))

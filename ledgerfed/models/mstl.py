@@ -14,7 +14,7 @@ Rules:
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from itertools import product
+from itertools import pairwise, product
 from typing import ClassVar, Final
 
 import numpy as np
@@ -80,7 +80,7 @@ class FittedMSTL(FromOrigins):
     def from_origins(self, values: Floats, steps: int, first: int) -> Floats:
         """Return the forecasts that each row from `first` on makes, float64 [steps, T - first]."""
         rest, horizons = _adjusted(values, self.seasons), np.arange(1.0, steps + 1)
-        states = np.concatenate([_states(rest, alpha, beta) for _, alpha, beta, _ in self.smoothers])
+        states = np.concatenate([_states(rest, alpha, (beta,))[0] for _, alpha, beta, _ in self.smoothers])
         loadings = np.hstack([weight * _loadings(horizons, stays) for weight, *_, stays in self.smoothers])
         found = loadings @ states[:, first:]
         for season in self.seasons:
@@ -90,7 +90,7 @@ class FittedMSTL(FromOrigins):
 
 @dataclass(frozen=True, slots=True)
 class MSTL:
-    """Seasons by STL, and a damped trend for the rest."""
+    """Daily, weekly or yearly seasons by STL, and a damped trend."""
 
     name: ClassVar[str] = "mstl"
     exchange_weight: ClassVar[float] = 0.0
@@ -99,7 +99,7 @@ class MSTL:
     def work(self, design: Design) -> float:
         """Return the expected milliseconds of a fit and its paths; infinite without two cycles of rows."""
         cycles = _cycles(design)
-        return 4 + len(cycles) * _decomposed_rows(span(design), cycles) / 300 if cycles else np.inf
+        return 4 + len(cycles) * _decomposed_rows(span(design), cycles) / 170 if cycles else np.inf
 
     def fit(self, design: Design) -> FittedMSTL:
         """Return the fitted model; raises FitError when there are too few rows."""
@@ -148,10 +148,11 @@ def _decomposed(values: Floats, cycles: tuple[int, ...]) -> tuple[Floats, Floats
     from statsmodels.tsa.seasonal import STL
 
     parts = np.zeros((len(cycles), len(values)))
-    for place in [*range(len(cycles))] * len(cycles):
+    for place in [*range(len(cycles))] * 2:
         cycle, rest = cycles[place], values - parts.sum(axis=0) + parts[place]
         jump = -(-cycle // 6)
-        found = STL(rest, cycle, _WINDOWS[place], seasonal_deg=0, trend_jump=jump, low_pass_jump=jump).fit(2)
+        stl = STL(rest, cycle, _WINDOWS[place], seasonal_deg=0, trend_jump=jump, low_pass_jump=jump)
+        found = stl.fit(inner_iter=1)
         parts[place] = found.seasonal
     return parts, found.resid
 
@@ -160,13 +161,17 @@ def _adjusted(values: Floats, seasons: tuple[Season, ...]) -> Floats:
     return values - sum((season.course(len(values)) for season in seasons), np.zeros(len(values)))
 
 
-def _states(rest: Floats, alpha: float, beta: float) -> Floats:
-    """Return level, trend and error after each row, float64 [3, T]; β of 0 means no trend."""
-    level, trend = smoothed(rest, alpha), np.zeros(len(rest))
-    if beta:
-        trend = np.nan_to_num(smoothed(np.where(np.isnan(rest), np.nan, level - back(level, 1)), beta))
-        level = level + trend * _damped(1 / alpha - 1)
-    return np.array([level, trend, held(rest - level)])
+def _states(rest: Floats, alpha: float, betas: tuple[float, ...]) -> Floats:
+    """Return level, trend and error after each row, float64 [betas, 3, T]; a β of 0 means no trend."""
+    level, found = smoothed(rest, alpha), np.zeros((len(betas), 3, len(rest)))
+    changes = np.where(np.isnan(rest), np.nan, level - back(level, 1))
+    for states, beta in zip(found, betas, strict=True):
+        if beta:
+            trend = smoothed(changes, beta)
+            np.copyto(states[1], trend, where=~np.isnan(trend))
+        states[0] = level + states[1] * _damped(1 / alpha - 1)  # a smoothed level lags behind a trend
+        states[2] = held(rest - states[0])
+    return found
 
 
 def _damped(rows: Floats | float) -> Floats:
@@ -182,16 +187,23 @@ def _smoothers(values: Floats, seasons: tuple[Season, ...]) -> tuple[tuple[float
     """Return the best few models of the rest, judged one row, a third of a season and a season ahead."""
     reach = seasons[0].cycle if seasons else _NO_SEASON
     rest = _adjusted(values, seasons)[-MOST_ORIGINS:]
-    origins = np.arange(np.argmax(~np.isnan(rest)), len(rest))
-    horizons = np.array(sorted({1, -(-reach // 3), reach}))
-    truth = np.concatenate([rest, np.full(reach, np.nan)])[origins + horizons[:, None]]
-    there = ~np.isnan(truth)
-    loadings = np.array([_loadings(horizons.astype(float), stays) for stays in _ERROR_STAYS])
-    errors = []
-    for alpha, beta in product(_ALPHAS, _BETAS):
-        missed = np.where(there, truth - loadings @ _states(rest, alpha, beta)[:, origins], 0.0)
-        errors.append(np.exp(np.log((missed**2).sum(axis=2) + TINY).mean(axis=1)))
-    best = np.argsort(np.round(np.log(errors).ravel(), 9), kind="stable")[:_TOGETHER]
-    weights = likelihood_weights(np.ravel(errors)[best], len(origins) / reach)
+    rest = rest[np.argmax(~np.isnan(rest)) :]
+    states = np.concatenate([_states(rest, alpha, _BETAS) for alpha in _ALPHAS])
+    errors = [_squared_errors(states, rest, step) for step in sorted({1, -(-reach // 3), reach})]
+    logs = np.log(np.array(errors) + TINY).mean(axis=0).ravel()
+    best = np.argsort(np.round(logs, 6), kind="stable")[:_TOGETHER]
+    weights = likelihood_weights(np.exp(logs[best]), len(rest) / reach)
     grid = np.array(list(product(_ALPHAS, _BETAS, _ERROR_STAYS)))
     return tuple(map(rounded, np.column_stack([weights, grid[best]])))
+
+
+def _squared_errors(states: Floats, rest: Floats, step: int) -> Floats:
+    """Return the squared errors `step` rows ahead of `states` [k, 3, T], float64 [k, error stays]."""
+    there = ~np.isnan(rest[step:])
+    before, truth = states[:, :, :-step], rest[step:][there]
+    level, trend, error = (before if there.all() else before[:, :, there]).swapaxes(0, 1)
+    missed, stays = truth - level - _damped(step) * trend, np.array(_ERROR_STAYS) ** step
+    own, both, other = (
+        np.einsum("kt,kt->k", a, b)[:, None] for a, b in pairwise((missed, missed, error, error))
+    )
+    return np.asarray(np.maximum(own - 2 * stays * both + stays**2 * other, 0.0))

@@ -18,9 +18,9 @@ from ledgerfed.models.univariate import TINY, by_cycle, held, lagged, moving_mea
 from ledgerfed.series.arrays import Floats
 
 _CYCLES: Final = 10
-_CYCLE_STAYS: Final = 0.85
+_CYCLE_STAYS: Final = 0.8
 """The weight of a cycle relative to the next."""
-_FAR: Final = 5.0
+_FAR: Final = 4.0
 """A value that is so many median absolute deviations from the median counts half."""
 _ALIKE: Final = 0.5
 """Weekdays are alike if each counts at least so much in the profile of every other."""
@@ -107,8 +107,9 @@ def _likeness(values: Floats, week: int, day: int) -> Floats:
     table, days = by_cycle(recent, week)[-_CYCLES - 1 :], week // day
     usual, counts = median(table), (~np.isnan(table)).sum(axis=0)
     changes = weighted_mean(np.diff(table, axis=0).reshape(-1, day).T ** 2)
-    variance = np.nan_to_num(median(changes[:, None])[0]) / 2
-    noise = np.pi / 2 * variance / counts[counts > 0].mean() + TINY
+    variances = np.nan_to_num(median(changes.reshape(-1, days))) / 2
+    quieter = np.minimum(variances[:, None], variances)
+    noise = np.pi / 2 * quieter / counts[counts > 0].mean() + TINY  # a median's variance
     profiles = usual.reshape(days, day).T
     apart = weighted_mean((profiles[:, :, None] - profiles[:, None, :]) ** 2)
     weights = np.nan_to_num(1 / np.maximum(1.0, apart / noise - 1) ** 2)

@@ -15,11 +15,19 @@ from typing import Final
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from ledgerfed.models.univariate import TINY, by_cycle, held, moving_mean, rounded, weighted_mean
+from ledgerfed.models.univariate import (
+    TINY,
+    by_cycle,
+    held,
+    likelihood_weights,
+    moving_mean,
+    rounded,
+    weighted_mean,
+)
 from ledgerfed.series.arrays import Floats
 
 _SEASONAL_FROM: Final = 1.645
-_CYCLE_STAYS: Final = 0.85
+_CYCLE_STAYS: Final = 0.8
 """The weight of a cycle relative to the next; the oldest all count as the `_OLDEST` does."""
 _OLDEST: Final = 40
 _GROWTHS: Final = (0.0, 0.1, 0.2, 0.35, 0.6, 1.0, 2.0)
@@ -51,7 +59,12 @@ class SeasonalIndices:
         indices = np.resize(self.indices, max(stop, len(self.left_out)))
         indices[: len(self.left_out)] = self.left_out
         ahead = sliding_window_view(indices[first + 1 : stop], origins)
-        return np.asarray(levels + ahead * np.maximum(1 + self.growth * (levels - self.floor), 0.0))
+        found = self.growth * levels  # in place from here on: new arrays of this size take the time
+        found += 1 - self.growth * self.floor
+        np.maximum(found, 0.0, out=found)
+        found *= ahead
+        found += levels
+        return found
 
 
 def seasonal_indices(values: Floats, cycle: int) -> SeasonalIndices:
@@ -65,7 +78,8 @@ def seasonal_indices(values: Floats, cycle: int) -> SeasonalIndices:
         return SeasonalIndices()
     ages = by_cycle(np.arange(len(values))[::-1] / cycle, cycle)
     weights = np.where(there, _CYCLE_STAYS ** np.minimum(ages, _OLDEST), 0.0)
-    growth = min(_GROWTHS, key=lambda tried: _misfit(distances, 1 + tried * above, weights))
+    misfits = np.array([_misfit(distances, 1 + tried * above, weights) for tried in _GROWTHS])
+    (growth,) = rounded(np.array([likelihood_weights(misfits, max(1, there.sum() - cycle)) @ _GROWTHS]))
     table = distances / (1 + growth * above)
     indices, total = np.nan_to_num(weighted_mean(table, weights)), weights.sum(axis=0)
     others = (indices * total - weights * np.nan_to_num(table)) / np.maximum(total - weights, TINY)
@@ -73,10 +87,10 @@ def seasonal_indices(values: Floats, cycle: int) -> SeasonalIndices:
 
 
 def _misfit(distances: Floats, sizes: Floats, weights: Floats) -> float:
-    """Return the negative log-likelihood a value, if season and noise have these relative `sizes`."""
+    """Return the mean squared error, comparable by likelihood, if season and noise have these `sizes`."""
     table, there = distances / sizes, weights > 0
     missed = (table - weighted_mean(table, weights))[there]
-    return float(np.log(np.mean(missed**2) + TINY) / 2 + np.log(sizes[there]).mean())
+    return float(np.mean(missed**2) * np.exp(2 * np.log(sizes[there]).mean()))
 
 
 def _is_seasonal(values: Floats, cycle: int) -> bool:

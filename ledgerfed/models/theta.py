@@ -29,10 +29,11 @@ from ledgerfed.models.univariate import (
 from ledgerfed.series.arrays import Floats
 
 _ALPHAS: Final = (0.05, 0.1, 0.2, 0.3, 0.45, 0.6, 0.8, 1.0)
-_DRIFTS: Final = (0.25, 0.5, 0.75, 1.0)
-"""The parts of the slope that are tried, 1 - 1/θ; the standard method has 0.5."""
-_UNSETTLED: Final = 2
-"""The first origins have no slope to speak of, so their errors do not count."""
+_DRIFTS: Final = (0.25, 0.5, 1.0, 1.5)
+"""The parts of the slope that are tried, 1 - 1/θ. The standard method has 0.5; above 1 suits growth that
+speeds up."""
+_UNSETTLED: Final = 0.1
+"""The share of the first values whose errors do not count: their slope is mostly noise."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,12 +55,14 @@ class FittedTheta(FromOrigins):
         adjusted = self.season.adjusted(values)
         slope = self.drift * _slopes(adjusted)
         now = smoothed(adjusted, self.alpha) + slope * _lag(adjusted, self.alpha)
-        return self.season.restored(now[first:] + np.arange(1, steps + 1)[:, None] * slope[first:], first)
+        levels = np.outer(np.arange(1.0, steps + 1), slope[first:])
+        levels += now[first:]
+        return self.season.restored(levels, first)
 
 
 @dataclass(frozen=True, slots=True)
 class Theta:
-    """Exponential smoothing with a drift, on the seasonally adjusted series."""
+    """The Theta method: smoothing with a drift, seasonally adjusted."""
 
     name: ClassVar[str] = "theta"
     exchange_weight: ClassVar[float] = 0.0
@@ -67,7 +70,7 @@ class Theta:
 
     def work(self, design: Design) -> float:
         """Return the expected milliseconds of a fit and its paths."""
-        return 2 + span(design) / 300 if span(design) else np.inf
+        return 2 + span(design) / 250 if span(design) else np.inf
 
     def fit(self, design: Design) -> FittedTheta:
         """Return the fitted model; raises FitError when there are too few rows."""
@@ -93,7 +96,8 @@ def _lag(values: Floats, alpha: float) -> Floats:
 
 def _alpha_and_drift(adjusted: Floats) -> tuple[float, ...]:
     """Return the means of the grid's α and drift, weighted by their likelihood."""
-    scored = np.flatnonzero(~np.isnan(adjusted))[1 + _UNSETTLED :][-MOST_ORIGINS:]
+    known = np.flatnonzero(~np.isnan(adjusted))
+    scored = known[max(3, int(_UNSETTLED * len(known))) :][-MOST_ORIGINS:]
     slope, drifts, errors = _slopes(adjusted)[scored - 1], np.array(_DRIFTS), []
     for alpha in _ALPHAS:
         missed = adjusted[scored] - smoothed(adjusted, alpha)[scored - 1]

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Final
 
 import numpy as np
@@ -136,8 +137,14 @@ def smoothed(values: Floats, share: float) -> Floats:
 
     there = ~np.isnan(values)
     known = values[there]
-    sums, weights = lfilter([1.0], [1.0, share - 1.0], [known, np.ones(len(known))])
-    return np.asarray(np.concatenate([[np.nan], sums / weights])[np.cumsum(there)])
+    means = lfilter([1.0], [1.0, share - 1.0], known) * _reciprocal_weights(share, len(known))
+    return np.asarray(means if there.all() else np.concatenate([[np.nan], means])[np.cumsum(there)])
+
+
+@lru_cache(maxsize=128)
+def _reciprocal_weights(share: float, count: int) -> Floats:
+    """Return 1 over the sum of the first 1 to `count` weights; cached, since powers take the most time."""
+    return np.asarray(share / (1 - (1 - share) ** np.arange(1, count + 1)))
 
 
 def repeated(known: Floats, cycle: int, steps: int, first: int) -> Floats:

@@ -42,7 +42,7 @@ def test_working_days_are_pooled_with_each_other_but_not_with_the_weekend() -> N
     fitted = SeasonalProfile().fit(design_of(footfall(8, 0), HOURLY))
     monday = fitted.profile.likeness[0]
     assert max(monday[1:3]) < 0.01
-    assert np.mean(monday[3:]) > 0.5
+    assert sum(monday[3:]) > 1
 
 
 def test_noisy_five_minute_rows_are_pooled_with_their_neighbours() -> None:

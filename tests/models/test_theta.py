@@ -32,12 +32,13 @@ def test_the_season_grows_with_the_level_only_if_it_did_so_far(multiplicative: b
 
 
 @pytest.mark.slow
-def test_it_is_as_accurate_as_statsforecasts_theta() -> None:
+def test_it_is_as_accurate_as_statsforecasts_theta_on_a_season_that_drifts() -> None:
     from statsforecast.models import AutoTheta
 
     rng, ratios = np.random.default_rng(2), []
     for _ in range(20):
-        values = (200 + np.cumsum(rng.normal(1, 3, 120))) * (1 + 0.2 * WAVE) * rng.normal(1, 0.03, 120)
+        season = 0.2 * WAVE + np.cumsum(rng.normal(0, 0.02, (10, 12)), axis=0).ravel()
+        values = (200 + np.cumsum(rng.normal(1, 3, 120))) * (1 + season) * rng.normal(1, 0.03, 120)
         ours = standardised_forecast(Theta(), values[:102], MONTHLY, 18)
         theirs = AutoTheta(12).forecast(values[:102], 18)["mean"]
         ratios.append(rmse(ours, values[102:]) / rmse(theirs, values[102:]))

@@ -7,11 +7,14 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from ledgerfed.datasets.transit import TRANSIT_BASIS
 from ledgerfed.errors import FitError
 from ledgerfed.models import load_family
 from ledgerfed.models.family import Forecasting, Selectable
 from ledgerfed.models.univariate import MOST_ORIGINS
+from ledgerfed.series import Panel, Split
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
+from ledgerfed.training.local import fit_local, prepare
 from tests.models.generated import design_of, forecast
 
 pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
@@ -130,3 +133,12 @@ def test_a_long_series_has_paths_from_its_newest_rows_and_one_step_from_all(name
     assert np.isfinite(paths[MOST_ORIGINS + 1 :]).all()
     missed = (fitted.one_step(rows) - rows.y) ** 2
     assert missed[100:MOST_ORIGINS].mean() < 1.3 * missed[MOST_ORIGINS:].mean()
+
+
+@each_family
+def test_it_makes_an_update_on_the_shared_basis(name: str, clark_lake: Panel, windows: Split) -> None:
+    prepared = prepare(clark_lake, windows, TRANSIT_BASIS)
+    _, y = prepared.train.sample()
+    predictions = fit_local(prepared, load_family(name)).predictions
+    assert predictions.shape == y.shape
+    assert 0.01 < np.mean((predictions - y) ** 2) < (1.2 if name == "intermittent" else 0.5)
