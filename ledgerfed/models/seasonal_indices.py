@@ -109,4 +109,4 @@ def _centred_mean(values: Floats, cycle: int) -> Floats:
     trailing = moving_mean(held(values, cycle), cycle)
     trailing[: np.argmax(~np.isnan(values)) + cycle - 1] = np.nan
     padded = np.concatenate([trailing, np.full(cycle, np.nan)])
-    return (padded[cycle // 2 :][: len(values)] + padded[(cycle - 1) // 2 :][: len(values)]) / 2
+    return np.asarray(padded[cycle // 2 :][: len(values)] + padded[(cycle - 1) // 2 :][: len(values)]) / 2

@@ -153,7 +153,8 @@ class SeasonalProfile:
         profile = fit_profile(values, design.basis.frequency.cycles)
         usual, seen = profile.usual(values)
         since_midnight = int(design.times[0].astype(np.int64)) % DAY * profile.day // DAY
-        model = FittedProfile(len(values), profile, since_midnight, *_growth(targets, seen))
+        floor, growth = _growth(targets, seen)
+        model = FittedProfile(len(values), profile, since_midnight, floor, growth)
         steps = np.geomspace(1, max(profile.cycle, _DAYS), _HORIZONS).round()
         errors, horizons = model.errors(values, usual, seen), tuple(sorted(set(map(int, steps))))
         weights = tuple(_weights(model, targets, seen, errors, step) for step in horizons)
