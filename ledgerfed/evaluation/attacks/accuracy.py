@@ -13,7 +13,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.evaluation.attacks.scenarios import Members
-from ledgerfed.forecasting.forecaster import trained
+from ledgerfed.forecasting.forecaster import Forecaster, trained
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.backtest import backtest
@@ -56,6 +56,13 @@ def growth(mse: Floats, reference: Floats) -> float:
 def _forecast_rmse(members: Members, index: int, model: GlobalModel) -> tuple[float, float]:
     """Return a member's RMSE together and alone; cached, as attacks that are refused end in one model."""
     scenario = members.scenario
-    forecaster = trained(members.panels[index], members.basis, scenario.ahead, model)
+    forecaster = _forecaster(members, index).with_model(model)
     (errors,) = backtest([forecaster], scenario.h, scenario.tested).values()
     return errors["together"], errors["alone"]
+
+
+@lru_cache(maxsize=64)
+def _forecaster(members: Members, index: int) -> Forecaster:
+    """Return a member's own models, which no attack changes."""
+    genesis = members.config.genesis_model()
+    return trained(members.panels[index], members.basis, members.scenario.ahead, genesis)

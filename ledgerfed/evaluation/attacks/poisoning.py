@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import lru_cache
 
 from ledgerfed.evaluation.attacks.hostile import AttackContext
 from ledgerfed.protocol.payload import Update
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import fit_local
+from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local
 from ledgerfed.training.update import make_update
 
 
@@ -17,7 +18,7 @@ class TargetFlip:
 
     def __call__(self, context: AttackContext) -> Update:
         """Return the update of the flipped target."""
-        return _trained_on(context, self.spoil(context.prepared.train.y))
+        return _trained_on(context, self)
 
     def spoil(self, y: Floats) -> Floats:
         """Return -y."""
@@ -32,14 +33,22 @@ class TargetShift:
 
     def __call__(self, context: AttackContext) -> Update:
         """Return the update of the shifted target."""
-        return _trained_on(context, self.spoil(context.prepared.train.y))
+        return _trained_on(context, self)
 
     def spoil(self, y: Floats) -> Floats:
         """Return y + shift."""
         return y + self.shift
 
 
-def _trained_on(context: AttackContext, y: Floats) -> Update:
-    prepared = replace(context.prepared, train=replace(context.prepared.train, y=y))
-    local = fit_local(prepared, context.local.family)
+def _trained_on(context: AttackContext, poison: TargetFlip | TargetShift) -> Update:
+    prepared, local = _poisoned(context.prepared, context.local, poison)
     return make_update(prepared, local, context.base, context.drift, forgets=context.forgets)
+
+
+@lru_cache(maxsize=16)
+def _poisoned(
+    honest: PreparedSeries, local: LocalModel, poison: TargetFlip | TargetShift
+) -> tuple[PreparedSeries, LocalModel]:
+    """Return the poisoned rows and the member's family fitted to them; cached, as every round sends them."""
+    prepared = replace(honest, train=replace(honest.train, y=poison.spoil(honest.train.y)))
+    return prepared, fit_local(prepared, local.family)

@@ -2,7 +2,7 @@
 
 Rules:
 - a scenario is only a table, a horizon and a number of rows to test on. Its series are read, their basis is
-  chosen and their models are fitted as `simulate` does it, and its gates are those of a new federation;
+  chosen and their models are selected as `simulate` does it, and its gates are those of a new federation;
 - nothing is trained on the tested rows, which are the newest of each series;
 - the members are dealt into three rings, so that over the three seeds each member is Byzantine once.
 """
@@ -22,6 +22,7 @@ from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import NotFoundError
 from ledgerfed.evaluation.attacks.catalogue import Setting
 from ledgerfed.exchange import Basis
+from ledgerfed.forecasting.selection import fit_chosen
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.log_transform import suits_logarithm
 from ledgerfed.protocol.configuration import FederationConfig
@@ -29,7 +30,7 @@ from ledgerfed.series import Panel
 from ledgerfed.simulation.covariates import chosen_basis
 from ledgerfed.simulation.rounds import NAME
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.training.local import LocalModel, PreparedSeries, prepare_and_fit
+from ledgerfed.training.local import LocalModel, PreparedSeries, prepare, windows
 
 YEAR: Final = 365
 MEMBERS: Final = 12
@@ -99,7 +100,8 @@ def members_of(scenario: Scenario) -> Members:
     rows = [pd.DataFrame({"unique_id": p.name, "ds": p.times, "y": p.target}) for p in scenario.panels()]
     table = read_series(pd.concat(rows, ignore_index=True), scenario.h, keep_unusual=True)
     basis = chosen_basis(table, scenario.ahead, (), logarithm=suits_logarithm(table.panels))
-    series, locals_ = zip(*(prepare_and_fit(p, basis, scenario.ahead) for p in table.panels), strict=True)
+    series = tuple(prepare(panel, windows(panel, basis, scenario.ahead), basis) for panel in table.panels)
+    locals_ = tuple(fit_chosen(prepared, None, scenario.h) for prepared in series)
     return Members(scenario, basis, configuration(NAME, basis, len(series)), table.panels, series, locals_)
 
 
