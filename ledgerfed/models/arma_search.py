@@ -1,8 +1,8 @@
 """The stepwise search for the order of an ARIMA (Hyndman & Khandakar 2008, J. Statistical Software 27).
 
 Rules:
-- the search begins with AR(1), AR(2) and the moving averages, and moves on to the best neighbour while the AICc
-  falls. Candidates are fitted roughly, starting from the best so far, and only the chosen one exactly;
+- the search begins with AR(1), AR(2) and the moving averages, and moves on to the best neighbour while the
+  AICc falls. Candidates are fitted roughly, starting from the best so far, and only the chosen one exactly;
 - all candidates are compared on the same values: if some difference once more than others, the first value
   of every run does not count for any of them;
 - a drift costs what it does in the BIC: AICc gives one to every sixth random walk, and its error grows

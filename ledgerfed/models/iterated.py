@@ -75,7 +75,7 @@ def iterate(design: Design, equations: ArrayLike, steps: int) -> Floats:
         raise InvalidValueError(
             f"a basis for every horizon has no lags to iterate {steps} steps; use a basis with lags"
         )
-    return iterated_paths(design.basis, [design.X] * steps, equations)[-1]
+    return np.asarray(iterated_paths(design.basis, [design.X] * steps, equations)[-1])
 
 
 def iterated_paths(

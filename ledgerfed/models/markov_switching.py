@@ -87,9 +87,9 @@ class FittedMarkovSwitching:
         """Return each row's intercept and jump as expected 1 to `steps` rows before, float64 [steps, T]."""
         given, (first, second) = stretch(design), self.intercepts
         to_first = np.array([self.stay[0], 1 - self.stay[1]])
-        numbers = map(np.array, (self.intercepts, self.variances, self.beta))
+        intercepts, variances, beta = map(np.array, (self.intercepts, self.variances, self.beta))
         model = _model(given, given.y, design.X[given.span, self.columns])
-        before = model.filtered(Regimes(to_first, *numbers, jump=self.jump))
+        before = model.filtered(Regimes(to_first, intercepts, variances, beta, self.jump))
         found = np.empty((steps, given.rows))
         for h in range(steps):
             now = before * self.stay[1] + (1 - before) * (1 - self.stay[0])
@@ -196,7 +196,7 @@ def _regression(design: Design, columns: tuple[int, ...]) -> tuple[Floats, Float
 
 
 def _model(given: Stretch, y: Floats, x: Floats) -> Switching:
-    seen = ~np.isnan(np.column_stack([y, x])).any(axis=1)
+    seen = np.asarray(~np.isnan(np.column_stack([y, x])).any(axis=1))
     return Switching(np.where(seen, y, 0.0), np.where(seen[:, None], x, 0.0), seen, given.restarts)
 
 

@@ -40,9 +40,9 @@ def _shape(z: Floats) -> float:
     """Return the larger z score of skewness and of flatness, allowing for autocorrelation."""
     n = len(z)
     rho = np.correlate(z, z, "full") / n
-    skewed = abs(np.mean(z**3)) * math.sqrt(n / (6 * max(np.sum(rho**3), 1.0)))
+    skewed = abs(float(np.mean(z**3))) * math.sqrt(n / (6 * max(np.sum(rho**3), 1.0)))
     flat = -3 * math.log(np.mean(z**4) / 3) * math.sqrt(n / (24 * max(np.sum(rho**4), 1.0)))
-    return float(max(skewed, flat))
+    return max(skewed, flat)
 
 
 def _bend(z: Floats, errors: Floats) -> float:

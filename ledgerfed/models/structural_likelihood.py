@@ -63,7 +63,7 @@ def contrasts(given: Stretch, trend: bool, season: int, burn: int) -> Contrasts 
     from scipy.signal import lfilter
 
     places = np.flatnonzero(~np.isnan(given.y))
-    episode = np.cumsum(given.restarts)[places]
+    episode = np.cumsum(given.restarts, dtype=np.int64)[places]
     later, earlier = _pairs(places, episode, season)
     terms, signs = places[np.column_stack([later, earlier])], np.tile([1.0, -1.0], (len(later), 1))
     if trend:
