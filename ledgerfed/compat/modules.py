@@ -64,7 +64,7 @@ MOVED: Final = {
     "node.chain_copy": "runtime.chain_replica",
     "node.federation_file": "membership.federation_file",
     "node.forecast_table": "forecasting.frame",
-    "node.forecasting": "forecasting.forecaster training.local",
+    "node.forecasting": "compat.python.forecasting forecasting.forecaster forecasting.autoregression training.local",
     "node.forecasts": "forecasting.predict forecasting.one_series forecasting.result forecasting.diagnostics",
     "node.founding": "",
     "node.founding.changes": "membership.epochs",
@@ -85,7 +85,7 @@ MOVED: Final = {
     "node.own_rows": "node.local_data training.local training.reading",
     "node.pretrained": "forecasting.zero_shot",
     "node.series_behind": "node.min_cohort",
-    "node.short_series": "forecasting.cold_start",
+    "node.short_series": "compat.python.forecasting forecasting.cold_start",
     "node.terms": "membership.defaults series.frequency exchange.features",
     "node.walk": (
         "training.update training.local training.scoring protocol.commitment "

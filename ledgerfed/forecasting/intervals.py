@@ -24,6 +24,8 @@ MEMORY: Final = 0.7
 """The share of an excess in error size that remains one row later."""
 LARGEST: Final = 4.0
 """The limit of a single error, in usual errors, when the next one's size is estimated."""
+UNVALIDATED: Final = 1.5
+MOST_OPTIMISM: Final = 2.0
 _FEW_LAGS: Final = 200
 """With more lags, a Fourier transform finds their products sooner."""
 
@@ -41,6 +43,17 @@ def as_if_unseen(errors: Floats, fitted: float) -> Floats:
             f"{fitted:g} numbers fitted for each row leave no errors to estimate a band from"
         )
     return np.asarray(errors * sqrt((1 + fitted) / (1 - fitted)))
+
+
+def optimism(seen: Floats, unseen: Floats | None) -> float:
+    """Return how many times larger errors are on new rows than on fitted ones, at least 1.
+
+    `seen` and `unseen`, [steps, n], are those of the same rows, by models fitted with and without them.
+    """
+    both = np.zeros(0, bool) if unseen is None else ~np.isnan(seen + unseen)
+    if unseen is None or not both.any() or not seen[both].any():
+        return UNVALIDATED
+    return float(np.clip(sqrt(np.abs(unseen[both]).sum() / np.abs(seen[both]).sum()), 1, MOST_OPTIMISM))
 
 
 def half_widths(errors: Floats, level: float) -> Floats:

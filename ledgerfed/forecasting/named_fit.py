@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from ledgerfed.errors import LedgerFedError, NotFoundError
-from ledgerfed.forecasting.selection import AUTO, fit_chosen, named_family
+from ledgerfed.errors import NotFoundError
+from ledgerfed.forecasting.selection import AUTO, cause_of, fit_chosen, named_family
 from ledgerfed.models import Family
 from ledgerfed.models.family import family_names
 from ledgerfed.training.local import LocalModel, PreparedSeries
@@ -29,9 +29,3 @@ def fit_or_select(prepared: PreparedSeries, family: Family | None, steps: int) -
         failed = f"the family {family.name!r} does not fit {prepared.name!r} ({cause_of(error)})"
     local = fit_chosen(prepared, None, steps)
     return local, f"{failed}; its update is made by the selected family, {local.family.name!r}"
-
-
-def cause_of(error: Exception) -> str:
-    """Return an error's message in one line, with its type unless it is one of ledgerfed's."""
-    message = " ".join(str(error).split())
-    return message if isinstance(error, LedgerFedError) else f"{type(error).__name__}: {message}"

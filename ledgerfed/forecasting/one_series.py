@@ -18,16 +18,14 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
-from ledgerfed.exchange.design import forecast_in_unit
 from ledgerfed.exchange.imputation import last_season
-from ledgerfed.forecasting.cold_start import FEWEST_VALUES, Outlook, fewest_values, outlook
+from ledgerfed.forecasting.cold_start import FEWEST_VALUES, fewest_values
 from ledgerfed.forecasting.diagnostics import rows_late
-from ledgerfed.forecasting.ensemble import Ensemble, Model, add
-from ledgerfed.forecasting.forecaster import Forecaster, trained_on
-from ledgerfed.forecasting.intervals import as_if_unseen, half_widths
-from ledgerfed.forecasting.narrowing import narrowed
+from ledgerfed.forecasting.ensemble import PRETRAINED, Ensemble, add, heaviest_first
+from ledgerfed.forecasting.forecaster import trained
+from ledgerfed.forecasting.intervals import half_widths
 from ledgerfed.forecasting.result import Forecast
-from ledgerfed.forecasting.yearly import adjusted
+from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.zero_shot import pretrained_forecast
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.models.chronos import Chronos
@@ -54,6 +52,7 @@ def forecast(
     levels: Iterable[float] = (),
     after: np.datetime64 | None = None,
     pretrained: Chronos | None = None,
+    family: str = AUTO,
 ) -> Forecast:
     """Forecast the `steps` rows after a time, with a band for each level in per cent.
 
@@ -78,7 +77,7 @@ def forecast(
         opening = int(np.argmin(_closed_ahead(panel, closed, late + MOST_HORIZON)[late:]))
         if not opening:
             raise InvalidValueError(f"{panel.name!r} never has values on {closed}; ask when it is open")
-        return forecast(panel, basis, model, opening + len(times), levels, after, pretrained)
+        return forecast(panel, basis, model, opening + len(times), levels, after, pretrained, family)
     made = partial(
         Forecast, panel.name, start, times[~shut], closed=times[shut], zone=panel.zone, rule=panel.rule
     )
@@ -87,37 +86,34 @@ def forecast(
     ):
         value = np.full(len(rows), float(np.nanmax(panel.target)))  # no model can be fitted to it
         return made(value, value, value, dict.fromkeys(levels, (value, value)), len(rows), ALWAYS_THE_SAME)
-    narrow = narrowed(asked, basis, model, steps)
-    together, alone = adjusted(asked, *narrow, steps)
-    try:
-        found = _by_own_model(trained_on(together, alone, steps), steps)
-    except InvalidValueError:
-        found = outlook(asked, *narrow, steps)
-    if np.isnan(found.mean[rows]).any():
+    member = trained(asked, basis, steps, model, family)
+    together, alone = member.forecasts(steps)
+    mean, own = (found.paths[:, known:].diagonal() for found in (together, alone))
+    if np.isnan(mean[rows]).any():
         raise InvalidValueError(
-            f"{panel.name!r} lacks readings of a column that the shared model needs, in its newest rows"
+            f"{panel.name!r} lacks readings of a column that its models need, in its newest rows"
         )
-    missed = _often_enough(found.missed[:, :known])
-    in_unit = partial(forecast_in_unit, basis=basis, scale=found.scale)
-    halves = {level: _half_widths(missed, together.doubt(steps), level / 100) for level in levels}
-    ends = {level: (found.mean - half, found.mean + half) for level, half in halves.items()}
-    combined, rests = (
-        Ensemble(found.mean, found.alone, ends),
-        found.rests or BY_OTHERS_YEARS * together.untested,
-    )
+    missed, profile = _often_enough(member.errors(together)), member.view.profile
+    middle = member.standard(mean)
+    halves = {level: _half_widths(missed, known, profile.doubt(steps), level / 100) for level in levels}
+    ends = {
+        level: (member.in_unit(middle - half), member.in_unit(middle + half))
+        for level, half in halves.items()
+    }
+    combined = Ensemble(mean, own, ends, heaviest_first(together.parts))
     if pretrained is not None:
-        zero_shot = pretrained_forecast(
-            pretrained, asked, basis, found.scale, steps, ends.keys(), found.effect
+        combined = add(
+            combined, PRETRAINED, pretrained_forecast(pretrained, member.own.candidates, steps, ends.keys())
         )
-        combined = add(combined, Model.PRETRAINED, zero_shot)
-        rests += "; half of it is the pretrained model's" * bool(rests)
     return made(
-        in_unit(combined.mean[rows]),
-        in_unit(combined.alone[rows]),
+        combined.mean[rows],
+        combined.alone[rows],
         last_season(asked, known, steps)[rows],
-        {level: (in_unit(low[rows]), in_unit(high[rows])) for level, (low, high) in combined.bands.items()},
+        {level: (low[rows], high[rows]) for level, (low, high) in combined.bands.items()},
         max(1, len(missed) - late),
-        rests,
+        together.rests or BY_OTHERS_YEARS * profile.untested,
+        parts=combined.parts,
+        notes=together.notes,
     )
 
 
@@ -148,17 +144,6 @@ def _next_times(
     return start, shown[shown > start][:steps]
 
 
-def _by_own_model(member: Forecaster, steps: int) -> Outlook:
-    """Return the average forecast of the shared model and the member's own models.
-
-    Its past errors are those on the training rows, enlarged to the size expected on new rows.
-    """
-    together, alone = member.standard_paths(steps)
-    missed = as_if_unseen(member.errors(together[: member.trained]), member.fitted)
-    mean, own = member.after_training(together), member.after_training(alone)
-    return Outlook(mean, own, missed, member.prepared.scale, effect=member.observed_effect(steps))
-
-
 def _often_enough(missed: Floats) -> Floats:
     """Return the errors of the first horizons, up to the last that has enough of them."""
     counts = (~np.isnan(missed)).sum(axis=1)
@@ -166,7 +151,7 @@ def _often_enough(missed: Floats) -> Floats:
     return missed[: max(1, int(enough.sum()))]
 
 
-def _half_widths(missed: Floats, doubt: Floats, level: float) -> Floats:
+def _half_widths(missed: Floats, known: int, doubt: Floats, level: float) -> Floats:
     """Return a band's half widths [steps] from past errors and a normal error [steps] that they lack."""
     widths = np.pad(half_widths(missed, level), (0, len(doubt) - len(missed)), mode="edge")
     return np.hypot(widths, NormalDist().inv_cdf((1 + level) / 2) * doubt)

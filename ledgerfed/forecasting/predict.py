@@ -14,7 +14,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Executor
 from functools import partial
-from typing import Final
 
 import numpy as np
 
@@ -29,14 +28,10 @@ from ledgerfed.forecasting.parallel import each, require_executor
 from ledgerfed.forecasting.plugins import NONE, AddedModels
 from ledgerfed.forecasting.result import Forecast, Forecasts
 from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.forecasting.views import affordable as affordable
 from ledgerfed.limits import checked_horizon
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
-
-MOST_PATHS: Final = 4_000_000
-"""The most rows of a series times its horizon. Each row is forecast from every horizon, to measure errors,
-and some twenty such arrays exist at once."""
-_REACHES: Final = 3
 
 
 def forecast_all(
@@ -48,7 +43,7 @@ def forecast_all(
     after: np.datetime64 | None = None,
     added: AddedModels = NONE,
     *,
-    family: str | Mapping[str, str] = AUTO,  # noqa: ARG001
+    family: str | Mapping[str, str] = AUTO,
     executor: Executor | None = None,
     on_progress: Callable[[str], None] = lambda _: None,
 ) -> Forecasts:
@@ -69,7 +64,8 @@ def forecast_all(
     work = partial(
         _with_notes, basis=basis, model=model, steps=steps, levels=levels, after=after, added=added
     )
-    results = each(work, panels, executor, large=added != NONE)
+    named = [family if isinstance(family, str) else family.get(panel.name, AUTO) for panel in panels]
+    results = each(work, [*zip(panels, named, strict=True)], executor, large=added != NONE)
     for panel, (made, said) in zip(panels, results, strict=True):
         if made is not None:
             found.append(made)
@@ -82,7 +78,7 @@ def forecast_all(
 
 
 def _with_notes(
-    panel: Panel,
+    asked: tuple[Panel, str],
     basis: Basis,
     model: GlobalModel,
     steps: int,
@@ -90,11 +86,12 @@ def _with_notes(
     after: np.datetime64,
     added: AddedModels,
 ) -> tuple[Forecast | None, list[str]]:
-    """Return a panel's forecast with the notes on it, or None with the reason."""
+    """Return the forecast of a panel and its family with the notes on it, or None with the reason."""
+    panel, family = asked
     try:
         recent = affordable(panel, basis, steps, len(panel) - _known(panel))
-        found = forecast(recent, basis, model, steps, levels, after, added.pretrained)
-        notes = [*reservations(panel, basis, found, steps)]
+        found = forecast(recent, basis, model, steps, levels, after, added.pretrained, family)
+        notes = [*found.notes, *reservations(panel, basis, found, steps)]
     except LedgerFedError as error:
         return None, [f"no forecast: {error}"]
     except Exception as error:  # noqa: BLE001  the other series must still be forecast
@@ -112,15 +109,6 @@ def _with_notes(
 def failure(panel: Panel, error: Exception) -> str:
     """Return words for an unforeseen error in the work on one series."""
     return f"{panel.name!r} failed with {type(error).__name__}: {error}; check its values and times"
-
-
-def affordable(panel: Panel, basis: Basis, steps: int, ahead: int) -> Panel:
-    """Return the panel, or as many of its newest rows as can be forecast `steps` rows ahead in MOST_PATHS.
-
-    The last `ahead` rows, which are not trained on, do not count.
-    """
-    rows = ahead + max(MOST_PATHS // steps, _REACHES * basis.reach)
-    return panel if len(panel) <= rows else panel.newest(rows)
 
 
 def _known(panel: Panel) -> int:

@@ -56,7 +56,7 @@ class Forecast:
     left out, since the series never has values there.
 
     If the series has a `zone`, all times are instants in UTC. `rule` is that of its frequency. `parts` are the
-    models that were tried, the heaviest first.
+    models that were tried, the heaviest first, and `notes` say which of them failed.
     """
 
     series: str
@@ -72,6 +72,7 @@ class Forecast:
     zone: Zone | None = None
     rule: Rule = Rule.SECONDS
     parts: tuple[Part, ...] = ()
+    notes: tuple[str, ...] = ()
 
     def dated(self, times: Times) -> list[datetime] | list[int]:
         """Return times of this forecast as a table holds them.

@@ -1,13 +1,57 @@
-"""Chooses the model family that makes a series' update."""
+"""Selects a member's model families for one series, by rolling-origin validation on its own rows.
+
+Rules:
+- AUTO tries the member's regressions, and then each registered family that says it suits the rows, the
+  cheapest first, as long as their work stays within BUDGET. Work is counted, not timed, so the same rows give
+  the same choice on every machine;
+- a family that fails on the rows takes no part;
+- the family with the most weight (`forecasting.validation`) makes the series' update.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import cache
 from typing import Final
 
+import numpy as np
+
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.forecasting.autoregression import Autoregression
+from ledgerfed.forecasting.candidates import UNFIT, Candidate, Candidates
+from ledgerfed.forecasting.validation import first_validated, unseen_errors, weights
+from ledgerfed.forecasting.views import affordable, own_view
 from ledgerfed.models import Family, load_family
-from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, own_family
+from ledgerfed.models.family import Selectable
+from ledgerfed.models.registry import registry
+from ledgerfed.series import Window
+from ledgerfed.series.arrays import Floats
+from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, own_family, until
 
 AUTO: Final = "auto"
+BUDGET: Final = 150.0
+"""The most work that the registered families may take for a series, in the unit of `Selectable.work`."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Selection:
+    """The `families` that were tried, and their `weights` float64 [families, steps].
+
+    `tried` are their forecasts after a fit to the rows before `cut`; it is empty if these were too few.
+    `failed` has a sentence for each family that broke.
+    """
+
+    families: tuple[Family, ...]
+    weights: Floats
+    cut: int
+    tried: tuple[Candidate, ...]
+    failed: tuple[str, ...] = ()
+
+    @property
+    def ranked(self) -> list[Family]:
+        """The families, the heaviest first."""
+        return [self.families[place] for place in np.argsort(-self.weights.mean(axis=1), kind="stable")]
 
 
 def named_family(name: str) -> Family | None:
@@ -15,9 +59,85 @@ def named_family(name: str) -> Family | None:
     return None if name == AUTO else load_family(name)
 
 
-def fit_chosen(prepared: PreparedSeries, family: Family | None, steps: int) -> LocalModel:  # noqa: ARG001
+def select(candidates: Candidates, steps: int, named: Family | None = None) -> Selection:
+    """Return the weights of the families for forecasts up to `steps` rows ahead; a `named` one has all."""
+    view = candidates.view
+    values = view.y[: view.seen]
+    cut = first_validated(values, steps, view.basis.frequency)
+    families = [*candidates.linear, *_within_budget(candidates)] if named is None else [named]
+    fitted, failed = fit_each(candidates, families, cut, steps)
+    errors = {family: unseen_errors(found.paths, values, cut) for family, found in fitted.items()}
+    kept = [place for place, missed in errors.items() if not np.isnan(missed[0]).all()]
+    if not kept:
+        return Selection(tuple(families), np.full((len(families), steps), 1 / len(families)), cut, ())
+    shares = weights([errors[place] for place in kept], [1.0] * len(kept))
+    tried = tuple(fitted[place] for place in kept)
+    return Selection(tuple(families[place] for place in kept), shares, cut, tried, tuple(failed))
+
+
+def fit_each(
+    candidates: Candidates, families: Sequence[Family], stop: int, steps: int
+) -> tuple[dict[int, Candidate], list[str]]:
+    """Return the families that fit the rows before `stop`, by position, and a sentence for each that broke."""
+    fitted, failed = dict[int, Candidate](), list[str]()
+    for place, family in enumerate(families):
+        try:
+            fitted[place] = candidates.fit(family, stop, steps)
+        except UNFIT:
+            continue  # it does not suit these rows
+        except Exception as error:  # noqa: BLE001  a plug-in may raise anything, and the others go on
+            failed.append(f"forecast without the family {family.name!r}, which failed ({cause_of(error)})")
+    return fitted, failed
+
+
+def cause_of(error: Exception) -> str:
+    """Return an error's message in one line, with its type unless it is one of ledgerfed's."""
+    message = " ".join(str(error).split())
+    return message if isinstance(error, LedgerFedError) else f"{type(error).__name__}: {message}"
+
+
+def _within_budget(candidates: Candidates) -> Iterator[Family]:
+    spent, costs = 0.0, [(_work(candidates, family), family) for family in _selectable()]
+    for work, family in sorted(costs, key=lambda item: item[0]):
+        if (spent := spent + work) <= BUDGET:
+            yield family
+
+
+def _work(candidates: Candidates, family: Family) -> float:
+    """Return a family's work on the rows; none if it cannot say, so that its fit reports the trouble."""
+    try:
+        rows = candidates.rows_for(family)[0].within(Window(0, candidates.view.seen))
+        return float(family.work(rows)) if isinstance(family, Selectable) else np.inf
+    except UNFIT:
+        return np.inf
+    except Exception:  # noqa: BLE001  a plug-in may raise anything
+        return 0.0
+
+
+@cache
+def _selectable() -> tuple[Family, ...]:
+    return tuple(load_family(found.name) for found in registry() if found.auto)
+
+
+def fit_chosen(prepared: PreparedSeries, family: Family | None, steps: int) -> LocalModel:
     """Return the model that makes a series' update: of `family`, or of the best one up to `steps` rows ahead.
 
-    FitError: it does not fit.
+    A selected family that does not fit the rows of the update gives way to the next. FitError: none fits.
     """
-    return fit_local(prepared, family or own_family(prepared.train.basis))
+    if family is not None:
+        return fit_local(prepared, family)
+    for found in _ranked(prepared, steps):
+        if isinstance(found, Autoregression):
+            break
+        try:
+            return fit_local(prepared, found)
+        except UNFIT:
+            continue
+    return fit_local(prepared, own_family(prepared.train.basis))
+
+
+def _ranked(prepared: PreparedSeries, steps: int) -> list[Family]:
+    if prepared.panel is None:
+        return []
+    basis, asked = prepared.train.basis, until(prepared.panel.head(len(prepared.train.y)), steps)
+    return select(Candidates(own_view(affordable(asked, basis, steps, steps), basis, steps)), steps).ranked

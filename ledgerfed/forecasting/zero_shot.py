@@ -19,8 +19,9 @@ import numpy as np
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.exchange import Basis
-from ledgerfed.exchange.design import standardised_target
+from ledgerfed.exchange.design import forecast_in_unit, standardised_target
 from ledgerfed.files import is_same_file, require_spared
+from ledgerfed.forecasting.candidates import Candidates
 from ledgerfed.forecasting.result import ModelForecast
 from ledgerfed.modalities.hub import download, user_cache
 from ledgerfed.models.chronos import QUANTILES, Chronos
@@ -102,27 +103,23 @@ def _require_known(weights: Path) -> None:
 
 
 def pretrained_forecast(
-    model: Chronos,
-    panel: Panel,
-    basis: Basis,
-    scale: Standardisation,
-    steps: int,
-    levels: Iterable[float],
-    effect: Floats | None = None,
+    model: Chronos, candidates: Candidates, steps: int, levels: Iterable[float]
 ) -> ModelForecast:
-    """Return the model's median of a panel's last `steps` rows and its intervals, in standardised units.
+    """Return the model's median of a series' last `steps` rows and its intervals, in the target's unit.
 
-    The `effect` [T] of observed covariates is subtracted before and added after. There are no intervals then:
-    the model's would lack the uncertainty of that effect.
+    The effect of observed covariates is subtracted before and added after. There are no intervals then: the
+    model's would lack the uncertainty of that effect.
     """
-    if effect is not None:
-        rest = quantiles_ahead(model, panel, basis, scale, steps, effect)
-        return ModelForecast(quantile(rest, 0.5) + effect[-steps:])
-    said = quantiles_ahead(model, panel, basis, scale, steps)
-    bands = {
-        level: (quantile(said, 0.5 - level / 200), quantile(said, 0.5 + level / 200)) for level in levels
-    }
-    return ModelForecast(quantile(said, 0.5), bands)
+    view, effect = candidates.view, candidates.observed_effect(steps)
+    less = 0.0 if effect is None else effect
+    said = quantiles_ahead(model, view.panel, view.basis, view.scale, steps, less - view.profile.values)
+
+    def at(share: float) -> Floats:
+        added = 0.0 if effect is None else effect[-steps:]
+        return forecast_in_unit(quantile(said, share) + added, view.basis, view.scale)
+
+    bands = {level: (at(0.5 - level / 200), at(0.5 + level / 200)) for level in levels}
+    return ModelForecast(at(0.5), bands if effect is None else None)
 
 
 def quantiles_ahead(

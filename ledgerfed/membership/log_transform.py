@@ -12,20 +12,19 @@ import numpy as np
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.features import lagged_columns
-from ledgerfed.forecasting.forecaster import trained
-from ledgerfed.forecasting.predict import MOST_PATHS
+from ledgerfed.forecasting.candidates import Candidates
+from ledgerfed.forecasting.multistep import paths
+from ledgerfed.forecasting.views import MOST_PATHS, adjusted_view
 from ledgerfed.limits import MOST_HORIZON
-from ledgerfed.membership.defaults import configuration
-from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.series import Panel
-from ledgerfed.series.standardise import bend
+from ledgerfed.series.standardise import FEWEST_CHANGES as FEWEST_CHANGES
+from ledgerfed.series.standardise import log_gain
 
 CLEARLY: Final = 0.95
 """The largest ratio of the errors, in logarithms to in the target's unit, that counts as clearly better."""
 MOST_ASKED: Final = 20
 """The most series compared; of more, an evenly spaced selection."""
 BAND: Final = 0.8
-FEWEST_CHANGES: Final = 10
 
 
 def suits_logarithm(panels: Sequence[Panel]) -> bool:
@@ -38,7 +37,7 @@ def suits_logarithm(panels: Sequence[Panel]) -> bool:
     if any((panel.target < 0).any() for panel in panels):
         return False
     asked = panels[:: -(-len(panels) // MOST_ASKED)]
-    if not float(np.median([_growth(panel) for panel in asked])) > 0:
+    if not float(np.median([log_gain(panel) for panel in asked])) > 0:
         return False
     ratios = [ratio for panel in asked if (ratio := _ratio(panel)) is not None]
     return bool(ratios) and float(np.median(ratios)) < log(CLEARLY)
@@ -47,21 +46,6 @@ def suits_logarithm(panels: Sequence[Panel]) -> bool:
 def in_logarithms(target: str) -> str:
     """Return the message for a person whose target is forecast in logarithms."""
     return f"{target!r} swings more the larger it is, so it is forecast in logarithms"
-
-
-def _growth(panel: Panel) -> float:
-    """Return the gain in log likelihood per value when seasonal changes are taken in logarithms.
-
-    After Box and Cox 1964, Journal of the Royal Statistical Society B 26. 0 if there are too few.
-    """
-    values, lag, u = panel.target, panel.frequency.season, bend(panel.target)
-    logarithms = np.arcsinh(values / u)
-    changes = [v[lag:] - v[:-lag] for v in (values, logarithms)]
-    there = ~np.isnan(changes[0])
-    own, other = (float(np.std(change[there])) if there.any() else 0.0 for change in changes)
-    if there.sum() < FEWEST_CHANGES or not own or not other:
-        return 0.0
-    return log(own / other) - float(np.log(np.hypot(values[lag:][there], u)).mean())
 
 
 def _ratio(panel: Panel) -> float | None:
@@ -86,13 +70,16 @@ def _score(panel: Panel, basis: Basis, rows: int) -> float:
     It is the weighted interval score of median and band (Bracher et al. 2021, PLOS Computational Biology 17),
     in the target's unit; smaller is better.
     """
-    genesis = configuration("choice", basis, FEWEST_MEMBERS).genesis_model()
-    member, scores = trained(panel, basis, rows, genesis), []
-    for ahead, (middle, half) in enumerate(member.tried_alone(min(_farthest(panel), rows), BAND)):
-        lower, median, upper = (member.in_unit(middle + side * half) for side in (-1, 0, 1))
-        truth = member.values
+    candidates = Candidates(adjusted_view(panel, basis, rows))
+    view, scores, truth = candidates.view, [], panel.target
+    fitted, (_, whole) = candidates.autoregression(view.seen), candidates.rows_for(candidates.linear[0])
+    for ahead, middle in enumerate(
+        paths(whole, fitted.theta, min(_farthest(panel), rows), fitted.given.closed)
+    ):
+        half = float(np.nanquantile(np.abs(whole.y - middle)[: view.seen], BAND))
+        lower, median, upper = (view.in_unit(middle + side * half) for side in (-1, 0, 1))
         outside = np.maximum(0, np.maximum(lower - truth, truth - upper))
         score = np.abs(truth - median) / 2 + (1 - BAND) / 2 * (upper - lower) + outside
-        scores.append(score[member.trained + ahead :])
+        scores.append(score[view.seen + ahead :])
     found = np.concatenate(scores)
     return float(np.nanmean(found)) if not np.isnan(found).all() else 0.0

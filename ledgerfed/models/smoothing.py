@@ -216,7 +216,7 @@ def fit_smoothing(values: Floats, cycles: Sequence[int] = ()) -> Smoothing:
     grid = [(level_share, stays, trend, *of_patterns) for level_share, stays, trend, of_patterns in kinds]
     fitted = (numbers + len(grid[0])) / int((~np.isnan(known)).sum())
     tried = Smoothing(np.array(grid).T, level, patterns, first, fitted)
-    season = cycles[0] if cycles else _NO_SEASON
+    season = cycles[0] if cycles else min(_NO_SEASON, max(1, len(known) // 3))
     errors = tried.errors(values, sorted({-(-season // 3), season}))
     order = np.argsort(np.log(errors + np.finfo(float).tiny).sum(axis=0), kind="stable")
     return replace(tried, shares=tried.shares[:, order[:_TOGETHER]])

@@ -26,6 +26,7 @@ BEND: Final = 0.3
 FARTHEST: Final = 4.0
 """The limit of forecasts made in logarithms, as a multiple of the largest value so far: a small error in
 logarithms is a large one in the target's own unit."""
+FEWEST_CHANGES: Final = 10
 TARGET: Final = "target"
 """The name of the target's column."""
 
@@ -71,6 +72,21 @@ def standardisation(panel: Panel, window: Window, *, logarithm: bool = False) ->
 def bend(values: Floats) -> float:
     """Return u for a series: `BEND` times its median absolute value without zeros; 1 if all are zero."""
     return BEND * usual_size(values) or 1.0
+
+
+def log_gain(panel: Panel) -> float:
+    """Return the gain in log likelihood per value when seasonal changes are taken in logarithms.
+
+    After Box and Cox 1964, Journal of the Royal Statistical Society B 26. 0 if there are too few.
+    """
+    values, lag, u = panel.target, panel.frequency.season, bend(panel.target)
+    logarithms = np.arcsinh(values / u)
+    changes = [v[lag:] - v[:-lag] for v in (values, logarithms)]
+    there = ~np.isnan(changes[0])
+    own, other = (float(np.std(change[there])) if there.any() else 0.0 for change in changes)
+    if there.sum() < FEWEST_CHANGES or not own or not other:
+        return 0.0
+    return float(np.log(own / other)) - float(np.log(np.hypot(values[lag:][there], u)).mean())
 
 
 def _limits(values: Floats, logarithm: bool) -> tuple[float, float]:

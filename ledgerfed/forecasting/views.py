@@ -1,0 +1,135 @@
+"""Prepares a series for models: as its member sees it alone, or as the federation does.
+
+Rules:
+- a member's own view follows from the series and nothing else: its features, its observed covariates, its
+  transform and its yearly profile. Of the federation's basis it takes only the names of future covariates;
+- the federation's view has the shared basis, narrowed to the covariates that serve the series;
+- models forecast the series less its yearly profile, on a basis without the waves of the year.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.exchange import Basis
+from ledgerfed.exchange.basis import ANY, HELD, VARIATION, ChannelTerm
+from ledgerfed.exchange.design import (
+    forecast_in_unit,
+    standardised_target,
+    standardised_values,
+    target_in_unit,
+)
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.exchange.screening import screen
+from ledgerfed.forecasting.narrowing import MOST_LATE, lateness, narrowed, without_year
+from ledgerfed.forecasting.yearly import Profile, yearly_profile
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.series import Panel, Standardisation, Window, align, standardisation
+from ledgerfed.series.arrays import Floats
+from ledgerfed.series.standardise import log_gain
+
+MOST_PATHS: Final = 4_000_000
+"""The most rows of a series times its horizon. Each row is forecast from every horizon, to measure errors,
+and some twenty such arrays exist at once."""
+_REACHES: Final = 3
+LEAST_GAIN: Final = -0.02
+"""The `log_gain` from which a member takes logarithms: where the rows cannot tell, growth is a percentage."""
+MOST_ZEROS: Final = 0.1
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class View:
+    """A `panel` less its yearly `profile`, of which the first `seen` rows may be trained on."""
+
+    panel: Panel
+    basis: Basis
+    scale: Standardisation
+    profile: Profile
+    seen: int
+
+    @property
+    def y(self) -> Floats:
+        """The adjusted series in standardised units, float64 [T]."""
+        return standardised_target(self.panel, self.basis, self.scale)
+
+    @property
+    def values(self) -> Floats:
+        """The series with its profile, in the target's unit, float64 [T]."""
+        return target_in_unit(self.y + self.profile.values, self.basis, self.scale)
+
+    def in_unit(self, paths: Floats, rows: slice = slice(None)) -> Floats:
+        """Convert forecasts of the adjusted series' `rows`, [..., rows], to the target's unit."""
+        return forecast_in_unit(paths + self.profile.values[rows], self.basis, self.scale)
+
+    def adjusted(self, values: Floats) -> Floats:
+        """Convert values in the target's unit, [..., T], to those of the adjusted series."""
+        return standardised_values(values, self.basis, self.scale) - self.profile.values
+
+
+def own_view(panel: Panel, basis: Basis, ahead: int) -> View:
+    """Return a series, without its last `ahead` rows, as its member sees it with no partner."""
+    past = panel.head(len(panel) - ahead)
+    aligned, rows = align(past), int((~np.isnan(past.target)).sum())
+    logarithm = _grows_by_shares(past)
+    columns = partial(
+        shared_columns, panel.target_name, panel.unit, panel.frequency, rows, logarithm=logarithm
+    )
+    terms = [*_future_terms(aligned, basis)]
+    for covariate in screen([past], columns(terms), rows):
+        if (lateness(aligned, covariate.modality, covariate.column) or 0) <= MOST_LATE:
+            terms += covariate.terms()
+    return adjusted_view(panel, columns(terms), ahead)
+
+
+def shared_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel) -> tuple[View, GlobalModel]:
+    """Return a series, without its last `ahead` rows, as the federation sees it, and the global model for it."""
+    basis, model = narrowed(panel, basis, model, ahead)
+    view = adjusted_view(panel, basis, ahead, model)
+    return view, model if view.basis == basis else without_year(basis, model)[1]
+
+
+def adjusted_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel | None = None) -> View:
+    """Return a series on a basis, less the yearly profile that it and the global `model`, if given, show."""
+    aligned, seen = align(panel), len(panel) - ahead
+    scale = standardisation(aligned, Window(0, seen), logarithm=basis.logarithm)
+    profile = yearly_profile(aligned, basis, scale, seen, model)
+    if profile.values.any():
+        rest = standardised_target(aligned, basis, scale) - profile.values
+        panel = replace(panel, target=target_in_unit(rest, basis, scale))
+    waveless = VARIATION in basis.calendar or profile.values.any()
+    return View(panel, basis.without_year() if waveless else basis, scale, profile, seen)
+
+
+def affordable(panel: Panel, basis: Basis, steps: int, ahead: int) -> Panel:
+    """Return the panel, or as many of its newest rows as can be forecast `steps` rows ahead in MOST_PATHS.
+
+    The last `ahead` rows, which are not trained on, do not count.
+    """
+    rows = ahead + max(MOST_PATHS // steps, _REACHES * basis.reach)
+    return panel if len(panel) <= rows else panel.newest(rows)
+
+
+def _grows_by_shares(past: Panel) -> bool:
+    """Return whether a member's own models take a series in logarithms.
+
+    Below a day they never do: the quiet hours would weigh as much as the busy ones.
+    """
+    known = past.target[~np.isnan(past.target)]
+    positive = known.min() >= 0 and np.mean(known == 0) <= MOST_ZEROS
+    return bool(positive and not past.frequency.within_day and log_gain(past) > LEAST_GAIN)
+
+
+def _future_terms(aligned: Panel, basis: Basis) -> Iterator[ChannelTerm]:
+    """Yield the terms of the future covariates that have varied in a series' past; 0 and 1 make a flag."""
+    for term in basis.channels:
+        if term.lag or not all(aligned.has(term.modality, name) for name in term.channels):
+            continue
+        readings = np.array([aligned.modality(term.modality).column(name) for name in term.channels])
+        values = np.unique(readings[:, ~np.isnan(aligned.target) & ~np.isnan(readings).any(axis=0)])
+        if len(values) > 1:
+            yield replace(term, transform=ANY) if term.transform == HELD and [*values] == [0, 1] else term
