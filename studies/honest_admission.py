@@ -1,184 +1,138 @@
-"""Are honest members with ordinary data admitted by the rules that follow from a founder's few decisions?
+"""Are honest members admitted by the default gates, and crude attacks refused?
 
-    python -m studies.honest_admission
+    python -m studies.honest_admission [--federations 6] [--seed 100] [--kind NAME ...] [FILE.csv ...]
 
-Eight members play three rounds, in four federations for each kind of data; then again with two of them
-hostile. The data are generated, and no threshold was set on them. A line says how many updates were refused
-and why, in the rounds that were certified, and how many rounds were given up.
+For each kind of panel (`studies.honest_panels`), federations of 4 to 8 members play three rounds, as in
+`simulate`. In turn, their members choose their families, send exact statistics, or are dealt families whose
+updates are distilled. One more federation of eight has a sign flip and a free rider. A CSV file has a column
+of times, and one for each member. The gates were developed on seeds below 100.
+
+An update that its author withholds because a gate would refuse it counts as refused. An admitted one is
+*light* if it has less than a hundredth of the largest weight of its round.
 """
 
 from __future__ import annotations
 
+import argparse
 import sys
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
-from functools import partial
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import cycle, islice, product
+from pathlib import Path
 from typing import Final
 
 import numpy as np
+import pandas as pd
 
-from ledgerfed.errors import RoundAbortedError
-from ledgerfed.evaluation.attacks.hostile import Attack, play_rounds
-from ledgerfed.exchange.features import shared_columns
-from ledgerfed.membership.defaults import configuration
+from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.membership.log_transform import suits_logarithm
 from ledgerfed.series import Panel
-from ledgerfed.series.arrays import Floats
-from ledgerfed.series.frequency import DAY, WEEK
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
-from ledgerfed.training.local import prepare_and_fit
+from ledgerfed.simulation.covariates import chosen_basis
+from ledgerfed.simulation.rounds import Played, play
+from ledgerfed.tables.dataframe import read_series
+from ledgerfed.training.update import UpdateMaker
+from studies.honest_panels import KINDS, Draw, from_csv
 
-HOUR: Final = 3600
-MEMBERS, ROUNDS, FEDERATIONS = 8, 3, 4
-START: Final = np.datetime64("2024-01-01", "s")
-WEEKDAYS: Final = np.array([0.2, 0.4, 0.5, 0.6, 1.0, -1.1, -1.6])
-Generator = np.random.Generator
-
-
-def noise(rng: Generator, n: int, memory: float) -> Floats:
-    """Return a stationary autoregression of order one with variance 1, float64 [n]."""
-    shocks = rng.standard_normal(n) * np.sqrt(1 - memory**2)
-    found = np.empty(n)
-    last = rng.standard_normal()
-    for i, shock in enumerate(shocks):
-        found[i] = last = memory * last + shock
-    return found
-
-
-def load(rng: Generator, step: int, days: int) -> Floats:
-    """Electricity: two peaks a day, quieter weekends, slow weather and quick noise, in proportion."""
-    n = days * DAY // step
-    hours = np.arange(n) * step / HOUR
-    day, weekend = 2 * np.pi * hours / 24, (hours // 24) % 7 >= 5
-    shape = -np.cos(day - rng.normal(0, 0.3)) - rng.uniform(0.2, 0.6) * np.cos(2 * day - rng.normal(0, 0.3))
-    weather = noise(rng, n, np.exp(-step / (3 * DAY)))
-    quick = noise(rng, n, np.exp(-step / (2 * HOUR)))
-    level = 3 + 0.5 * shape - rng.uniform(0.1, 0.6) * weekend + 0.2 * weather + rng.uniform(0.05, 0.2) * quick
-    return np.asarray(rng.lognormal(4, 1) * level)
+ROUNDS: Final = 3
+SIZES: Final = (4, 8, 4, 5)
+EXACT: Final = ("ar",)
+MIXED: Final = (
+    "theta",
+    "smoothing",
+    "ar",
+    "seasonal_profile",
+    "intermittent",
+    "mstl",
+    "local_level",
+    "arima",
+)
+FAMILIES: Final = ((AUTO,), EXACT, MIXED)
+HEADER: Final = "kind", "honest refused", "light", "rounds aborted", "sign flip refused", "free rider refused"
+Tally = Counter[tuple[str, str]]
+"""How often an honest member, an attacker or a round had which fate."""
 
 
-def hourly(rng: Generator) -> Floats:
-    """Three months of electricity."""
-    return load(rng, HOUR, 90)
+def played(panels: Sequence[Panel], families: Sequence[str], attacks: Mapping[str, UpdateMaker]) -> Played:
+    """Return the rounds of members with these series; the `families` are dealt to them in turn."""
+    rows = [pd.DataFrame({"unique_id": p.name, "ds": p.times, "y": p.target}) for p in panels]
+    table = read_series(pd.concat(rows, ignore_index=True), 1, keep_unusual=True)
+    basis = chosen_basis(table, 1, (), logarithm=suits_logarithm(table.panels))
+    dealt = {panel.name: family for panel, family in zip(table.panels, cycle(families))}
+    hostile = {place: attacks[name] for place, name in enumerate(dealt) if name in attacks}
+    return play(table.panels, basis, 1, hostile, ROUNDS, lambda _: None, families=dealt)
 
 
-def quarter_hourly(rng: Generator) -> Floats:
-    """Four weeks of it."""
-    return load(rng, HOUR // 4, 28)
-
-
-def weekly(rng: Generator) -> Floats:
-    """Sales of three years: a season, a trend, promotions."""
-    n = 156
-    season = np.cos(2 * np.pi * np.arange(n) / 52 - rng.normal(0, 0.5))
-    promoted = rng.random(n) < 0.08
-    return np.asarray(
-        rng.lognormal(5, 1)
-        * np.exp(
-            0.2 * season + rng.normal(0, 0.1) * np.arange(n) / 52 + 0.1 * noise(rng, n, 0.5) + 0.3 * promoted
-        )
-    )
-
-
-def counts(rng: Generator) -> Floats:
-    """Admissions a day: few, more spread than Poisson's, fewer on weekends."""
-    n = 400
-    weekend = np.arange(n) % 7 >= 5
-    mean = rng.uniform(1.5, 25) * np.exp(0.2 * noise(rng, n, 0.9) - rng.uniform(0, 0.6) * weekend)
-    return rng.poisson(mean * rng.gamma(8, 1 / 8, n)).astype(np.float64)
-
-
-def uneven(rng: Generator, noises: Sequence[float]) -> Floats:
-    """Daily values over four months to four years; a week and a year lie under noise of some strength."""
-    n = int(rng.choice([120, 200, 400, 800, 1460]))
-    week = (WEEKDAYS * rng.uniform(0.5, 1.5) + 0.2 * rng.standard_normal(7))[np.arange(n) % 7]
-    year = np.cos(2 * np.pi * np.arange(n) / 365 + 1)
-    return np.asarray(50 + 5 * week + 5 * year + rng.choice(noises) * noise(rng, n, rng.uniform(0.1, 0.9)))
-
-
-def closed_on_sundays(rng: Generator) -> Floats:
-    """A shop's takings a day: none on Sundays, most on Saturdays."""
-    n = 500
-    week = np.array([1, 0.9, 1, 1.1, 1.4, 1.8, 0])[np.arange(n) % 7]
-    return np.asarray(rng.lognormal(3, 0.5) * week * np.exp(0.15 * noise(rng, n, 0.7)))
-
-
-def prices(rng: Generator) -> Floats:
-    """A random walk, day by day."""
-    return np.asarray(100 * np.exp(np.cumsum(rng.normal(0, 0.01, 600))))
-
-
-def monthly(rng: Generator) -> Floats:
-    """Passengers of fifteen years: growth and a season that grows with it."""
-    n = 180
-    season = 0.2 * np.cos(2 * np.pi * np.arange(n) / 12 - rng.normal(0, 0.3))
-    return np.asarray(rng.lognormal(5, 1) * np.exp(season + 0.005 * np.arange(n) + 0.05 * noise(rng, n, 0.6)))
-
-
-KINDS: Final[Mapping[str, tuple[int, Callable[[Generator], Floats]]]] = {
-    "hourly load": (HOUR, hourly),
-    "15-minute load": (HOUR // 4, quarter_hourly),
-    "daily counts": (DAY, counts),
-    "uneven lengths": (DAY, partial(uneven, noises=(5,))),
-    "uneven, noise 1 to 4": (DAY, partial(uneven, noises=(2.5, 5, 10))),
-    "uneven, noise 1 to 20": (DAY, partial(uneven, noises=(1, 5, 20))),
-    "closed Sundays": (DAY, closed_on_sundays),
-    "daily prices": (DAY, prices),
-    "weekly sales": (WEEK, weekly),
-    "monthly growth": (30 * DAY, monthly),
-}
-
-
-def panels(step: int, draw: Callable[[Generator], Floats], rng: Generator, members: int) -> list[Panel]:
-    """Return a panel for each member; they end at the same time."""
-    series = [draw(rng) for _ in range(members)]
-    most = max(len(values) for values in series)
-    found = []
-    for i, values in enumerate(series):
-        times = START + np.arange(most - len(values), most + 1) * np.timedelta64(step, "s")
-        found.append(Panel(f"m{i}", step, times, np.append(values, np.nan), "y", ""))
-    return found
-
-
-def play(found: Sequence[Panel], step: int, attacks: Mapping[int, Attack]) -> Counter[tuple[str, str]]:
-    """Return how often whose updates were told what, and how many rounds were given up."""
-    rows = int(np.median([len(panel) - 1 for panel in found]))
-    basis = shared_columns("y", "", step, rows)
-    ready = [prepare_and_fit(panel, basis, 1) for panel in found]
-    config = configuration("study", basis, len(found))
-    told: Counter[tuple[str, str]] = Counter()
-    for outcome in play_rounds(config, [b for b, _ in ready], [m for _, m in ready], attacks, ROUNDS):
-        if isinstance(outcome, RoundAbortedError):
-            told["round", "given up"] += 1
-            continue
-        for verdict in outcome.verdicts:
-            who = "hostile" if verdict.index in attacks else "honest"
-            told[who, verdict.reason.value] += 1
+def honest_tally(found: Played) -> Tally:
+    """Return the verdicts on the members that could train, and how many rounds were certified or aborted."""
+    told = Counter({("round", "certified"): len(found.decided), ("round", "aborted"): len(found.given_up)})
+    for manifest in found.decided:
+        largest = max(verdict.weight for verdict in manifest.verdicts)
+        for verdict in manifest.verdicts[: len(found.names)]:
+            is_light = verdict.admitted and 100 * verdict.weight < largest
+            told["honest", "light" if is_light else verdict.reason.value] += 1
     return told
 
 
-def in_words(told: Counter[tuple[str, str]], rounds: int) -> str:
-    """Return who was refused how often and why."""
-    parts = []
-    for who in ("honest", "hostile"):
-        every = sum(count for (whose, _), count in told.items() if whose == who)
-        reasons = {why: n for (whose, why), n in told.items() if whose == who and why != "admitted"}
-        why = ", ".join(f"{reason} {count}" for reason, count in sorted(reasons.items()))
-        parts += [f"{who} refused {sum(reasons.values())} of {every}{f' ({why})' * bool(why)}"] * bool(every)
-    return "; ".join([*parts, f"rounds given up {told['round', 'given up']} of {rounds}"])
+def attack_tally(panels: Sequence[Panel], seed: int) -> Tally:
+    """Return the verdicts on a sign flip and a free rider, which are the first two members."""
+    found = played(panels, EXACT, {panels[0].name: SignFlip(), panels[1].name: FreeRider(seed)})
+    attackers = {panels[0].name: "sign flip", panels[1].name: "free rider"}
+    return Counter(
+        (attackers[name], manifest.verdicts[index].reason.value)
+        for manifest, (index, name) in product(found.decided, enumerate(found.names))
+        if name in attackers
+    )
 
 
-def main() -> None:
-    """Print what became of each kind of data, without and with two hostile members of eight."""
-    for name, (step, draw) in KINDS.items():
-        for label, hostile in (("all honest", False), ("two hostile", True)):
-            told: Counter[tuple[str, str]] = Counter()
-            for seed in range(FEDERATIONS):
-                found = panels(step, draw, np.random.default_rng([seed, 12]), MEMBERS)
-                told += play(found, step, {0: SignFlip(), 1: FreeRider(seed)} if hostile else {})
-            sys.stdout.write(f"{name}, {label}: {in_words(told, FEDERATIONS * ROUNDS)}\n")
-            sys.stdout.flush()
-    crowd = panels(DAY, counts, np.random.default_rng(40), 40)
-    sys.stdout.write(f"daily counts, 40 members: {in_words(play(crowd, DAY, {}), ROUNDS)}\n")
+def tally(draw: Draw, federations: int, seed: int) -> Tally:
+    """Return what becomes of so many honest federations of a kind, and of one with attackers."""
+    told = attack_tally(draw(np.random.default_rng([seed, federations]), max(SIZES)), seed)
+    for number, (size, families) in enumerate(islice(zip(cycle(SIZES), cycle(FAMILIES)), federations)):
+        dealt = np.roll(families, -number).tolist()
+        told += honest_tally(played(draw(np.random.default_rng([seed, number]), size), dealt, {}))
+    return told
+
+
+def row(name: str, told: Tally) -> str:
+    """Return a row of the Markdown table."""
+    rounds = told["round", "certified"] + told["round", "aborted"]
+    cells = (
+        _refused(told, "honest", why=True),
+        told["honest", "light"],
+        f"{told['round', 'aborted']} of {rounds}",
+    )
+    return _line([name, *cells, _refused(told, "sign flip"), _refused(told, "free rider")])
+
+
+def _refused(told: Tally, who: str, *, why: bool = False) -> str:
+    fates = {fate: count for (whose, fate), count in sorted(told.items()) if whose == who}
+    refused = {fate: count for fate, count in fates.items() if fate not in ("admitted", "light")}
+    reasons = ", ".join(f"{reason} {count}" for reason, count in refused.items())
+    return f"{sum(refused.values())} of {sum(fates.values())}" + f" ({reasons})" * bool(why and reasons)
+
+
+def _line(cells: Iterable[object]) -> str:
+    return f"| {' | '.join(map(str, cells))} |\n"
+
+
+def main(arguments: Sequence[str] | None = None) -> None:
+    """Print the table, a row as soon as it is measured."""
+    parser = argparse.ArgumentParser(prog="python -m studies.honest_admission", description=__doc__)
+    parser.add_argument("files", nargs="*", type=Path, metavar="FILE.csv")
+    parser.add_argument("--kind", nargs="*", choices=KINDS, default=KINDS, metavar="NAME")
+    parser.add_argument("--federations", type=int, default=6)
+    parser.add_argument("--seed", type=int, default=100)
+    options = parser.parse_args(arguments)
+    kinds = {name: KINDS[name] for name in options.kind} | {p.name: from_csv(p) for p in options.files}
+    sys.stdout.write(_line(HEADER) + _line(["---"] * len(HEADER)))
+    total = Tally()
+    for name, draw in kinds.items():
+        told = tally(draw, options.federations, options.seed)
+        total += told
+        sys.stdout.write(row(name, told))
+        sys.stdout.flush()
+    sys.stdout.write(row("all", total))
 
 
 if __name__ == "__main__":

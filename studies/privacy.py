@@ -40,7 +40,7 @@ from ledgerfed.series.frequency import HOUR
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare, until, windows
 from ledgerfed.training.update import make_update
 from studies.cases.bases import ALL_CHANNELS
-from studies.honest_admission import hourly, panels
+from studies.honest_panels import hourly, panels
 
 MEMBERS, CROWD, ROUNDS = 8, 5, 10
 BPM, CENTRE = 8.0, 85.0

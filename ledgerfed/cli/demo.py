@@ -141,7 +141,7 @@ def _forecast_part(
     write_bundle(history, bundle)
     report = verify_bundle(bundle, known)
     errors = errors_of_nodes(members, model, chosen, own)
-    forecasts = next_rows(panels, model, chosen.basis)
+    forecasts = next_rows(panels, model, chosen.basis, {m.panel.name: m.family for m in members})
     draw(panels, forecasts).savefig(directory / PICTURE, dpi=110)
     document = {
         "scenario": chosen.name,

@@ -4,7 +4,8 @@ Rules:
 - `consensus.similarity` decides which updates show the same data;
 - of updates in one round whose coefficients agree to within `ring_distance`, whatever data they claim, one
   counts. With rows of their own members never agree so closely, but projected models do; 0 turns this rule
-  off;
+  off. With a `misfit_limit` it is the one that has shown its data longest, so nobody has a member refused by
+  sending the coefficients that it expects of it;
 - the author of data is the member that showed it in the earliest remembered round. If two did so in the same
   earlier round, both are authors: one may have copied it from an aborted round, of which no evidence remains;
 - of members that show the same data for the first time in this round one counts: first, one that continues
@@ -17,6 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cache
 from typing import Any
 
 from ledgerfed.aggregation.space import Contribution
@@ -76,8 +78,22 @@ def find_rings(now: Sequence[Shown], alike: Alike, rank: Callable[[int], Any]) -
         for theirs in same:
             agree[ours.index].add(theirs.index)
             agree[theirs.index].add(ours.index)
-    chosen = {index: min(others, key=rank) for index, others in agree.items()}
+    chosen = {index: min(others, key=rank) for index, others in agree.items() if len(others) > 1}
     return {index: Copied(first, earlier=False) for index, first in chosen.items() if first != index}
+
+
+def by_seniority(
+    before: Sequence[Shown], now: Sequence[Shown], alike: Alike, rank: Callable[[int], Any]
+) -> Callable[[int], Any]:
+    """Return a sort key: the first remembered round in which a member showed its present data, then rank."""
+    present = {shown.index: shown for shown in now}
+
+    @cache
+    def key(index: int) -> tuple[int, Any]:
+        ((ours, same),) = _pairs([present[index]], [past for past in before if past.index == index], alike)
+        return min(shown.round for shown in (ours, *same)), rank(index)
+
+    return key
 
 
 def _pairs(

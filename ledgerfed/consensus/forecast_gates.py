@@ -15,7 +15,7 @@ from typing import Any
 from ledgerfed.aggregation.information import ExactInformation
 from ledgerfed.aggregation.space import SPACES
 from ledgerfed.consensus.claims import are_consistent, claims_of, misfit
-from ledgerfed.consensus.copies import Copied, Shown, find_copies, find_rings
+from ledgerfed.consensus.copies import Copied, Shown, by_seniority, find_copies, find_rings
 from ledgerfed.consensus.round_input import (
     Candidate,
     RoundInput,
@@ -94,4 +94,5 @@ def copies(
     likeness = Likeness(config) if of_rows else ProbeLikeness(config, given.base.theta)
     copied = dict(find_copies(before, now, likeness.alike_data, rank))
     left = [shown for shown in now if shown.index not in copied]
-    return {**copied, **find_rings(left, likeness.alike_coefficients, rank)}
+    first = by_seniority(before, left, likeness.alike_data, rank) if config.gates.misfit_limit else rank
+    return {**copied, **find_rings(left, likeness.alike_coefficients, first)}

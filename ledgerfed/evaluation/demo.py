@@ -25,12 +25,13 @@ from ledgerfed.datasets.episodes import episodes
 from ledgerfed.datasets.health import load_health_wards
 from ledgerfed.datasets.industry import NOMINAL_PERIOD, UNSTATED, load_industry
 from ledgerfed.datasets.transit import TRANSIT_BASIS, load_transit
-from ledgerfed.errors import NotFoundError
+from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.evaluation.one_step import ONE_STEP_MODELS, one_step_errors
 from ledgerfed.exchange.basis import HELD, MICRO, STANDARD, Basis, ChannelTerm
 from ledgerfed.forecasting.forecaster import trained
-from ledgerfed.forecasting.predict import forecast
+from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.result import Forecast
+from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import FederationConfig
@@ -231,15 +232,26 @@ def errors_of_nodes(
     for member in members:
         windows, panel = scenario.windows(member.panel), member.panel
         tested = len(panel) - windows.test.start
-        fitted = trained(panel.newest(len(panel) - windows.holdout.start), scenario.basis, tested, model)
+        rows = panel.newest(len(panel) - windows.holdout.start)
+        fitted = trained(rows, scenario.basis, tested, model, member.family)
         (errors,) = backtest([fitted], AHEAD, tested).values()
         found[member] = {name: errors[name] / errors["naive"] for name in MODELS} | one_step[member]
     return found
 
 
-def next_rows(panels: Sequence[Panel], model: GlobalModel, basis: Basis) -> tuple[Forecast, ...]:
-    """Return the rows that come after the newest one of every node, with a band at the level 80."""
-    return tuple(forecast(panel.newest(NEWEST_ROWS), basis, model, AHEAD, (80,)) for panel in panels)
+def next_rows(
+    panels: Sequence[Panel], model: GlobalModel, basis: Basis, family: str | Mapping[str, str] = AUTO
+) -> tuple[Forecast, ...]:
+    """Return the rows that come after the newest one of every node, with a band at the level 80.
+
+    `family` is that of all local models, or of each by the name of its panel.
+    InvalidValueError: a node has no forecast.
+    """
+    newest = [panel.newest(NEWEST_ROWS) for panel in panels]
+    made = forecast_all(newest, basis, model, AHEAD, (80,), family=family)
+    if len(made.found) < len(panels):
+        raise InvalidValueError("; ".join(made.notes))
+    return made.found
 
 
 def mean_errors(errors: Errors) -> dict[str, float]:

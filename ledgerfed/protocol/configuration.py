@@ -101,8 +101,9 @@ class Gates(Record):
       on the unit circle).
     - drift_share: the share of admitted updates that must report a drift for the federation to declare one.
     - misfit_limit: V7 and V8 refuse no update whose misfit, the base model's error on its rows over the
-      error that it states, is at most this; and V5 measures `lag_spread` against the largest variance of a
-      lag (`consensus.claims`). 0, which a document leaves out, turns both off.
+      error that it states, is at most this. V5 then measures `lag_spread` against the largest variance
+      (`consensus.claims`), and V6 keeps the senior member of a ring (`consensus.copies`). 0, which a document
+      leaves out, turns all three off.
     """
 
     max_payload_bytes: Annotated[int, 1, 1 << 26]

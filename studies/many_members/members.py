@@ -22,7 +22,7 @@ from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.training.local import LocalModel, PreparedSeries, prepare_and_fit
-from studies.honest_admission import WEEKDAYS, noise, panels
+from studies.honest_panels import WEEKDAYS, noise, panels
 
 KNOWN, TESTED = 60, 28
 """Days that a member trains on, and the days after them that it forecasts, each from the day before."""
