@@ -20,7 +20,7 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.design import back
-from ledgerfed.forecasting.cold_start import fewest_values
+from ledgerfed.forecasting.cold_start import FEWEST_VALUES, fewest_values
 from ledgerfed.forecasting.forecaster import Forecaster, trained
 from ledgerfed.forecasting.frame import forecast_columns
 from ledgerfed.forecasting.parallel import each
@@ -122,13 +122,14 @@ class _Test:
     def __call__(self, asked: tuple[Panel, str]) -> Losses | str | None:
         """Return the series' losses, or why it has none; None if it is too young."""
         panel, family = asked
-        known = panel.target[: max(0, len(panel) - self.ahead)]
-        if (~np.isnan(known)).sum() < fewest_values(panel.frequency):
+        known = (~np.isnan(panel.target[: max(0, len(panel) - self.ahead)])).sum()
+        fewest = fewest_values(panel.frequency)  # for a cold start; own models may need fewer
+        if known < min(FEWEST_VALUES, fewest):
             return None
         try:
             return self._fitted_once(panel, family) or self._from_cutoffs(panel, family)
         except InvalidValueError as error:
-            return f"{panel.name!r} was not compared: {error}"
+            return None if known < fewest else f"{panel.name!r} was not compared: {error}"
         except Exception as error:  # noqa: BLE001  the others are still compared
             return f"not compared: {failure(panel, error)}"
 

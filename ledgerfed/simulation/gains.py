@@ -92,12 +92,14 @@ def last_season(frequency: Frequency) -> str:
 
 
 def refusals(played: Played) -> list[tuple[str, int, str]]:
-    """Return the member, the round and the reason in words of each refused update."""
+    """Return the member, the round and the reason in words of each refused update; who sat out sent none."""
+    silent = {(one.round, one.index) for one in played.sat_out}
     return [
         (played.names[verdict.index], manifest.round, verdict.reason.words)
         for manifest in played.decided
         for verdict in manifest.verdicts
         if verdict.index < len(played.names) and not verdict.admitted
+        if (manifest.round, verdict.index) not in silent
     ]
 
 

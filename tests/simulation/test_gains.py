@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 from support.daily_series import NAMES, daily
@@ -11,7 +13,8 @@ from ledgerfed.measures.gain import Losses
 from ledgerfed.series.frequency import DAY, Frequency
 from ledgerfed.simulation import backtest
 from ledgerfed.simulation.backtest import Backtest
-from ledgerfed.simulation.gains import worth_joining
+from ledgerfed.simulation.gains import refusals, worth_joining
+from ledgerfed.training.task import SatOut
 
 
 def said(ratios, noise):
@@ -67,3 +70,9 @@ def test_a_member_s_own_model_is_part_of_the_forecast_that_is_compared(tmp_path,
     made = fed.cross_validation(n_windows=2, step_size=8)
     assert fed.compare()["alone"][0] == pytest.approx(np.mean((made["y"] - made["ledgerfed"]) ** 2) ** 0.5)
     assert fed.compare()["alone"][0] != pytest.approx(plain["alone"][0], rel=0.01)
+
+
+def test_a_member_that_sat_out_is_not_called_refused():
+    played = lf.simulate(daily(90, NAMES[:5]), h=1, hostile={NAMES[0]: "sign flip"}, rounds=1).played
+    assert [member for member, *_ in refusals(played)] == [NAMES[0]]
+    assert not refusals(replace(played, sat_out=(SatOut(1, played.names.index(NAMES[0]), "too noisy"),)))
