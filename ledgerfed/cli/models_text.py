@@ -12,10 +12,11 @@ from ledgerfed.models.registry import BUILT_IN, Registered
 
 MOST_SHOWN: Final = 10
 """Of more series, only the summary is printed."""
+_MOST_PARAMETERS: Final = 5
 _UPDATES: Final[Mapping[float | None, str]] = {1: "exact statistics", 0: "distillation", None: "-"}
 _LEGEND: Final = (
     "* makes the update. weight: share of the forecast; alone: the same without the federation;",
-    "error: RMSE in rolling-origin validation, in the target's unit",
+    "error: RMSE in rolling-origin validation, in the target's unit; --json has all parameters",
 )
 
 
@@ -58,7 +59,9 @@ def _series_lines(rows: Sequence[Row]) -> Iterator[str]:
         "alone": [f"{row['weight_alone']:.0%}" for row in rows],
         "error": [in_words(row["validation_error"]) for row in rows],
     }
-    return _with_text(columns, "parameters", [parameters_in_words(row["parameters"]) for row in rows])
+    return _with_text(
+        columns, "parameters", [parameters_in_words(row["parameters"], _MOST_PARAMETERS) for row in rows]
+    )
 
 
 def _summary_lines(by_series: Tried) -> Iterator[str]:

@@ -60,9 +60,11 @@ def over_all(by_series: Tried) -> list[dict[str, Any]]:
     ]
 
 
-def parameters_in_words(parameters: Mapping[str, float | None]) -> str:
-    """Return parameters as `p = 2, level = 0.31`."""
-    return ", ".join(f"{name} = {in_words(value)}" for name, value in parameters.items())
+def parameters_in_words(parameters: Mapping[str, float | None], most: int | None = None) -> str:
+    """Return parameters as `p = 2, level = 0.31`; of those beyond the first `most`, only their number."""
+    shown = [f"{name} = {in_words(value)}" for name, value in parameters.items()][:most]
+    more = len(parameters) - len(shown)
+    return ", ".join(shown) + f" and {more} more" * bool(more)
 
 
 def in_words(value: float | None) -> str:

@@ -8,6 +8,7 @@ from importlib.metadata import entry_points
 from typing import Final
 
 from ledgerfed.errors import LedgerFedError
+from ledgerfed.models.ar import AR, ARX
 from ledgerfed.models.family import GROUP, Selectable, load_family
 
 BUILT_IN: Final = "ledgerfed"
@@ -41,7 +42,8 @@ def _described(name: str, package: str) -> Registered:
         family = load_family(name)
         description = inspect.cleandoc(type(family).__doc__ or "").partition("\n")[0].removesuffix(".")
         weight = float(family.exchange_weight)
-        return Registered(name, package, description, weight, isinstance(family, Selectable))
+        auto = isinstance(family, Selectable) or type(family) in (AR, ARX)  # one of the two is always tried
+        return Registered(name, package, description, weight, auto)
     except Exception as error:  # noqa: BLE001  a plug-in may raise anything, and the others are still listed
         kind = "" if isinstance(error, LedgerFedError) else f"{type(error).__name__}: "
         return Registered(name, package, problem=" ".join(f"{kind}{error}".split()))

@@ -229,7 +229,7 @@ def _who_trains(
             able[index] = fit
         notes.append(note)
         on_progress(f"fitting {panels[index].name}")
-    most = max(int((~np.isnan(panel.target[: max(0, len(panel) - ahead)])).sum()) for panel in panels)
+    most = max(_known_values(panel, ahead) for panel in panels)
     if not able and most < (fewest := fewest_values(panels[0].frequency)):
         raise InvalidValueError(
             f"a series needs {fewest} values to be forecast, and none has more than {most}"
@@ -237,16 +237,21 @@ def _who_trains(
     return able, tuple(filter(None, notes))
 
 
+def _known_values(panel: Panel, ahead: int) -> int:
+    return int((~np.isnan(panel.target[: max(0, len(panel) - ahead)])).sum())
+
+
 def _fit(named: tuple[Panel, str], basis: Basis, ahead: int, steps: int) -> tuple[_Fit | None, str]:
     """Return a series' rows and the model that makes its update, if it has one, and a note or nothing."""
-    panel, family = named
+    (panel, family), least = named, SAMPLES_PER_COLUMN * basis.width
     try:
         prepared = prepare(panel, windows(panel, basis, ahead), basis)
-        rows, least = int(prepared.train.rows.sum()), SAMPLES_PER_COLUMN * prepared.train.basis.width
-        if rows >= least:  # gate V5 refuses an update of fewer rows
+        if (rows := int(prepared.train.rows.sum())) >= least:  # gate V5 refuses an update of fewer rows
             local, note = fit_or_select(prepared, named_family(family), steps)
             return (prepared, local), note
         cause = f"it has {rows} rows to train on, and an update needs {least}"
     except Exception as error:  # noqa: BLE001  the others train without it, and the note has the cause
-        cause = cause_of(error)
+        values = _known_values(panel, ahead)
+        young = f"it has {values} values, and an update needs more than {basis.reach + least}"
+        cause = young if values < basis.reach + least else cause_of(error)
     return None, f"{panel.name!r} is left out of training: {cause}"

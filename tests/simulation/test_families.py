@@ -1,5 +1,6 @@
 """A user names the members' model families, or has them selected, and sees what was chosen."""
 
+import json
 from dataclasses import dataclass
 from datetime import date
 
@@ -11,6 +12,7 @@ from support.daily_series import NAMES, daily
 
 import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.forecasting.tried import COLUMNS
 from ledgerfed.simulation import rounds
 from ledgerfed.simulation.choices import families_of
 from ledgerfed.simulation.frames import Frames
@@ -19,9 +21,9 @@ from ledgerfed.tables.timing import Timing
 FOUR = NAMES[:4]
 
 
-def young_fourth():
+def young_fourth(days=25):
     df = daily(90, FOUR)
-    return df[(df["unique_id"] != FOUR[0]) | (df["ds"] >= df["ds"].max() - pd.Timedelta(days=24))]
+    return df[(df["unique_id"] != FOUR[0]) | (df["ds"] > df["ds"].max() - pd.Timedelta(days=days))]
 
 
 @dataclass(frozen=True)
@@ -73,13 +75,17 @@ def test_a_member_is_named_by_a_cell_of_any_type(kind, cells, key):
     frames = Frames.of(
         kind({"unique_id": cells, "ds": [1, 1], "y": [1, 2]}), "unique_id", "ds", "y", Timing()
     )
-    assert families_of({key: "ma"}, frames.known, frames) == {frames.known[1]: "ma"}
+    assert families_of({key: "ma"}, frames.known, frames) == dict(
+        zip(frames.known, ("auto", "ma"), strict=True)
+    )
 
 
 def test_a_member_with_two_key_columns_is_named_by_a_tuple():
     df = pd.DataFrame({"shop": ["a", "a"], "item": [1, 2], "ds": [1, 1], "y": [1, 2]})
     frames = Frames.of(df, ["shop", "item"], "ds", "y", Timing())
-    assert families_of({("a", 2): "ma"}, frames.known, frames) == {frames.known[1]: "ma"}
+    assert families_of({("a", 2): "ma"}, frames.known, frames) == dict(
+        zip(frames.known, ("auto", "ma"), strict=True)
+    )
 
 
 def test_a_named_family_that_does_not_fit_gives_way_to_the_selected_one_with_a_note(monkeypatch):
@@ -92,11 +98,14 @@ def test_a_named_family_that_does_not_fit_gives_way_to_the_selected_one_with_a_n
     assert note.startswith(f"the family 'failing' does not fit {FOUR[1]!r} (ZeroDivisionError: no luck); its")
 
 
-def test_a_series_that_is_left_out_of_training_gets_a_note_with_the_cause():
-    notes = lf.simulate(young_fourth(), 2, rounds=1, family="ar").notes
+@pytest.mark.parametrize(
+    ("days", "cause"), [(6, "it has 6 values, and an"), (25, "rows to train on, and an")]
+)
+def test_a_series_that_is_left_out_of_training_gets_a_note_with_the_cause(days, cause):
+    notes = lf.simulate(young_fourth(days), 2, rounds=1, family="ar").notes
     (note,) = (note for note in notes if "left out of training" in note)
     assert note.startswith(f"{FOUR[0]!r} is left out of training: ")
-    assert "row" in note
+    assert cause in note
 
 
 @pytest.mark.integration
@@ -105,3 +114,36 @@ def test_three_members_and_a_young_fourth_agree_on_a_chain_as_in_memory(tmp_path
     real = lf.simulate(young_fourth(), ledger=True, directory=tmp_path / "chain", **options)
     assert real.trained_together
     assert real.model == lf.simulate(young_fourth(), **options).model
+
+
+def test_models_has_a_row_for_each_series_and_model_with_weights_that_sum_to_one():
+    found = lf.simulate(daily(90, FOUR), 2, rounds=1, family={FOUR[0]: "theta", FOUR[1]: "ar"}).models()
+    assert [*found] == ["unique_id", *COLUMNS]
+    assert found.groupby("unique_id")[["weight", "weight_alone"]].sum().to_numpy() == pytest.approx(1)
+    chosen = found[found["chosen"]].set_index("unique_id")
+    assert sorted(chosen.index) == sorted(FOUR)
+    assert chosen.loc[[*FOUR[:2]], "model"].tolist() == ["theta", "ar"]
+    assert (chosen["validation_error"] > 0).all()
+    assert json.loads(chosen.loc[FOUR[0], "parameters"])
+    assert found[(found["unique_id"] == FOUR[0]) & (found["weight_alone"] > 0)]["model"].tolist() == ["theta"]
+
+
+def test_models_is_a_frame_of_the_users_kind_whose_key_may_be_called_model():
+    df = daily(60, FOUR[:2]).rename(columns={"unique_id": "model"})
+    df["model"] = (df["model"] == FOUR[0]).astype(int)
+    found = lf.simulate(pl.DataFrame(df.to_dict("list")), 2, id_col="model", family={1: "theta"}).models()
+    assert found.schema["model"] == pl.Int64
+    assert found.filter(pl.col("model") == 1)["ledgerfed-model"].to_list() == ["theta"]
+
+
+def test_a_members_family_makes_its_local_forecasts_in_every_comparison():
+    families = dict.fromkeys(FOUR, "ar") | {FOUR[0]: "theta"}
+    named, other = (lf.simulate(daily(90, FOUR), 12, rounds=1, family=family) for family in (families, "ar"))
+    ways = (
+        lambda fed: fed.compare().set_index("unique_id")["alone"],
+        lambda fed: fed.cross_validation(n_windows=1).groupby("unique_id")["alone"].sum(),
+        lambda fed: {one.series: one.errors["alone"] for one in fed.worth(baselines=False)},
+    )
+    for way in ways:
+        theirs, ours = way(other), way(named)
+        assert [name for name in FOUR if theirs[name] != ours[name]] == [FOUR[0]]
