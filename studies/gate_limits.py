@@ -5,6 +5,9 @@
 A trial of transit draws eight stations and a day between 2002 and 2013. The other scenarios have no years
 before: their trials draw eight nodes, who fits what and who lacks which modalities, on the windows before the
 test. Each trial runs three rounds, honest and with the two attackers of the demonstration.
+
+Nothing is set by this study: all scenarios have the default gates. The limits on distance, score and regret
+apply only to an update whose misfit is beyond its limit.
 """
 
 from __future__ import annotations
@@ -135,7 +138,7 @@ def _compare(
     updates = [make_update(b, m, base) for b, m in zip(series, locals_, strict=True)]
     forgetful = [make_update(b, m, base, forgets=True) for b, m in zip(series, locals_, strict=True)]
     for update in (*updates, *forgetful):
-        claims = claims_of(update, ExactInformation(update), lags)
+        claims = claims_of(update, ExactInformation(update), lags, of_largest=True)
         measures["lag_spread"].append(claims.spread / ONE)
         measures["lag_moment"] += [moment / ONE for moment in claims.moments[: len(lags)]]
         measures["moment_highest"].append(max(claims.moments) / ONE)
@@ -187,6 +190,7 @@ def report(findings: Findings) -> str:
         ("V6 distance from the base, smallest", min(measures["base_distance"]), gates.base_distance / ONE),
         ("V6 misalignment, smallest", min(measures["misalignment"]), 2.0**-gates.copy_alignment_bits),
         ("V6 distance of twins, smallest", min(measures["twin"], default=np.inf), gates.twin_distance / ONE),
+        ("V7 and V8 misfit, largest", max(measures["misfit"]), gates.misfit_limit / ONE),
         ("V7 distance / limit, largest", max(relative), 1.0),
         ("V8 score, lowest", min(measures["score"]), gates.score_floor / ONE),
         ("V8 regret, largest", max(measures["regret"]), gates.regret_limit / ONE),

@@ -7,8 +7,9 @@ other members have too. Rules:
 - if the residuals repeat or are mostly a few events, or the sampling error is too small for so few columns,
   an error is added. It is that of pseudo-residuals, as in a wild bootstrap (Wu 1986, Annals of Statistics
   14), and less than the stated one;
-- pseudo-residuals are a fast wave in the real ones: members with noise of their own get independent errors,
-  and the same rows in another unit, or slightly rounded, get the same error and remain copies;
+- pseudo-residuals are a fast wave in the real ones, each spread over all rows first: members with noise or a
+  few events of their own get independent errors, and the same rows in another unit, or slightly rounded, get
+  the same error and remain copies;
 - an update that is still too near the base model moves away from it, in the direction that it measured;
 - all other updates stay as they are.
 """
@@ -57,7 +58,7 @@ def with_own_error(info: Information, train: Design, exact: float = 1.0) -> Info
     least = least if is_pattern else min(least, MOST_FOR_NOISE)
     if not noise or (not is_pattern and exact**2 * info.residual >= least * len(y)):
         return info
-    pseudo = np.sin(GAIN * residuals / math.sqrt(noise))
+    pseudo = np.sin(GAIN * _dispersed(residuals) / math.sqrt(noise))
     error = np.asarray(np.linalg.solve(info.R.T, X.T @ pseudo), np.float64)
     return replace(info, z=info.z + _of_size(error, least))
 
@@ -89,6 +90,13 @@ def nearest(width: int, chance: float) -> float:
     """
     half = max(1, width - 1) / 2
     return 4 * math.exp((math.log(chance) + math.lgamma(half + 1)) / half) / width
+
+
+def _dispersed(values: Floats) -> Floats:
+    """Return the values [n] after an all-pass filter, a chirp, which spreads each of them over all rows."""
+    spectrum = np.fft.rfft(values)
+    chirp = np.exp(2j * np.pi * np.arange(len(spectrum)) ** 2 / len(values))
+    return np.asarray(np.fft.irfft(spectrum * chirp, len(values)), np.float64)
 
 
 def _repeat(residuals: Floats, rows: Booleans) -> bool:

@@ -36,6 +36,8 @@ LEAST: Final = 1 / 64
 copies (`twin_distance` of gate V6 is a quarter of this)."""
 FAINTEST: Final = 1 / 4
 """The least residual per row that an update states; twice what gate V5 asks for."""
+_ROUNDING: Final = 2.0**-19
+"""The noise variance that rounding R to 12 bits adds at most."""
 
 
 def with_misfit_as_noise(info: Information, theta: Floats) -> Information:
@@ -44,7 +46,7 @@ def with_misfit_as_noise(info: Information, theta: Floats) -> Information:
     The coefficients and the number of rows stay; `theta` is float64 [d].
     """
     error = info.z - info.R @ theta
-    misfit = (float(error @ error) + info.residual) / info.n
+    misfit = (float(error @ error) + info.residual) / info.n + _ROUNDING / info.s2
     return replace(forget(info, 1 / misfit), n=info.n, s2=info.s2 * misfit) if misfit > 1 else info
 
 
