@@ -76,7 +76,7 @@ def models(
 
     steps = None if horizon is None else checked_horizon(horizon)
     if files and directory is None and len(files) == 1 and _is_node(files[0]):
-        files, directory = None, files[0]
+        directory, files = files[0], []
     timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
     if files and directory is None:
         settings = {"keep_unusual": keep_unusual, "modalities": named_places(modality), "n_members": members}

@@ -43,7 +43,7 @@ Modalities = Annotated[
 Family = Annotated[
     str | None,
     typer.Option(
-        help="Your own model, for updates and forecasts: a name of `ledgerfed models`; default: auto, "
+        help="Your local model, for updates and forecasts: a name of `ledgerfed models`; default: auto, "
         "which selects one for each series."
     ),
 ]

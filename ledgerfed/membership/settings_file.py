@@ -101,7 +101,7 @@ address = {address}  # where partners reach this machine; the next two ports are
 peers = {peers}  # addresses of other members that this node dials besides, such as "south.example:9100"
 """
 _FAMILY: Final = """\
-family = {}  # your own model: "auto" selects one for each series; `ledgerfed models` lists the names
+family = {}  # your local model: "auto" selects one for each series; `ledgerfed models` lists the names
 """
 _SIZE: Final = (
     "magnitude = {}  # tells partners that your values are around 10^{}, and warns who counts otherwise\n"

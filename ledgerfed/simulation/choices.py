@@ -69,8 +69,10 @@ def _by_name(
     if not given:
         return {}
     cells = nw.from_native(frames.made({frames.names.series: members}), eager_only=True).rows()
-    names: dict[object, str] = {_comparable(row): name for row, name in zip(cells, members, strict=True)}
-    names |= {frames.parts(name): name for name in members} | {(name,): name for name in members}
+    names: dict[tuple[object, ...], str] = {
+        _comparable(row): name for row, name in zip(cells, members, strict=True)
+    }
+    names.update((texts, name) for name in members for texts in (frames.parts(name), (name,)))
     found = {}
     for key, value in given.items():
         parts = key if isinstance(key, tuple) else (key,)

@@ -24,9 +24,9 @@ from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import ConfigurationError, InvalidValueError, RoundAbortedError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.cold_start import fewest_values
-from ledgerfed.forecasting.named_fit import cause_of, fit_or_select
+from ledgerfed.forecasting.named_fit import fit_or_select
 from ledgerfed.forecasting.parallel import each, one_thread
-from ledgerfed.forecasting.selection import AUTO, named_family
+from ledgerfed.forecasting.selection import AUTO, cause_of, named_family
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, FederationConfig

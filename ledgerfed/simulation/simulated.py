@@ -73,9 +73,9 @@ def simulate(
             rules).
         h: how many rows ahead to forecast.
         hostile: members that attack, by name, and how: "sign flip" or "free rider".
-        family: the members' own model, which makes their updates and enters their forecasts: a name that
-            `ledgerfed models` lists, or a name for each member. With "auto", which members that are left out
-            have too, it is selected for each series by rolling-origin validation.
+        family: the members' local model, which makes their updates and enters their forecasts: a name that
+            `ledgerfed models` lists, or a mapping from member to name. "auto" selects for each series by
+            rolling-origin validation, and is the family of members that the mapping lacks.
         X_df: the rows to come, with the columns that are known ahead; they may also be in `df`.
         modalities: further tables by name, as frames or paths, each with its own times: wide or long tables,
             or lists of recordings or images. One without `id_col` applies to all series.
