@@ -65,7 +65,7 @@ MOVED: Final = {
     "node.federation_file": "membership.federation_file",
     "node.forecast_table": "forecasting.frame",
     "node.forecasting": "compat.python.forecasting forecasting.forecaster forecasting.autoregression training.local",
-    "node.forecasts": "forecasting.predict forecasting.one_series forecasting.result forecasting.diagnostics",
+    "node.forecasts": "forecasting.predict forecasting.one_series forecasting.result forecasting.diagnostics forecasting.intervals",
     "node.founding": "",
     "node.founding.changes": "membership.epochs",
     "node.founding.decisions": "membership.settings",

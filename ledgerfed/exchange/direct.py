@@ -72,26 +72,29 @@ def columns_ahead(values: Floats, ahead: Integers, cycle: int) -> Floats:
         ahead: how many rows before each row it is forecast [T], 1 or more.
         cycle: the number of rows in a day.
     """
-    rows = np.arange(len(values))
-    newest = rows - ahead
-    usual = _hour(values, rows, newest, cycle)
-    day, week = (_mean(values, newest, span, cycle) for span in (cycle, 7 * cycle))
-    before = [_hour(values, newest - back, newest - back - cycle, cycle) for back in range(3)]
-    off = [_or(_at(values, newest - back) - hour, 0.0) for back, hour in enumerate(before)]
-    rise = _or(usual - before[0], 0.0)
+    return np.column_stack(each_column(values, np.arange(len(values)), ahead, cycle))
+
+
+def each_column(values: Floats, rows: Integers, ahead: Integers, cycle: int) -> list[Floats]:
+    """Return the 13 columns of some `rows`, each in the shape to which these and `ahead` broadcast."""
+    newest, hours = rows - ahead, _hours(values, cycle)
+    usual = _at(hours, rows - cycle * -(-ahead // cycle))
+    every = np.arange(len(values))
+    day, week = (_at(_mean(values, every, span, cycle), newest) for span in (cycle, 7 * cycle))
+    before = _at(hours, every - cycle)
+    off = [_or(_at(values - before, newest - back), 0.0) for back in range(3)]
+    rise = _or(usual - _at(before, newest), 0.0)
     same = [rows - span * -(-ahead // span) for span in (cycle, 7 * cycle)]
     then = [_or(_at(values, row), usual) for row in same]
     rises = [_or(_at(values, row) - _at(values, row - ahead), rise) for row in same]
     fading = [off[0] * np.exp(-ahead / (share * cycle)) for share in _FADING]
     soon = np.exp(-(ahead - 1) / _SOON)
-    columns = [usual, *then, day, week, *fading, *(soon * column for column in (*off, rise, *rises))]
-    return np.column_stack(columns)
+    return [usual, *then, day, week, *fading, *(soon * column for column in (*off, rise, *rises))]
 
 
-def _hour(values: Floats, rows: Integers, newest: Integers, cycle: int) -> Floats:
-    """Return the mean of the values at the same time of day as `rows`, over the days known at `newest`."""
-    first = rows - cycle * -(-(rows - newest) // cycle)
-    past = _at(values, first[:, None] - cycle * np.arange(DAYS))
+def _hours(values: Floats, cycle: int) -> Floats:
+    """Return the mean of each row's value and those at the same time of the days before, float64 [T]."""
+    past = _at(values, np.arange(len(values))[:, None] - cycle * np.arange(DAYS))
     return _divided(np.nan_to_num(past).sum(axis=1), (~np.isnan(past)).sum(axis=1))
 
 

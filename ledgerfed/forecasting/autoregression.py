@@ -16,7 +16,6 @@ from typing import ClassVar, Final
 
 import numpy as np
 
-from ledgerfed.consensus.stability import stabilise
 from ledgerfed.errors import FitError
 from ledgerfed.exchange.design import Design, back
 from ledgerfed.forecasting.damping import ERROR_FADES, damped, faded
@@ -24,16 +23,15 @@ from ledgerfed.forecasting.multistep import observed_effect, paths, response
 from ledgerfed.forecasting.readings import readings_of
 from ledgerfed.forecasting.residuals import corrected
 from ledgerfed.models.least_squares import Linear, Staying, stay
-from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Booleans, Floats
 from ledgerfed.series.closed_days import still_closed
 from ledgerfed.training.local import PreparedSeries, own_family
 
 _NEGLIGIBLE: Final = 1e-3
-_LAG_SCALE: Final = 40
-_LARGEST_ROOT: Final = 1 << 16
-"""As large as a root can be without growth, in units of 2^-16."""
+_HARMLESS: Final = 1e-4
+"""By how much forecasts may grow within the longest lag, so that a unit root counts as stable."""
+_HALVINGS: Final = 16
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -171,12 +169,27 @@ def without_explosion(rows: Design, theta: Floats, trained: int) -> Floats:
     model are (`consensus.stability`), and its other columns explain what is left of the first `trained` rows.
     """
     lags = rows.basis.lags
-    own = FixedVector(tuple(round(float(value) * 2**_LAG_SCALE) for value in theta[: len(lags)]), _LAG_SCALE)
-    contracted, factor = stabilise(own, lags, _LARGEST_ROOT)
-    if factor is None:
+    if _is_stable(theta[: len(lags)], lags, 1 - _HARMLESS / max(lags, default=1)):
         return theta
+    low, high = 0.0, 1.0
+    for _ in range(_HALVINGS):
+        middle = (low + high) / 2
+        low, high = (middle, high) if _is_stable(theta[: len(lags)], lags, middle) else (low, middle)
     X = rows.X[:trained][rows.rows[:trained]]
     past, rest = X[:, : len(lags)], X[:, len(lags) :]
-    found = np.array(contracted.values) * 2.0**-_LAG_SCALE
+    found = theta[: len(lags)] * low ** np.array(lags)
     left = past @ (theta[: len(lags)] - found)
     return np.concatenate([found, theta[len(lags) :] + np.linalg.lstsq(rest, left, rcond=None)[0]])
+
+
+def _is_stable(coefficients: Floats, lags: tuple[int, ...], factor: float) -> bool:
+    """Return whether all roots lie within the unit circle once they are multiplied by `factor` (Schur)."""
+    dense = np.zeros(max(lags, default=0))
+    dense[np.array(lags, int) - 1] = coefficients * factor ** np.array(lags)
+    if np.abs(dense).sum() < 1 or dense.sum() >= 1:
+        return bool(dense.sum() < 1)
+    for order in reversed(range(len(dense))):
+        if abs(reflection := dense[order]) >= 1:
+            return False
+        dense = (dense[:order] + reflection * dense[:order][::-1]) / (1 - reflection**2)
+    return True

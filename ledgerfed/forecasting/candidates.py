@@ -59,9 +59,13 @@ class Candidates:
         if not getattr(family, "univariate", False):
             rows = self._direct if self._direct is not None and family.name == DIRECT else self._rows
             return rows.train, rows.whole
-        y = self.given.informed(self._rows.whole.y - effect)
-        alone = replace(self._rows.whole, y=y, rows=~np.isnan(y))
+        alone = self.univariate(effect)
         return alone, alone
+
+    def univariate(self, effect: Floats | float = 0.0) -> Design:
+        """Return the series less the `effect` of its covariates; each row with a value counts."""
+        y = self.given.informed(self._rows.whole.y - effect)
+        return replace(self._rows.whole, y=y, rows=~np.isnan(y))
 
     def fit(self, family: Family, stop: int, steps: int) -> Candidate:
         """Return the forecasts of a family that is fitted to the rows before `stop`; UNFIT: it is not."""

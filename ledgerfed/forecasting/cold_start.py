@@ -1,9 +1,10 @@
 """Forecasts a series that is too short to personalise the global model.
 
 Rules:
-- a forecast needs two seasons, and ten values: with fewer, its error cannot be estimated. Of months, quarters
-  and years it needs six values, and their season is left to `forecasting.yearly`;
-- the global model is taken as it is. Where it needs values before the first one, the first season is repeated.
+- a forecast needs ten values, and two weeks of days: with fewer, its error cannot be estimated. Of months,
+  quarters and years it needs six values, and their season is left to `forecasting.yearly`;
+- the global model is taken as it is, from two seasons on. Where it needs values before the first one, the
+  first season is repeated.
 """
 
 from __future__ import annotations
@@ -32,7 +33,9 @@ BY_SHARED: Final = "it has too few rows to adapt the shared model, which takes p
 def fewest_values(frequency: Frequency | int) -> int:
     """Return how many values a forecast needs, for rows of a frequency or so many seconds apart."""
     frequency = Frequency.of(frequency)
-    return FEWEST_MONTHS if frequency.rule is Rule.MONTHS else max(2 * frequency.season, FEWEST_VALUES)
+    if frequency.rule is Rule.MONTHS:
+        return FEWEST_MONTHS
+    return FEWEST_VALUES if frequency.within_day else max(2 * frequency.season, FEWEST_VALUES)
 
 
 def _cycle(panel: Panel) -> int:
@@ -42,6 +45,8 @@ def _cycle(panel: Panel) -> int:
 def shared_paths(view: View, model: GlobalModel, steps: int) -> Floats:
     """Return the global model's forecasts of each row, made 1 to `steps` rows before; float64 [steps, T]."""
     panel, basis, cycle = view.panel, view.basis, _cycle(view.panel)
+    if (~np.isnan(panel.target[: view.seen])).sum() < 2 * cycle:
+        return np.full((steps, len(panel)), np.nan)
     before = cycle * -(-basis.reach // cycle)
     longer, closed = _with_a_past(bridged(panel, basis), before, cycle), still_closed(panel)
     never = None if closed is None else np.pad(closed, (before, 0))

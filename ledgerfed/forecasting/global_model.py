@@ -57,27 +57,30 @@ class Personalised:
 
 def federated(view: View, model: GlobalModel, own: Combined, own_view: View) -> Combined:
     """Return a member's `own` forecasts, made in `own_view`, combined with those of the global model."""
-    steps, y = len(own.paths), view.y
+    steps, y = len(own.paths), own_view.y
     whole, early, note = _by_global_model(view, model, own.cut, steps)
-    unmet = _unmet_effect(view, model, own_view)
-    local = view.adjusted(own.paths) + unmet
     shares, tried, error = np.tile([[1 - PRIOR], [PRIOR]], steps), own.tried, None
-    if own.tried is not None and early is not None:
-        pair = [view.adjusted(own.tried), early.paths]
-        shares = weights(
-            [unseen_errors(paths, y[: view.seen], own.cut) for paths in pair], [1 - PRIOR, PRIOR]
+    if own.tried is not None:
+        pair = [own_view.adjusted(own.tried), own_view.adjusted(view.expected(early.paths))]
+        errors = [unseen_errors(paths, y[: view.seen], own.cut) for paths in pair]
+        shares = weights(errors, [1 - PRIOR, PRIOR])
+        tried, error = (
+            own_view.in_unit(averaged(pair, shares, y)),
+            validation_error(view, early.paths, own.cut),
         )
-        tried, error = view.in_unit(averaged(pair, shares, y)), validation_error(view, early.paths, own.cut)
     share = 0.0 if np.isnan(whole.paths[:, view.seen :].diagonal()).all() else float(shares[1].mean())
     parts = [replace(part, weight=part.weight * (1 - share)) for part in own.parts]
     parts.append(Part(GLOBAL, share, 0.0, error, whole.parameters))
-    paths = view.in_unit(averaged([local, whole.paths], shares, y))
+    unmet = _unmet_effect(view, model, own_view)
+    local = own.paths if unmet is None else view.in_unit(view.adjusted(own.paths) + unmet)
+    pair = [own_view.adjusted(local), own_view.adjusted(view.expected(whole.paths))]
+    paths = own_view.in_unit(averaged(pair, shares, y))
     return Combined(paths, tried, own.cut, tuple(parts), own.notes, note * bool(share))
 
 
 def _by_global_model(
     view: View, model: GlobalModel, cut: int, steps: int
-) -> tuple[Candidate, Candidate | None, str]:
+) -> tuple[Candidate, Candidate, str]:
     """Return its forecasts after a fit to all known rows and to those before `cut`, and a note."""
     panel, basis, found = view.panel, view.basis, list[Candidate]()
     with suppress(*UNFIT):  # the rows are too few for that fit, and for the next
@@ -95,7 +98,7 @@ def _by_global_model(
     return (found[0], as_it_is, "") if found else (as_it_is, as_it_is, BY_SHARED)
 
 
-def _unmet_effect(view: View, model: GlobalModel, own_view: View) -> Floats | float:
+def _unmet_effect(view: View, model: GlobalModel, own_view: View) -> Floats | None:
     """Return what the future covariates that the own models lack add to the rows to come, float64 [T]."""
     basis, had = view.basis, {(term.modality, term.channels) for term in own_view.basis.channels}
     terms = [
@@ -104,7 +107,7 @@ def _unmet_effect(view: View, model: GlobalModel, own_view: View) -> Floats | fl
         if not term.lag and (term.modality, term.channels) not in had
     ]
     if not terms:
-        return 0.0
+        return None
     aligned, known = align(view.panel), ~np.isnan(view.y) & (np.arange(len(view.y)) < view.seen)
     effect = sum(theta * np.nan_to_num(channel_readings(aligned, term, view.scale)) for theta, term in terms)
     return np.asarray(effect - np.median(effect[known]))

@@ -5,6 +5,8 @@ Journal of the American Statistical Association 113):
 - errors on rows that a model was fitted to are smaller than on new ones, so they are enlarged first;
 - large errors come in groups. Each is divided by the size expected when its forecast was made, and a band is
   wider after large errors, most of all at short horizons;
+- where errors add up with the horizon, the trend is uncertain beyond what the past shows: it was estimated
+  from the same rows, and it changes over the years;
 - errors of forecasts several rows ahead overlap, so neighbours are correlated and count as fewer errors.
 
 `studies/bands.py` measures how often the true value then lies inside.
@@ -19,13 +21,23 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Floats
+from ledgerfed.series.frequency import YEAR, Frequency
 
 MEMORY: Final = 0.7
 """The share of an excess in error size that remains one row later."""
 LARGEST: Final = 4.0
 """The limit of a single error, in usual errors, when the next one's size is estimated."""
 UNVALIDATED: Final = 1.5
+"""The `optimism` of fits to so few rows that none could be left out."""
 MOST_OPTIMISM: Final = 2.0
+NEWEST: Final = 100
+"""The rows whose errors count, unless five horizons or eight of the longest seasons are more."""
+TREND_YEARS: Final = 2.5
+"""So many years ahead, a change of trend adds as much variance as the errors that have added up."""
+FEWEST_ERRORS: Final = 20
+"""The fewest past errors that a band is measured from; horizons with fewer use the last measured width."""
+LEAST_ERRORS: Final = 5
+"""A short series needs half as many errors as it has one row ahead, and at least so many."""
 _FEW_LAGS: Final = 200
 """With more lags, a Fourier transform finds their products sooner."""
 
@@ -53,7 +65,28 @@ def optimism(seen: Floats, unseen: Floats | None) -> float:
     both = np.zeros(0, bool) if unseen is None else ~np.isnan(seen + unseen)
     if unseen is None or not both.any() or not seen[both].any():
         return UNVALIDATED
-    return float(np.clip(sqrt(np.abs(unseen[both]).sum() / np.abs(seen[both]).sum()), 1, MOST_OPTIMISM))
+    return float(np.clip(np.abs(unseen[both]).sum() / np.abs(seen[both]).sum(), 1, MOST_OPTIMISM))
+
+
+def telling(errors: Floats, frequency: Frequency) -> Floats:
+    """Return the newest of the errors [steps, T], at the first horizons: up to the last that has enough."""
+    rows = np.flatnonzero(~np.isnan(errors[0]))
+    count = max(NEWEST, 5 * len(errors), 8 * max(frequency.cycles, default=0))
+    newest = errors[:, max(0, int(rows[-count]) - len(errors)) :] if len(rows) > count else errors
+    counts = (~np.isnan(newest)).sum(axis=1)
+    enough = counts >= np.clip(counts[0] // 2, LEAST_ERRORS, FEWEST_ERRORS)
+    return newest[: max(1, int(enough.sum()))]
+
+
+def trend_doubt(errors: Floats, frequency: Frequency, steps: int, rows: int) -> Floats:
+    """Return the factors, float64 [steps], by which an uncertain trend widens the bands of so many `rows`."""
+    squares = np.maximum.accumulate(
+        np.nansum(errors**2, axis=1) / np.maximum((errors == errors).sum(axis=1), 1)
+    )
+    added_up = np.pad(1 - squares[0] / np.where(squares > 0, squares, 1.0), (0, steps - len(errors)), "edge")
+    ahead = np.arange(1, steps + 1)
+    years = ahead * frequency.period / YEAR
+    return np.asarray(np.sqrt(1 + added_up * (ahead / rows + (years / TREND_YEARS) ** 2)))
 
 
 def half_widths(errors: Floats, level: float) -> Floats:

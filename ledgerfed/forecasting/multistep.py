@@ -13,13 +13,14 @@ import numpy as np
 
 from ledgerfed.exchange.basis import Basis
 from ledgerfed.exchange.design import Design, back
-from ledgerfed.exchange.direct import LOOKS_BACK, columns_ahead
+from ledgerfed.exchange.direct import LOOKS_BACK, each_column
 from ledgerfed.exchange.imputation import without_empty_days
 from ledgerfed.series.arrays import Booleans, Floats
 from ledgerfed.series.closed_days import like_yesterday
 
 MOST_ROWS: Final = 2_000
 """The most rows that are forecast directly, the newest; older ones say little about future errors."""
+_AT_ONCE: Final = 24
 
 
 def paths(
@@ -81,11 +82,11 @@ def _directly(design: Design, theta: Floats, steps: int, expected: Floats | None
     known = design.X[:, past:] @ theta[past:]
     first = max(0, rows - MOST_ROWS)
     start = max(0, first - LOOKS_BACK * cycle - steps)
-    found = np.full((steps, rows), np.nan)
-    for step in range(1, steps + 1):
-        ahead = np.full(rows - start, step)
-        columns = columns_ahead(values[start:], ahead, cycle)[first - start :]
-        found[step - 1, first:] = columns @ theta[:past] + known[first:]
+    found, asked = np.full((steps, rows), np.nan), np.arange(first, rows) - start
+    for step in range(0, steps, _AT_ONCE):
+        ahead = np.arange(step, min(steps, step + _AT_ONCE))[:, None] + 1
+        columns = each_column(values[start:], asked, ahead, cycle)
+        found[step : step + _AT_ONCE, first:] = sum(map(np.multiply, theta[:past], columns), known[first:])
     if expected is not None:
         observed = list(design.basis.observed)
         found += (expected - design.X[:, observed]) @ theta[observed]

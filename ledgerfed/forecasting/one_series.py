@@ -22,26 +22,23 @@ from ledgerfed.exchange.imputation import last_season
 from ledgerfed.forecasting.cold_start import FEWEST_VALUES, fewest_values
 from ledgerfed.forecasting.diagnostics import rows_late
 from ledgerfed.forecasting.ensemble import PRETRAINED, Ensemble, add, heaviest_first
-from ledgerfed.forecasting.forecaster import trained
-from ledgerfed.forecasting.intervals import half_widths
-from ledgerfed.forecasting.result import Forecast
+from ledgerfed.forecasting.forecaster import Forecaster, trained
+from ledgerfed.forecasting.intervals import half_widths, telling, trend_doubt
+from ledgerfed.forecasting.own_models import Combined
+from ledgerfed.forecasting.result import Bands, Forecast
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.zero_shot import pretrained_forecast
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.models.chronos import Chronos
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
-from ledgerfed.series.arrays import Booleans, Floats, Times
+from ledgerfed.series.arrays import Booleans, Times
 from ledgerfed.series.closed_days import ClosedDays, closed_days
 from ledgerfed.series.frequency import HOUR
 from ledgerfed.training.local import until
 
 ALWAYS_THE_SAME: Final = "it has always had the same value, so that is its forecast"
 BY_OTHERS_YEARS: Final = "it has no earlier year of its own; the yearly season is the federation's"
-FEWEST_ERRORS: Final = 20
-"""The fewest past errors that a band is measured from; horizons with fewer use the last measured width."""
-LEAST_ERRORS: Final = 5
-"""A short series needs half as many errors as it has one row ahead, and at least so many."""
 
 
 def forecast(
@@ -88,30 +85,24 @@ def forecast(
         return made(value, value, value, dict.fromkeys(levels, (value, value)), len(rows), ALWAYS_THE_SAME)
     member = trained(asked, basis, steps, model, family)
     together, alone = member.forecasts(steps)
-    mean, own = (found.paths[:, known:].diagonal() for found in (together, alone))
+    mean, own = together.coming(known), alone.coming(known)
     if np.isnan(mean[rows]).any():
         raise InvalidValueError(
             f"{panel.name!r} lacks readings of a column that its models need, in its newest rows"
         )
-    missed, profile = _often_enough(member.errors(together)), member.view.profile
-    middle = member.standard(mean)
-    halves = {level: _half_widths(missed, known, profile.doubt(steps), level / 100) for level in levels}
-    ends = {
-        level: (member.in_unit(middle - half), member.in_unit(middle + half))
-        for level, half in halves.items()
-    }
-    combined = Ensemble(mean, own, ends, heaviest_first(together.parts))
+    bands, measured = _bands(member, together, levels)
+    combined = Ensemble(mean, own, bands, heaviest_first(together.parts))
     if pretrained is not None:
         combined = add(
-            combined, PRETRAINED, pretrained_forecast(pretrained, member.own.candidates, steps, ends.keys())
+            combined, PRETRAINED, pretrained_forecast(pretrained, member.own.candidates, steps, bands.keys())
         )
     return made(
         combined.mean[rows],
         combined.alone[rows],
         last_season(asked, known, steps)[rows],
         {level: (low[rows], high[rows]) for level, (low, high) in combined.bands.items()},
-        max(1, len(missed) - late),
-        together.rests or BY_OTHERS_YEARS * profile.untested,
+        max(1, measured - late),
+        together.rests or BY_OTHERS_YEARS * member.view.profile.untested,
         parts=combined.parts,
         notes=together.notes,
     )
@@ -144,14 +135,14 @@ def _next_times(
     return start, shown[shown > start][:steps]
 
 
-def _often_enough(missed: Floats) -> Floats:
-    """Return the errors of the first horizons, up to the last that has enough of them."""
-    counts = (~np.isnan(missed)).sum(axis=1)
-    enough = counts >= np.clip(counts[0] // 2, LEAST_ERRORS, FEWEST_ERRORS)
-    return missed[: max(1, int(enough.sum()))]
-
-
-def _half_widths(missed: Floats, known: int, doubt: Floats, level: float) -> Floats:
-    """Return a band's half widths [steps] from past errors and a normal error [steps] that they lack."""
-    widths = np.pad(half_widths(missed, level), (0, len(doubt) - len(missed)), mode="edge")
-    return np.hypot(widths, NormalDist().inv_cdf((1 + level) / 2) * doubt)
+def _bands(member: Forecaster, found: Combined, levels: Iterable[float]) -> tuple[Bands, int]:
+    """Return the prediction intervals of the rows after the known ones, and how many were measured."""
+    steps, frequency = len(found.paths), member.view.basis.frequency
+    missed, middle = telling(member.errors(found), frequency), member.standard(found.coming(member.trained))
+    wider = trend_doubt(missed, frequency, steps, int((~np.isnan(member.values)).sum()))
+    bands, doubt = {}, member.view.profile.doubt(steps)
+    for level in levels:
+        measured = np.pad(half_widths(missed, level / 100), (0, steps - len(missed)), mode="edge")
+        half = np.hypot(wider * measured, NormalDist().inv_cdf(0.5 + level / 200) * doubt)
+        bands[level] = member.in_unit(middle - half), member.in_unit(middle + half)
+    return bands, len(missed)

@@ -35,6 +35,10 @@ class Combined:
     notes: tuple[str, ...] = ()
     rests: str = ""
 
+    def coming(self, known: int) -> Floats:
+        """Return the forecasts of the h rows after the `known` ones, float64 [h]."""
+        return self.paths[:, known:].diagonal().copy()
+
 
 def own_forecast(candidates: Candidates, steps: int, named: Family | None) -> Combined:
     """Return the forecasts of the selected families, or of the `named` one if it fits.
@@ -69,7 +73,7 @@ def _combined(view: View, selection: Selection, fitted: dict[int, Candidate], fa
     shares /= shares.sum(axis=0)
     used, y, tried = shares[[*fitted]], view.y, None
     if selection.tried:
-        tried = view.in_unit(averaged([selection.tried[place].paths for place in fitted], used, y))
+        tried = view.expected(averaged([selection.tried[place].paths for place in fitted], used, y))
     chosen, parts = int(np.argmax(shares.mean(axis=1))), []
     for place, (family, share) in enumerate(
         zip(selection.families, shares.mean(axis=1).tolist(), strict=True)
@@ -78,7 +82,7 @@ def _combined(view: View, selection: Selection, fitted: dict[int, Candidate], fa
         if (found := fitted.get(place, early)) is not None:
             error = None if early is None else validation_error(view, early.paths, selection.cut)
             parts.append(Part(family.name, share, share, error, found.parameters, place == chosen))
-    paths = view.in_unit(averaged([found.paths for found in fitted.values()], used, y))
+    paths = view.expected(averaged([found.paths for found in fitted.values()], used, y))
     return Combined(
         paths, tried, selection.cut, tuple(parts), tuple(dict.fromkeys([*selection.failed, *failed]))
     )

@@ -2,7 +2,7 @@
 
 Rules:
 - AUTO tries the member's regressions, and then each registered family that says it suits the rows, the
-  cheapest first, as long as their work stays within BUDGET. Work is counted, not timed, so the same rows give
+  cheapest first, as long as their work stays within a budget. Work is counted, not timed, so the same rows give
   the same choice on every machine;
 - a family that fails on the rows takes no part;
 - the family with the most weight (`forecasting.validation`) makes the series' update.
@@ -24,14 +24,19 @@ from ledgerfed.forecasting.validation import first_validated, unseen_errors, wei
 from ledgerfed.forecasting.views import affordable, own_view
 from ledgerfed.models import Family, load_family
 from ledgerfed.models.family import Selectable
+from ledgerfed.models.intermittent import is_intermittent
 from ledgerfed.models.registry import registry
+from ledgerfed.models.seasonality import season_modelled
 from ledgerfed.series import Window
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, own_family, until
 
 AUTO: Final = "auto"
-BUDGET: Final = 150.0
-"""The most work that the registered families may take for a series, in the unit of `Selectable.work`."""
+BUDGET, FOR_A_ROW = 15.0, 0.1
+"""The work that the registered families may take for a series and for each of its rows (`Selectable.work`)."""
+SEARCH, SEARCH_FROM = 120, 30
+"""Where neither a season nor zeros dominate, each row beyond SEARCH_FROM adds a unit, up to SEARCH. That pays
+for the likelihood searches of ARIMA and Markov switching, which gained nothing on other series."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -70,7 +75,9 @@ def select(candidates: Candidates, steps: int, named: Family | None = None) -> S
     kept = [place for place, missed in errors.items() if not np.isnan(missed[0]).all()]
     if not kept:
         return Selection(tuple(families), np.full((len(families), steps), 1 / len(families)), cut, ())
-    shares = weights([errors[place] for place in kept], [1.0] * len(kept))
+    shares = weights(
+        [errors[place] for place in kept], [getattr(families[place], "prior", 1.0) for place in kept]
+    )
     tried = tuple(fitted[place] for place in kept)
     return Selection(tuple(families[place] for place in kept), shares, cut, tried, tuple(failed))
 
@@ -98,9 +105,18 @@ def cause_of(error: Exception) -> str:
 
 def _within_budget(candidates: Candidates) -> Iterator[Family]:
     spent, costs = 0.0, [(_work(candidates, family), family) for family in _selectable()]
+    budget = _budget(candidates)
     for work, family in sorted(costs, key=lambda item: item[0]):
-        if (spent := spent + work) <= BUDGET:
+        if (spent := spent + work) <= budget:
             yield family
+
+
+def _budget(candidates: Candidates) -> float:
+    view = candidates.view
+    rows = candidates.univariate().within(Window(0, view.seen))
+    patterned = view.profile.values.any() or is_intermittent(rows.y) or season_modelled(rows) > 1
+    values = int(rows.rows.sum())
+    return BUDGET + FOR_A_ROW * values + (0 if patterned else min(max(0, values - SEARCH_FROM), SEARCH))
 
 
 def _work(candidates: Candidates, family: Family) -> float:

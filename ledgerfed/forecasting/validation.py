@@ -3,8 +3,8 @@
 Rules:
 - the models are fitted without the newest rows, a third at most. Each of these rows is then an origin;
 - all models are judged on the same forecasts, by the mean squared error at horizons near the one weighed;
-- a weight is the prior times that error to the power of minus the evidence, which grows with the number of
-  errors that do not overlap. So many rows or a large difference decide, and otherwise the models are averaged.
+- a weight is the prior times exp(-EVIDENCE n d (1 + d)), where d is the logarithm of that error over the best
+  one, and n the number of errors over the root of the horizon, since they overlap. So many rows or a large difference decide, and otherwise the models are averaged.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from ledgerfed.series.frequency import Frequency
 
 VALIDATED: Final = 200
 """The rows that are left out of a long series, unless three horizons or two seasons are more."""
-EVIDENCE: Final = 0.1
+EVIDENCE: Final = 0.15
 """What an error counts. The likelihood of independent normal errors would give it 0.5."""
 NEGLIGIBLE: Final = 0.02
 """A model whose weight stays below this at every horizon takes no part."""
@@ -63,5 +63,6 @@ def _support(losses: Floats, counts: Floats, horizons: Floats, steps: int) -> Fl
     near = np.exp(-0.5 * (asked[:, None] - np.log(horizons)) ** 2) * counts / horizons
     near /= near.sum(axis=1, keepdims=True)
     logs = np.log(losses @ near.T)
-    evidence = EVIDENCE * (near @ (counts / np.sqrt(horizons))) * (logs.min(axis=0) - logs)
+    worse = logs - logs.min(axis=0)
+    evidence = -EVIDENCE * (near @ (counts / np.sqrt(horizons))) * worse * (1 + worse)
     return np.exp([np.interp(np.log(np.arange(1, steps + 1)), asked, one) for one in evidence])

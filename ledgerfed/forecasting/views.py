@@ -27,11 +27,12 @@ from ledgerfed.exchange.design import (
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.screening import screen
 from ledgerfed.forecasting.narrowing import MOST_LATE, lateness, narrowed, without_year
+from ledgerfed.forecasting.unusual_days import with_usual_days
 from ledgerfed.forecasting.yearly import Profile, yearly_profile
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Standardisation, Window, align, standardisation
-from ledgerfed.series.arrays import Floats
-from ledgerfed.series.standardise import log_gain
+from ledgerfed.series.arrays import Booleans, Floats
+from ledgerfed.series.standardise import TARGET, log_gain
 
 MOST_PATHS: Final = 4_000_000
 """The most rows of a series times its horizon. Each row is forecast from every horizon, to measure errors,
@@ -66,6 +67,19 @@ class View:
         """Convert forecasts of the adjusted series' `rows`, [..., rows], to the target's unit."""
         return forecast_in_unit(paths + self.profile.values[rows], self.basis, self.scale)
 
+    def expected(self, paths: Floats) -> Floats:
+        """Convert forecasts [steps, T] to means in the target's unit.
+
+        The mean of logarithms is a median. It is raised by what the noise one row ahead adds to it.
+        """
+        found = self.in_unit(paths)
+        missed = (self.y - paths[0])[: self.seen] * self.scale.moments[TARGET][1]
+        sizes = np.abs(found[0, : self.seen])[~np.isnan(missed)]
+        if self.scale.bend is None or not sizes.any():
+            return found
+        variance = np.average(np.minimum(missed[~np.isnan(missed)] ** 2, 1.0), weights=sizes)
+        return np.asarray(np.clip(found * np.exp(variance / 2), *self.scale.limits))
+
     def adjusted(self, values: Floats) -> Floats:
         """Convert values in the target's unit, [..., T], to those of the adjusted series."""
         return standardised_values(values, self.basis, self.scale) - self.profile.values
@@ -96,6 +110,8 @@ def shared_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel) -> t
 def adjusted_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel | None = None) -> View:
     """Return a series on a basis, less the yearly profile that it and the global `model`, if given, show."""
     aligned, seen = align(panel), len(panel) - ahead
+    if panel.frequency.within_day:
+        panel = replace(panel, target=with_usual_days(panel, seen, _flagged(aligned, basis)))
     scale = standardisation(aligned, Window(0, seen), logarithm=basis.logarithm)
     profile = yearly_profile(aligned, basis, scale, seen, model)
     if profile.values.any():
@@ -122,6 +138,15 @@ def _grows_by_shares(past: Panel) -> bool:
     known = past.target[~np.isnan(past.target)]
     positive = known.min() >= 0 and np.mean(known == 0) <= MOST_ZEROS
     return bool(positive and not past.frequency.within_day and log_gain(past) > LEAST_GAIN)
+
+
+def _flagged(aligned: Panel, basis: Basis) -> Booleans:
+    """Return the rows that a flag among the future covariates marks, bool [T]."""
+    flags = [(t.modality, name) for t in basis.channels if t.transform == ANY for name in t.channels]
+    columns = [
+        aligned.modality(modality).column(name) for modality, name in flags if aligned.has(modality, name)
+    ]
+    return np.asarray(np.nan_to_num(columns).reshape(-1, len(aligned)).any(axis=0))
 
 
 def _future_terms(aligned: Panel, basis: Basis) -> Iterator[ChannelTerm]:

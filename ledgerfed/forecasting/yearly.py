@@ -3,6 +3,7 @@
 Rules:
 - the profile is that of the series' own years (`forecasting.own_year`), shrunk towards the federation's
   (`forecasting.shared_year`). Forecasts without the federation shrink it towards none;
+- intermittent demand has no profile of its own, which would move its zeros;
 - only the rows that are trained on shape the profile.
 """
 
@@ -18,6 +19,7 @@ from ledgerfed.exchange.basis import WEEKDAYS
 from ledgerfed.exchange.design import standardised_target
 from ledgerfed.forecasting.own_year import has_few_years, own_profile
 from ledgerfed.forecasting.shared_year import shared_profile
+from ledgerfed.models.intermittent import is_intermittent
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Standardisation
 from ledgerfed.series.arrays import Floats
@@ -60,7 +62,7 @@ def yearly_profile(
     values = np.where(np.arange(len(aligned)) < seen, standardised_target(aligned, basis, scale), np.nan)
     known, few = ~np.isnan(values), has_few_years(values, frequency)
     shared = found = found if model is None else shared_profile(values, aligned.times, basis, model, scale)
-    if not few:
+    if not few and not is_intermittent(aligned.target[:seen]):
         found = own_profile(values, aligned.times, frequency, _explaining(aligned, basis, scale), shared)
     borrowed = bool(shared.any() and known.sum() < YOUNG * frequency.year)
     return Profile(found - found[known].mean(), borrowed, few and bool(np.ptp(shared) > NOTABLE))

@@ -116,6 +116,7 @@ class ARIMA(ARMA):
 
     name: ClassVar[str] = "arima"
     differences: ClassVar[tuple[int, ...]] = (0, 1)
+    prior: ClassVar[float] = 2.0
 
     def work(self, design: Design) -> float:
         """Return the work of a fit and its paths; infinite with too few rows, or too long a season."""

@@ -83,7 +83,7 @@ class Forecasting(Protocol):
 
 @runtime_checkable
 class Selectable(Protocol):
-    """A family that `family = "auto"` may try."""
+    """A family that `family = "auto"` may try; its `prior`, if it has one, weighs it against 1 for others."""
 
     def work(self, design: Design) -> float:
         """Return the expected work of one fit and its paths; infinite if the family does not suit the rows.

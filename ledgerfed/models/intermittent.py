@@ -104,6 +104,7 @@ class Intermittent:
     name: ClassVar[str] = "intermittent"
     exchange_weight: ClassVar[float] = 0.0
     univariate: ClassVar[bool] = True
+    prior: ClassVar[float] = 8.0
 
     def work(self, design: Design) -> float:
         """Return the expected milliseconds of a fit and its paths; infinite without many zeros."""

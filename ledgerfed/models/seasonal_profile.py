@@ -20,6 +20,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 
 from ledgerfed.exchange.design import Design, back
 from ledgerfed.models.robust_profile import Profile, fit_profile, median
+from ledgerfed.models.seasonality import season_shown
 from ledgerfed.models.univariate import (
     MOST_ORIGINS,
     TINY,
@@ -139,12 +140,13 @@ class SeasonalProfile:
     name: ClassVar[str] = "seasonal_profile"
     exchange_weight: ClassVar[float] = 0.0
     univariate: ClassVar[bool] = True
+    prior: ClassVar[float] = 3.0
 
     def work(self, design: Design) -> float:
-        """Return the expected milliseconds of a fit and its paths; infinite without three days or weeks."""
+        """Return the expected milliseconds of a fit and its paths; infinite without a season to follow."""
         frequency, rows = design.basis.frequency, span(design)
         suits = frequency.cycles and frequency.rule is not Rule.MONTHS and rows >= 3 * frequency.season
-        return 7 + rows / 100 if suits else np.inf
+        return 7 + rows / 100 if suits and season_shown(design) else np.inf
 
     def fit(self, design: Design) -> FittedProfile:
         """Return the fitted model; raises FitError when there are too few rows."""
