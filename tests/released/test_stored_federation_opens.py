@@ -16,8 +16,6 @@ from ledgerfed.store.directory_version import MARKER
 pytestmark = pytest.mark.integration
 
 SAID = answers()
-REFITTED = 0.05
-"""How far a forecast may move: the member's own model is fitted again, by today's code."""
 
 
 @pytest.fixture
@@ -49,7 +47,12 @@ def require_member(home, said):
     require_same(run("key", "show", "--dir", home), said["key"])
     require_same(run("accuracy", "--dir", home), said["accuracy"])
     forecast = {key: value for key, value in said["forecast"].items() if key != "notes"}
-    require_same(run("forecast", "--horizon", "3", "--dir", home), forecast, REFITTED)
+    found, then = run("forecast", "--horizon", "3", "--dir", home), forecast.pop("forecast")
+    require_same(found, forecast | {"forecast": {key: then[key] for key in ("unique_id", "ds")}})
+    # The global model is the stored one. The local models are selected today, and were fixed then.
+    today, low, high = found["forecast"], "ledgerfed-lo-80", "ledgerfed-hi-80"
+    for one, other in ((today, then), (then, today)):
+        assert all(a < y < b for a, y, b in zip(other[low], one["ledgerfed"], other[high], strict=True))
 
 
 @pytest.mark.parametrize("name", [FOUNDER, "west"])
