@@ -11,7 +11,7 @@ from support.daily_series import daily
 import ledgerfed as lf
 from ledgerfed.cli.app import run
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.forecasting import predict
+from ledgerfed.forecasting import views
 
 
 def wide(series, rows=2):
@@ -81,7 +81,7 @@ def test_more_windows_than_can_be_tested_are_refused(fed, windows, said):
 
 
 def test_a_long_series_is_forecast_far_ahead_from_its_newest_rows_and_that_is_said(monkeypatch):
-    monkeypatch.setattr(predict, "MOST_PATHS", 50 * 200)
+    monkeypatch.setattr(views, "MOST_PATHS", 50 * 200)
     table = daily(900, ("east",))
     found = lf.simulate(table, 50).forecasts()
     assert any("only the newest 200 rows are used" in note for note in found.notes)
