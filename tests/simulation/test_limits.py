@@ -11,7 +11,7 @@ from support.daily_series import daily
 import ledgerfed as lf
 from ledgerfed.cli.app import run
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.forecasting import views
+from ledgerfed.forecasting import predict, views
 
 
 def wide(series, rows=2):
