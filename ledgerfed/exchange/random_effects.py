@@ -36,6 +36,8 @@ LEAST: Final = 1 / 64
 copies (`twin_distance` of gate V6 is a quarter of this)."""
 FAINTEST: Final = 1 / 4
 """The least residual per row that an update states; twice what gate V5 asks for."""
+_FEW: Final = 10
+"""Fewer rows are claimed whole: gate V5 compares R with their rounded number, to a sixteenth."""
 _ROUNDING: Final = 2.0**-19
 """The noise variance that rounding R to 12 bits adds at most."""
 
@@ -57,7 +59,9 @@ def with_least_residual(info: Information) -> Information:
 
 def claimed(info: Information, theta: Floats) -> Information:
     """Return the information that a member sends; `theta` float64 [d] is the base model."""
-    return forget(info, claimed_share(info, theta))
+    share = claimed_share(info, theta)
+    rows = share * info.n
+    return forget(info, round(rows) / info.n if rows < _FEW else share)
 
 
 def claimed_share(info: Information, theta: Floats) -> float:

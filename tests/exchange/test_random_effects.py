@@ -54,3 +54,11 @@ def test_before_there_is_a_model_everybody_claims_what_is_admitted_and_no_more()
 def test_long_series_that_behave_alike_stay_apart_as_copies_do_not() -> None:
     sent = claimed(told(50_000), np.zeros(WIDTH))
     assert sent.n == round(LEAST * 50_000)
+
+
+@pytest.mark.parametrize("slope", [0.52, 0.56, 0.6])
+def test_a_few_claimed_rows_are_as_many_as_the_intercept_counts(slope: float) -> None:
+    X = np.column_stack([np.tile([1.0, -1.0], 20), np.ones(40)])
+    y = slope * X[:, 0] + np.tile([1.0, 1.0, -1.0, -1.0], 10)
+    sent = claimed(information(X, y, y, 1.0), np.zeros(2))
+    assert sent.precision()[1, 1] * sent.s2 == pytest.approx(sent.n, rel=1e-3)
