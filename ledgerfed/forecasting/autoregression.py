@@ -18,11 +18,12 @@ import numpy as np
 
 from ledgerfed.errors import FitError
 from ledgerfed.exchange.design import Design, back
-from ledgerfed.forecasting.damping import ERROR_FADES, damped, faded
+from ledgerfed.forecasting.damping import damped
 from ledgerfed.forecasting.multistep import observed_effect, paths, response
 from ledgerfed.forecasting.readings import readings_of
 from ledgerfed.forecasting.residuals import corrected
 from ledgerfed.models.least_squares import Linear, Staying, stay
+from ledgerfed.models.trends import ERROR_FADES, faded
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Booleans, Floats
 from ledgerfed.series.closed_days import still_closed

@@ -52,8 +52,8 @@ def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Ite
     yield from _closed_last_year(panel, ahead)
     if found.bands and found.measured < steps:
         yield (
-            f"too few rows to measure errors more than {found.measured} rows ahead; from there on the bands "
-            "keep their width, which may be too little"
+            f"too few rows to measure errors more than {found.measured} rows ahead; from there on the width "
+            "of the bands is extrapolated, and may be too little"
         )
 
 

@@ -4,6 +4,7 @@ Rules:
 - AUTO tries the member's regressions, and then each registered family that says it suits the rows, the
   cheapest first, as long as their work stays within a budget. Work is counted, not timed, so the same rows give
   the same choice on every machine;
+- where no row can be left out, the regressions and exponential smoothing are averaged;
 - a family that fails on the rows takes no part;
 - the family with the most weight (`forecasting.validation`) makes the series' update.
 """
@@ -27,6 +28,7 @@ from ledgerfed.models.family import Selectable
 from ledgerfed.models.intermittent import is_intermittent
 from ledgerfed.models.registry import registry
 from ledgerfed.models.seasonality import season_modelled
+from ledgerfed.models.smoothing import ExponentialSmoothing
 from ledgerfed.series import Window
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, own_family, until
@@ -70,10 +72,11 @@ def select(candidates: Candidates, steps: int, named: Family | None = None) -> S
     values = view.y[: view.seen]
     cut = first_validated(values, steps, view.basis.frequency)
     families = [*candidates.linear, *_within_budget(candidates)] if named is None else [named]
-    fitted, failed = fit_each(candidates, families, cut, steps)
+    fitted, failed = fit_each(candidates, families if cut < view.seen else [], cut, steps)
     errors = {family: unseen_errors(found.paths, values, cut) for family, found in fitted.items()}
     kept = [place for place, missed in errors.items() if not np.isnan(missed[0]).all()]
     if not kept:
+        families = [*candidates.linear, ExponentialSmoothing()] if named is None else families
         return Selection(tuple(families), np.full((len(families), steps), 1 / len(families)), cut, ())
     shares = weights(
         [errors[place] for place in kept], [getattr(families[place], "prior", 1.0) for place in kept]

@@ -30,10 +30,15 @@ _TINY: Final = 1e-12
 
 
 def first_validated(values: Floats, steps: int, frequency: Frequency) -> int:
-    """Return the first row that is left out of the fits, for a series' known `values` [T]."""
+    """Return the first row that is left out of the fits, for a series' known `values` [T]; T for none.
+
+    A series that has two seasons keeps them.
+    """
     known = np.flatnonzero(~np.isnan(values))
     left_out = min(len(known) // 3, max(VALIDATED, 3 * steps, 2 * max(frequency.cycles, default=1)))
-    return int(known[len(known) - max(1, left_out)])
+    if (spare := len(known) - 2 * frequency.season) >= 0:
+        left_out = min(left_out, spare)
+    return int(known[-left_out]) if left_out >= _FEWEST or left_out == len(known) // 3 > 0 else len(values)
 
 
 def unseen_errors(paths: Floats, values: Floats, cut: int) -> Floats:

@@ -32,15 +32,18 @@ from ledgerfed.forecasting.yearly import Profile, yearly_profile
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Standardisation, Window, align, standardisation
 from ledgerfed.series.arrays import Booleans, Floats
+from ledgerfed.series.frequency import Rule
 from ledgerfed.series.standardise import TARGET, log_gain
 
 MOST_PATHS: Final = 4_000_000
 """The most rows of a series times its horizon. Each row is forecast from every horizon, to measure errors,
 and some twenty such arrays exist at once."""
 _REACHES: Final = 3
-LEAST_GAIN: Final = -0.02
-"""The `log_gain` from which a member takes logarithms: where the rows cannot tell, growth is a percentage."""
+LEAST_GAIN: Final = 0.02
+"""The `log_gain` from which a member takes logarithms, beyond chance. Rows of months need only its negative: over years,
+growth is a percentage unless the rows say otherwise."""
 MOST_ZEROS: Final = 0.1
+_MOST_VARIANCE: Final = 2.0
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -77,7 +80,7 @@ class View:
         sizes = np.abs(found[0, : self.seen])[~np.isnan(missed)]
         if self.scale.bend is None or not sizes.any():
             return found
-        variance = np.average(np.minimum(missed[~np.isnan(missed)] ** 2, 1.0), weights=sizes)
+        variance = np.average(np.minimum(missed[~np.isnan(missed)] ** 2, _MOST_VARIANCE), weights=sizes)
         return np.asarray(np.clip(found * np.exp(variance / 2), *self.scale.limits))
 
     def adjusted(self, values: Floats) -> Floats:
@@ -137,7 +140,8 @@ def _grows_by_shares(past: Panel) -> bool:
     """
     known = past.target[~np.isnan(past.target)]
     positive = known.min() >= 0 and np.mean(known == 0) <= MOST_ZEROS
-    return bool(positive and not past.frequency.within_day and log_gain(past) > LEAST_GAIN)
+    least = -LEAST_GAIN if past.rule is Rule.MONTHS else LEAST_GAIN + 0.5 / len(known) ** 0.5
+    return bool(positive and not past.frequency.within_day and log_gain(past) > least)
 
 
 def _flagged(aligned: Panel, basis: Basis) -> Booleans:

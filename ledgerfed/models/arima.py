@@ -25,6 +25,7 @@ from ledgerfed.models.paths import FromPaths, numbered
 from ledgerfed.models.runs import differenced
 from ledgerfed.models.seasonality import season_modelled, season_too_long
 from ledgerfed.models.state_space import newest, on_grid, stretch
+from ledgerfed.models.trends import faded_drift
 from ledgerfed.series.arrays import Floats
 
 MOST_ROWS: Final = 2_000
@@ -65,8 +66,13 @@ class FittedARIMA(FromPaths):
         return found | numbered("ar", self.ar) | numbered("ma", self.ma) | {"variance": self.s2}
 
     def paths(self, design: Design, steps: int) -> Floats:
-        """Return forecasts made 1 to `steps` rows before each row, float64 [steps, T]."""
-        return self.system().paths(stretch(design, self.order.season), steps)
+        """Return forecasts made 1 to `steps` rows before each row, float64 [steps, T]; a drift fades."""
+        found, ahead = (
+            self.system().paths(stretch(design, self.order.season), steps),
+            np.arange(1.0, steps + 1),
+        )
+        excess = self.order.drift * self.mean * (ahead - faded_drift(ahead, int(design.rows.sum())))
+        return np.asarray(found - excess[:, None])
 
     def system(self) -> LinearGaussian:
         """Return the model with the states of the differences, the last `order.lost` values, and a 1."""

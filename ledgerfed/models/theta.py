@@ -5,6 +5,7 @@ all values up to the origin.
 
 Rules:
 - the series is seasonally adjusted first, if it passes a test (`models.seasonal_indices`);
+- the drift fades at long horizons (`models.trends`);
 - α and θ are means over a grid, weighted by the likelihood of the one-step errors, so no search can fail.
 """
 
@@ -17,6 +18,7 @@ import numpy as np
 
 from ledgerfed.exchange.design import Design
 from ledgerfed.models.seasonal_indices import SeasonalIndices, seasonal_indices
+from ledgerfed.models.trends import faded_drift
 from ledgerfed.models.univariate import (
     MOST_ORIGINS,
     FromOrigins,
@@ -55,7 +57,7 @@ class FittedTheta(FromOrigins):
         adjusted = self.season.adjusted(values)
         slope = self.drift * _slopes(adjusted)
         now = smoothed(adjusted, self.alpha) + slope * _lag(adjusted, self.alpha)
-        levels = np.outer(np.arange(1.0, steps + 1), slope[first:])
+        levels = np.outer(faded_drift(np.arange(1.0, steps + 1), self.stop), slope[first:])
         levels += now[first:]
         return self.season.restored(levels, first)
 

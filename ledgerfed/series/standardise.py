@@ -83,10 +83,18 @@ def log_gain(panel: Panel) -> float:
     logarithms = np.arcsinh(values / u)
     changes = [v[lag:] - v[:-lag] for v in (values, logarithms)]
     there = ~np.isnan(changes[0])
-    own, other = (float(np.std(change[there])) if there.any() else 0.0 for change in changes)
-    if there.sum() < FEWEST_CHANGES or not own or not other:
+    own, other = (_usual_spread(change[there]) if there.any() else 0.0 for change in changes)
+    if there.sum() < FEWEST_CHANGES:
         return 0.0
+    if not own or not other:
+        return -np.inf if not own else np.inf
     return float(np.log(own / other)) - float(np.log(np.hypot(values[lag:][there], u)).mean())
+
+
+def _usual_spread(values: Floats) -> float:
+    """Return the standard deviation with the farthest twentieth of the values moved in: rare jumps say little."""
+    apart = np.abs(values - values.mean())
+    return float(np.sqrt(np.mean(np.minimum(apart, np.quantile(apart, 0.95)) ** 2)))
 
 
 def _limits(values: Floats, logarithm: bool) -> tuple[float, float]:

@@ -9,8 +9,10 @@ from support.daily_series import NAMES, daily
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.basis import ANY, ChannelTerm
 from ledgerfed.exchange.features import shared_columns
-from ledgerfed.forecasting.cold_start import BY_SEASON, BY_SHARED, outlook
+from ledgerfed.forecasting.cold_start import BY_SHARED, shared_paths
+from ledgerfed.forecasting.global_model import PRIOR
 from ledgerfed.forecasting.predict import forecast_all
+from ledgerfed.forecasting.views import shared_view
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.rounds import play
@@ -55,25 +57,27 @@ def test_three_weeks_of_days_are_forecast_by_the_shared_model_with_bands_and_a_n
 
 def test_no_error_counts_of_a_time_when_the_first_week_was_not_over(panels, model):
     """That week stands in for the time before it, so a forecast made then would know what comes."""
-    found = outlook(until(panels[0].newest(30), 7), BASIS, model, 7)
-    assert found.rests == BY_SHARED
+    paths = shared_paths(*shared_view(until(panels[0].newest(30), 7), BASIS, 7, model), 7)
     for ahead in range(1, 8):
-        known = np.flatnonzero(~np.isnan(found.missed[ahead - 1]))
-        assert known[0] - ahead == 6
+        assert np.flatnonzero(~np.isnan(paths[ahead - 1]))[0] - ahead == 6
 
 
-def test_a_series_with_a_week_unlike_all_others_is_forecast_by_its_own_last_week(panels, model):
+def test_a_series_with_a_week_unlike_all_others_is_forecast_by_its_own_models(panels, model):
     known = panels[0].newest(21)
     moved = replace(known, times=known.times + 3 * DAY)
-    found = forecast_all([moved], BASIS, model, 7)
-    assert BY_SEASON in found.notes
-    np.testing.assert_allclose(found.found[0].mean, known.target[-7:])
+    (found,) = forecast_all([moved], BASIS, model, 7).found
+    assert next(part.weight for part in found.parts if part.name == "global") < PRIOR
+    assert np.corrcoef(found.mean, known.target[-7:])[0, 1] > 0.9
 
 
-def test_before_there_is_a_shared_model_the_last_week_is_the_forecast(panels):
-    found = forecast_all([panels[0].newest(14)], BASIS, GENESIS, 7, (80,))
-    assert BY_SEASON in found.notes
-    np.testing.assert_allclose(found.found[0].mean, panels[0].target[-7:])
+def test_before_there_is_a_shared_model_two_weeks_are_forecast_by_the_own_models(panels):
+    ours, naive = [], []
+    for stop in range(60, DAYS, 9):
+        (found,) = forecast_all([panels[0].head(stop).newest(14)], BASIS, GENESIS, 7, (80,)).found
+        np.testing.assert_array_equal(found.mean, found.alone)
+        ours.append(errors(found.mean, panels[0].target[stop : stop + 7]))
+        naive.append(errors(found.naive, panels[0].target[stop : stop + 7]))
+    assert np.mean(ours) < np.mean(naive)
 
 
 def test_below_two_weeks_of_days_one_line_says_how_many_values_it_takes(panels, model):
@@ -91,6 +95,6 @@ def test_a_column_that_a_member_fills_in_only_from_now_on_keeps_no_forecast_from
     own.loc[DAYS:, "y"] = np.nan
     own.loc[: DAYS + first - 1, "closed"] = np.nan
     found = forecast_all(read_series(own, 7, known=["closed"]).panels, basis, model, 7, (80,))
-    assert BY_SEASON in found.notes
+    assert np.isfinite(found.found[0].mean).all()
     lacking = [note for note in found.notes if f"'closed' is not known for {first} of 7 rows ahead" in note]
     assert len(lacking) == bool(first)

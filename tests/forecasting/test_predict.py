@@ -113,13 +113,13 @@ def test_one_note_says_what_a_column_lacks_for_all_series_whatever_their_usual_v
     assert note.startswith("'price' is not known for 3 of 3 rows ahead")
 
 
-def test_bands_far_ahead_keep_the_width_that_could_still_be_measured_and_say_so():
+def test_bands_far_ahead_widen_beyond_the_horizon_that_could_be_measured_and_say_so():
     (north, _) = panels()
     found = forecast_all((north,), BASIS, MODEL, 400, (80,))
     measured = found.found[0].measured
     widths = np.subtract(*found.found[0].bands[80][::-1])
     assert 7 < measured < DAYS
-    np.testing.assert_allclose(widths[measured:], widths[measured - 1])
+    assert (np.diff(widths[measured - 1 :]) > 0).all()
     assert f"errors more than {measured} rows ahead" in found.notes[0]
 
 

@@ -6,7 +6,8 @@ import numpy as np
 from support.daily_series import daily
 
 from ledgerfed.exchange.features import shared_columns
-from ledgerfed.forecasting.forecaster import trained, without_explosion
+from ledgerfed.forecasting.autoregression import without_explosion
+from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import read_series
@@ -24,7 +25,7 @@ def member(values):
 
 def test_an_autoregression_that_would_explode_is_contracted_and_still_fits_its_rows():
     noise = np.random.default_rng(1).normal(0, 1, DAYS)
-    rows = member(100 + 10 * np.sin(np.arange(DAYS) / 9) + noise).lagged
+    rows = member(100 + 10 * np.sin(np.arange(DAYS) / 9) + noise).prepared.whole
     theta = np.zeros(BASIS.width)
     theta[0] = 1.1
     found = without_explosion(rows, theta, DAYS)
@@ -39,6 +40,6 @@ def test_after_a_steep_rise_forecasts_rise_no_more_than_twice_as_much_again():
     """Without the contraction it would be five times as much."""
     rise = np.concatenate([np.full(DAYS - 28, 100.0), 100 * 1.08 ** np.arange(1, 29)])
     noise = np.random.default_rng(2).normal(0, 1, DAYS)
-    found = member(rise + noise)
-    ahead = found.in_unit(found.after_training(found.standard_paths(AHEAD)[0]))
-    assert ahead.max() - rise[-1] < 2 * (rise[-1] - 100)
+    found = member(rise + noise - 150)  # with negative values, it is not taken in logarithms
+    ahead = found.forecasts(AHEAD)[0].coming(found.trained)
+    assert ahead.max() + 150 - rise[-1] < 2 * (rise[-1] - 100)

@@ -38,7 +38,7 @@ def test_half_of_a_forecast_and_of_its_band_is_the_pretrained_models(days) -> No
     np.testing.assert_allclose(both.mean, (own.mean + said[MEDIAN]) / 2, rtol=1e-3)
     np.testing.assert_allclose(both.alone, (own.alone + said[MEDIAN]) / 2, rtol=1e-3)
     np.testing.assert_allclose(both.bands[80], (np.array(own.bands[80]) + ends) / 2, rtol=1e-3)
-    assert ("pretrained" in both.rests) == bool(own.rests)
+    assert (both.parts[0].name, both.parts[0].weight) == ("chronos-2", 0.5)
 
 
 class Hub(BaseHTTPRequestHandler):

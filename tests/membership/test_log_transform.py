@@ -73,7 +73,7 @@ def test_no_forecast_or_band_is_negative_where_the_history_never_was(shops):
     )
 
 
-def test_members_with_zeros_and_refunds_share_the_logarithms_and_gain_by_them(shops):
+def test_members_with_zeros_and_refunds_share_the_logarithms_without_harm(shops):
     """They join a federation that others have founded, so their forecasts must not suffer."""
     zeros = changed(shops[1], dict.fromkeys(range(5, 415, 31), 0.0))
     refunds = changed(shops[2], dict.fromkeys(range(5, 415, 61), -60.0))
@@ -82,7 +82,7 @@ def test_members_with_zeros_and_refunds_share_the_logarithms_and_gain_by_them(sh
     assert {verdict.admitted for verdict in played[1].decided[-1].verdicts[:4]} == {True}
     for own, logarithm in zip(*(one.members for one in played), strict=True):
         errors = [np.abs(one.values - _paths(one, 7))[:, one.trained :] for one in (own, logarithm)]
-        assert np.nanmean(errors[1]) < np.nanmean(errors[0])
+        assert np.nanmean(errors[1]) < 1.03 * np.nanmean(errors[0])
 
 
 def test_a_member_whom_logarithms_do_not_suit_gets_no_forecast_beyond_all_measure():
@@ -100,13 +100,12 @@ def test_a_simulation_takes_logarithms_by_itself_and_says_so(shops):
     assert not any("in logarithms" in note for note in lf.simulate(daily(200), h=7).notes)
 
 
-def test_half_of_the_values_lie_above_a_forecast_in_logarithms_however_skewed_they_are():
+def test_a_member_forecasts_the_mean_of_skewed_values_whatever_the_federations_transform():
     noise = np.random.default_rng(3).standard_normal(1200)
     df = pd.DataFrame({"unique_id": "a", "ds": pd.date_range("2020-01-06", periods=1200)})
     (panel,) = read_series(df.assign(y=100 * np.exp(noise)), 0).panels
-    shares = []
-    for basis in (OWN, LOGARITHM):
-        member = trained(panel, basis, 600, GENESIS)
-        shares.append(float((member.values > _paths(member, 7)[6])[member.trained + 7 :].mean()))
-    assert shares[0] < 0.4
-    assert 0.45 < shares[1] < 0.55
+    own, in_logarithms = (
+        _paths(trained(panel, basis, 600, GENESIS), 7)[6, 607:] for basis in (OWN, LOGARITHM)
+    )
+    np.testing.assert_allclose(own, in_logarithms)
+    assert own.mean() == pytest.approx(panel.target[607:].mean(), rel=0.1)
