@@ -40,8 +40,8 @@ class Circumstances:
     """What a series' linear models need beside its rows.
 
     `closed` marks the rows that never get a value, bool [T]. `expected` gives the observed covariates as they
-    were known 1 to so many rows before, and `blind` marks the rows whose errors say nothing, since they lacked
-    one. Each is None if there is none.
+    were known 1 to so many rows before, and `blind` marks the rows whose errors say nothing, since they
+    lacked one. Each is None if there is none.
     """
 
     closed: Booleans | None = None

@@ -2,7 +2,8 @@
 
 Rules:
 - a family gets the series with its lags, calendar and covariates. One that is `univariate` gets it less the
-  effect of the covariates, as the member's autoregression estimates it; that effect is added to its forecasts;
+  effect of the covariates, as the member's autoregression estimates it; that effect is added to its
+  forecasts;
 - a fit sees only the rows before a given one, so its forecasts of later rows are those of a rolling origin.
 """
 

@@ -51,12 +51,12 @@ class Forecast:
     `alone` is the forecast of the member's own models without the shared one, `naive` repeats the last
     season, float64 [h] each; `after` is the time of the newest value in the member's table. `bands` maps a
     level in per cent to the band's lower and upper ends, float64 [h] each; widths were measured up to
-    `measured` rows ahead and are extrapolated from there on. `rests` explains what the forecast is made from if
-    the series is too short for a model of its own, else it is empty. `closed` are the times between that are
-    left out, since the series never has values there.
+    `measured` rows ahead and are extrapolated from there on. `rests` explains what the forecast is made from
+    if the series is too short for a model of its own, else it is empty. `closed` are the times between that
+    are left out, since the series never has values there.
 
-    If the series has a `zone`, all times are instants in UTC. `rule` is that of its frequency. `parts` are the
-    models that were tried, the heaviest first, and `notes` say which of them failed.
+    If the series has a `zone`, all times are instants in UTC. `rule` is that of its frequency. `parts` are
+    the models that were tried, the heaviest first, and `notes` say which of them failed.
     """
 
     series: str

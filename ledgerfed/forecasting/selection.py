@@ -2,8 +2,8 @@
 
 Rules:
 - AUTO tries the member's regressions, and then each registered family that says it suits the rows, the
-  cheapest first, as long as their work stays within a budget. Work is counted, not timed, so the same rows give
-  the same choice on every machine;
+  cheapest first, as long as their work stays within a budget. Work is counted, not timed, so the same rows
+  give the same choice on every machine;
 - where no row can be left out, the regressions and exponential smoothing are averaged;
 - a family that fails on the rows takes no part;
 - the family with the most weight (`forecasting.validation`) makes the series' update.
@@ -35,7 +35,8 @@ from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, own_
 
 AUTO: Final = "auto"
 BUDGET, FOR_A_ROW = 15.0, 0.1
-"""The work that the registered families may take for a series and for each of its rows (`Selectable.work`)."""
+"""The work that the registered families may take for a series and for each of its rows
+(`Selectable.work`)."""
 SEARCH, SEARCH_FROM = 120, 30
 """Where neither a season nor zeros dominate, each row beyond SEARCH_FROM adds a unit, up to SEARCH. That pays
 for the likelihood searches of ARIMA and Markov switching, which gained nothing on other series."""
@@ -88,7 +89,7 @@ def select(candidates: Candidates, steps: int, named: Family | None = None) -> S
 def fit_each(
     candidates: Candidates, families: Sequence[Family], stop: int, steps: int
 ) -> tuple[dict[int, Candidate], list[str]]:
-    """Return the families that fit the rows before `stop`, by position, and a sentence for each that broke."""
+    """Return the families that fit the rows before `stop`, by position, and why others broke."""
     fitted, failed = dict[int, Candidate](), list[str]()
     for place, family in enumerate(families):
         try:

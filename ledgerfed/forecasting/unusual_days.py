@@ -2,7 +2,8 @@
 
 Rules:
 - only a series with a strong pattern over at least four weeks has unusual days;
-- a day is unusual if it is FAR times further from the median of its weekday in the nearest weeks than days are;
+- a day is unusual if it is FAR times further from the median of its weekday in the nearest weeks than days
+  are;
 - more than LONGEST such days in a row are a new level, and stay. So do the newest ones, unless they look like
   the quietest day of the week;
 - a day that a flag marks stays, since the models learn the flag's effect from it.

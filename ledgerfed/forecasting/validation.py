@@ -4,7 +4,8 @@ Rules:
 - the models are fitted without the newest rows, a third at most. Each of these rows is then an origin;
 - all models are judged on the same forecasts, by the mean squared error at horizons near the one weighed;
 - a weight is the prior times exp(-EVIDENCE n d (1 + d)), where d is the logarithm of that error over the best
-  one, and n the number of errors over the root of the horizon, since they overlap. So many rows or a large difference decide, and otherwise the models are averaged.
+  one, and n the number of errors over the root of the horizon, since they overlap. So many rows or a large
+  difference decide, and otherwise the models are averaged.
 """
 
 from __future__ import annotations
@@ -63,7 +64,7 @@ def weights(errors: Sequence[Floats], prior: Sequence[float]) -> Floats:
 
 
 def _support(losses: Floats, counts: Floats, horizons: Floats, steps: int) -> Floats:
-    """Return the factors [models, steps] that `losses` [models, k] of so many errors at `horizons` [k] earn."""
+    """Return the factors [models, steps] for `losses` [models, k] of so many errors at `horizons` [k]."""
     asked = np.linspace(0, np.log(steps), min(steps, _BANDS))
     near = np.exp(-0.5 * (asked[:, None] - np.log(horizons)) ** 2) * counts / horizons
     near /= near.sum(axis=1, keepdims=True)

@@ -40,8 +40,8 @@ MOST_PATHS: Final = 4_000_000
 and some twenty such arrays exist at once."""
 _REACHES: Final = 3
 LEAST_GAIN: Final = 0.02
-"""The `log_gain` from which a member takes logarithms, beyond chance. Rows of months need only its negative: over years,
-growth is a percentage unless the rows say otherwise."""
+"""The `log_gain` from which a member takes logarithms, beyond chance. Rows of months need only its negative:
+over years, growth is a percentage unless the rows say otherwise."""
 MOST_ZEROS: Final = 0.1
 _MOST_VARIANCE: Final = 2.0
 
@@ -104,7 +104,7 @@ def own_view(panel: Panel, basis: Basis, ahead: int) -> View:
 
 
 def shared_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel) -> tuple[View, GlobalModel]:
-    """Return a series, without its last `ahead` rows, as the federation sees it, and the global model for it."""
+    """Return a series, without its last `ahead` rows, as the federation sees it, and its global model."""
     basis, model = narrowed(panel, basis, model, ahead)
     view = adjusted_view(panel, basis, ahead, model)
     return view, model if view.basis == basis else without_year(basis, model)[1]

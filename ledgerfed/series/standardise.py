@@ -92,7 +92,7 @@ def log_gain(panel: Panel) -> float:
 
 
 def _usual_spread(values: Floats) -> float:
-    """Return the standard deviation with the farthest twentieth of the values moved in: rare jumps say little."""
+    """Return the standard deviation winsorised at 95 %, since rare jumps say little."""
     apart = np.abs(values - values.mean())
     return float(np.sqrt(np.mean(np.minimum(apart, np.quantile(apart, 0.95)) ** 2)))
 

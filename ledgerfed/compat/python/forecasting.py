@@ -53,7 +53,7 @@ def forecaster(
 
 
 def on_lags(panel: Panel, prepared: PreparedSeries, ahead: int) -> tuple[Design, Fitted]:
-    """Return a member's rows as lags of the target, and its own autoregression without the last `ahead` rows."""
+    """Return a member's rows as lags, and its own autoregression without the last `ahead` rows."""
     train = windows(panel, prepared.whole.basis, ahead).train
     basis = lagged_columns(prepared.whole.basis, int((~np.isnan(panel.target[train.rows])).sum()))
     rows = bridged_design(panel, basis, prepared.scale)
