@@ -20,6 +20,7 @@ import pandas as pd
 
 import ledgerfed as lf
 from ledgerfed.datasets.transit import load_transit
+from ledgerfed.measures.gain import Losses, gain_over_time
 
 YEARS = (1, 2, 3)
 LEVEL = 80
@@ -42,6 +43,19 @@ def ratio(rows: pd.DataFrame, baseline: str) -> float:
     return float(np.exp(np.log(squares["ledgerfed"] / squares[baseline]).mean() / 2))
 
 
+def with_interval(rows: pd.DataFrame, baseline: str, h: int) -> str:
+    """Return the `ratio` with its 95 % confidence interval."""
+    losses = [
+        Losses.of_errors(
+            own["ds"].to_numpy(), {m: (own[m] - own["y"]).to_numpy() for m in ("ledgerfed", baseline)}
+        )
+        for _, own in rows.groupby("unique_id")
+    ]
+    gain = gain_over_time(losses, "ledgerfed", baseline, h)
+    low, high = gain.ratios() or (np.nan, np.nan)
+    return f"{gain.ratio:.2f} ({low:.2f} to {high:.2f})"
+
+
 def covered(rows: pd.DataFrame) -> float:
     """Return the share of values within the prediction interval."""
     return float(rows["y"].between(rows[f"ledgerfed-lo-{LEVEL}"], rows[f"ledgerfed-hi-{LEVEL}"]).mean())
@@ -53,7 +67,7 @@ def against_earlier_years(wide: pd.DataFrame, h: int, year: int, **windows: Any)
     rows = rows.merge(long(sum(wide.shift(year * back) for back in YEARS) / len(YEARS), "earlier"))
     ahead = rows["ds"] - rows["cutoff"]
     return (
-        f"1 to {h} rows ahead {ratio(rows, 'earlier'):.2f}, exactly {h} rows ahead "
+        f"1 to {h} rows ahead {with_interval(rows, 'earlier', h)}, exactly {h} rows ahead "
         f"{ratio(rows[ahead == ahead.max()], 'earlier'):.2f}, coverage {covered(rows):.2f}"
     )
 
@@ -74,7 +88,7 @@ def with_six_months(wide: pd.DataFrame, h: int, half_year: int, stride: int, ori
             band = {f"ledgerfed-lo-{LEVEL}": lower, f"ledgerfed-hi-{LEVEL}": upper}
             found.append(pd.DataFrame(columns | band))
     rows = pd.concat(found).merge(long(wide))
-    return f"1 to {h} rows ahead {ratio(rows, 'alone'):.2f}, coverage {covered(rows):.2f}"
+    return f"1 to {h} rows ahead {with_interval(rows, 'alone', h)}, coverage {covered(rows):.2f}"
 
 
 def say(line: str) -> None:
@@ -92,7 +106,7 @@ def main() -> None:
     weeks = len(illness) - 52 * len(YEARS) - 6
     say("over the mean of the three previous years")
     say(f"  illness: {against_earlier_years(illness, 7, 52, n_windows=weeks, step_size=1)}")
-    say(f"  railway: {against_earlier_years(railway(), 30, 364, n_windows=25, step_size=29)}")
+    say(f"  railway: {against_earlier_years(railway().iloc[-2557:], 30, 364, n_windows=25, step_size=29)}")
     say("with six months of rows, over the member alone")
     say(f"  illness: {with_six_months(illness, 7, 26, stride=2, origins=26)}")
     say(f"  railway: {with_six_months(railway().iloc[-1826:], 30, 182, stride=30, origins=12)}")
