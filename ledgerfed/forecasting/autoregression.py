@@ -41,12 +41,13 @@ class Circumstances:
 
     `closed` marks the rows that never get a value, bool [T]. `expected` gives the observed covariates as they
     were known 1 to so many rows before, and `blind` marks the rows whose errors say nothing, since they
-    lacked one. Each is None if there is none.
+    lacked one. Each is None if there is none. `late`: the newest reading of one is missing.
     """
 
     closed: Booleans | None = None
     expected: Callable[[int], Floats] | None = None
     blind: Booleans | None = None
+    late: bool = False
 
     @classmethod
     def of(cls, panel: Panel, prepared: PreparedSeries, seen: int) -> Circumstances:
@@ -55,7 +56,7 @@ class Circumstances:
         if readings is None:
             return cls(still_closed(panel))
         blind = ~readings.complete() if prepared.only_informed else None
-        return cls(still_closed(panel), cache(readings.expected), blind)
+        return cls(still_closed(panel), cache(readings.expected), blind, any(readings.late.values()))
 
     def informed(self, values: Floats) -> Floats:
         """Return values [T] with NaN in the blind rows."""

@@ -11,11 +11,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cache, cached_property, partial
+from typing import Final
 
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
+from ledgerfed.exchange.basis import VARIATION
 from ledgerfed.exchange.design import forecast_in_unit, standardised_values
 from ledgerfed.forecasting.candidates import Candidates
 from ledgerfed.forecasting.cold_start import fewest_values
@@ -30,6 +32,9 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import PreparedSeries, prepare_all
+
+SEEN_SEASONS: Final = 1.25
+"""By how much the federation's yearly profile is taken to flatter past errors at most."""
 
 
 class OwnModels:
@@ -88,8 +93,19 @@ class Forecaster:
     def errors(self, found: Combined) -> Floats:
         """Return the standardised errors on the known rows, [steps, trained], as large as on new rows.
 
-        They are enlarged by as much as the errors of the validation exceed them on the same rows.
+        They are enlarged by as much as the errors of the validation exceed them on the same rows. The
+        federation's yearly profile has seen those rows, too, so what it gains on them counts only in part.
         """
+        missed = self._enlarged(found)
+        if (
+            VARIATION not in self._basis.calendar
+            or not self._model.contributors
+            or self.view.profile.untested
+        ):
+            return missed
+        return missed * min(optimism(missed, self._enlarged(self.own.forecast(len(missed)))), SEEN_SEASONS)
+
+    def _enlarged(self, found: Combined) -> Floats:
         known = self.standard(self.values[: self.trained])
         missed = known - self.standard(found.paths[:, : self.trained])
         missed = self.own.candidates.given.informative(missed)

@@ -125,6 +125,8 @@ def _budget(candidates: Candidates) -> float:
 
 def _work(candidates: Candidates, family: Family) -> float:
     """Return a family's work on the rows; none if it cannot say, so that its fit reports the trouble."""
+    if candidates.given.late and not getattr(family, "univariate", False):
+        return np.inf  # it would be validated with readings that its forecast lacks
     try:
         rows = candidates.rows_for(family)[0].within(Window(0, candidates.view.seen))
         return float(family.work(rows)) if isinstance(family, Selectable) else np.inf

@@ -16,6 +16,7 @@ from ledgerfed.forecasting.candidates import Candidates
 from ledgerfed.forecasting.multistep import paths
 from ledgerfed.forecasting.views import MOST_PATHS, adjusted_view
 from ledgerfed.limits import MOST_HORIZON
+from ledgerfed.models.intermittent import is_intermittent
 from ledgerfed.series import Panel
 from ledgerfed.series.standardise import FEWEST_CHANGES as FEWEST_CHANGES
 from ledgerfed.series.standardise import log_gain
@@ -31,12 +32,14 @@ def suits_logarithm(panels: Sequence[Panel]) -> bool:
     """Return whether these series are forecast clearly better in logarithms than in their own unit.
 
     That needs two things of the median series: its changes grow with its level, and an autoregression trained
-    without the newest quarter forecasts that quarter clearly better. The answer is no if a value is negative
-    or the series are too short.
+    without the newest quarter forecasts that quarter clearly better. The answer is no if a value is negative,
+    or the series are intermittent or too short.
     """
     if any((panel.target < 0).any() for panel in panels):
         return False
     asked = panels[:: -(-len(panels) // MOST_ASKED)]
+    if 2 * sum(is_intermittent(panel.target) for panel in asked) > len(asked):
+        return False
     if not float(np.median([log_gain(panel) for panel in asked])) > 0:
         return False
     ratios = [ratio for panel in asked if (ratio := _ratio(panel)) is not None]

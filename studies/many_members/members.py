@@ -12,7 +12,7 @@ import numpy as np
 from ledgerfed.evaluation.attacks.hostile import Hostile, dry_rounds
 from ledgerfed.evaluation.attacks.scores import Favouring
 from ledgerfed.exchange.features import shared_columns
-from ledgerfed.forecasting.forecaster import forecaster
+from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Outcome
@@ -91,10 +91,8 @@ def honest_refused(members: Members, outcome: Outcome) -> int:
 def error(members: Members, model: GlobalModel) -> float:
     """Return the errors of the compared members with the shared model, those with their own models as 1."""
     shares = []
-    for panel, prepared, local in list(zip(members.panels, members.series, members.models, strict=True))[
-        :COMPARED
-    ]:
-        tomorrow = forecaster(panel, prepared, local, TESTED + 1, model).standard_paths(1)
-        missed = [np.nanmean(np.abs(prepared.whole.y - path[0])[KNOWN : KNOWN + TESTED]) for path in tomorrow]
+    for panel, prepared in list(zip(members.panels, members.series, strict=True))[:COMPARED]:
+        tomorrow = trained(panel, prepared.whole.basis, TESTED + 1, model).forecasts(1)
+        missed = [np.nanmean(np.abs(panel.target - one.paths[0])[KNOWN : KNOWN + TESTED]) for one in tomorrow]
         shares.append(missed[0] / missed[1])
     return float(np.mean(shares))

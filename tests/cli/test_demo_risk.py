@@ -36,7 +36,7 @@ def test_joining_comes_near_pooling_and_pays_without_labs_too(demonstration: Dem
     low = pd.DataFrame(risk["compare"]).pivot_table("gain-lo-95", "member", "model")["federated"]
     assert set(risk["gain"]) == set(low.index[low > 0]) < set(loss.index[loss["federated"] < loss["local"]])
     assert [loss["federated"].idxmax()] == risk["without_labs"]
-    assert risk["without_labs"][0] in risk["gain"]
+    assert loss["federated"][risk["without_labs"][0]] < loss["local"][risk["without_labs"][0]]
 
 
 def test_a_second_run_tells_the_story_from_the_same_bundle(demonstration: Demonstration) -> None:

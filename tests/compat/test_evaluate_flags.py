@@ -124,4 +124,5 @@ def test_a_study_that_is_gone_says_what_replaces_it(name):
 def test_the_old_flags_are_hidden():
     shown = called("evaluate", "--help").out
     assert "--quick" in shown
-    assert not any(flag in shown for flag in ("--scenario", "--seeds", "--plots", "--check", "--attacks"))
+    assert "--attacks" in shown
+    assert not any(flag in shown for flag in ("--scenario", "--seeds", "--plots", "--check"))

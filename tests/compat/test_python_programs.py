@@ -34,13 +34,14 @@ def require_as_released(name, folder, tolerance=1e-7, **options):
         near = [
             pytest.approx(leaf, abs=tolerance) if isinstance(leaf, float) else leaf for leaf in flat(value)
         ]
-        assert flat(found[key]) == near, key
+        assert [leaf for leaf in flat(found[key]) if leaf not in ADDED] == near, key
 
 
 def test_panels_become_the_same_rows_and_information(tmp_path):
     require_as_released("panels", tmp_path)
 
 
+ADDED = ("intermittent", "mstl", "seasonal_profile", "smoothing", "theta")
 LONG_FITS = ("arima", "dynamic_regression", "linear_state_space", "markov_switching", "structural")
 
 
@@ -49,7 +50,7 @@ LONG_FITS = ("arima", "dynamic_regression", "linear_state_space", "markov_switch
 )
 def test_built_in_families_have_the_same_parameters_and_predictions_ahead(tmp_path, without):
     # Likelihoods are maximised by another search.
-    require_as_released("families", tmp_path, tolerance=2e-3, without=without)
+    require_as_released("families", tmp_path, tolerance=2e-3, without=(*without, *ADDED))
 
 
 def test_a_network_with_faults_delivers_the_same_messages(tmp_path):

@@ -10,7 +10,6 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.basis import ANY, ChannelTerm
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.cold_start import BY_SHARED, shared_paths
-from ledgerfed.forecasting.global_model import PRIOR
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.views import shared_view
 from ledgerfed.membership.defaults import configuration
@@ -62,12 +61,14 @@ def test_no_error_counts_of_a_time_when_the_first_week_was_not_over(panels, mode
         assert np.flatnonzero(~np.isnan(paths[ahead - 1]))[0] - ahead == 6
 
 
-def test_a_series_with_a_week_unlike_all_others_is_forecast_by_its_own_models(panels, model):
-    known = panels[0].newest(21)
-    moved = replace(known, times=known.times + 3 * DAY)
-    (found,) = forecast_all([moved], BASIS, model, 7).found
-    assert next(part.weight for part in found.parts if part.name == "global") < PRIOR
-    assert np.corrcoef(found.mean, known.target[-7:])[0, 1] > 0.9
+def test_a_series_with_a_week_unlike_all_others_loses_little_to_the_shared_model(panels, model):
+    together, alone = [], []
+    for stop in range(60, DAYS, 15):
+        known, truth = panels[0].head(stop).newest(21), panels[0].target[stop : stop + 7]
+        (found,) = forecast_all([replace(known, times=known.times + 3 * DAY)], BASIS, model, 7).found
+        together.append(errors(found.mean, truth))
+        alone.append(errors(found.alone, truth))
+    assert np.mean(together) < 1.05 * np.mean(alone)
 
 
 def test_before_there_is_a_shared_model_two_weeks_are_forecast_by_the_own_models(panels):

@@ -18,9 +18,9 @@ BASIS = shared_columns("y", "", DAY, DAYS)
 GENESIS = configuration("test", BASIS, 4).genesis_model()
 
 
-def member(values):
+def member(values, family="auto"):
     (panel, *_) = read_series(daily(DAYS), 0).panels
-    return trained(until(replace(panel, target=np.asarray(values, float)), AHEAD), BASIS, AHEAD, GENESIS)
+    return trained(until(replace(panel, target=np.asarray(values, float)), AHEAD), BASIS, AHEAD, GENESIS, family)
 
 
 def test_an_autoregression_that_would_explode_is_contracted_and_still_fits_its_rows():
@@ -36,10 +36,10 @@ def test_an_autoregression_that_would_explode_is_contracted_and_still_fits_its_r
     assert without_explosion(rows, found, DAYS) is found
 
 
-def test_after_a_steep_rise_forecasts_rise_no_more_than_twice_as_much_again():
+def test_after_a_steep_rise_an_autoregression_rises_no_more_than_twice_as_much_again():
     """Without the contraction it would be five times as much."""
     rise = np.concatenate([np.full(DAYS - 28, 100.0), 100 * 1.08 ** np.arange(1, 29)])
     noise = np.random.default_rng(2).normal(0, 1, DAYS)
-    found = member(rise + noise - 150)  # with negative values, it is not taken in logarithms
+    found = member(rise + noise - 150, "ar")  # with negative values, it is not taken in logarithms
     ahead = found.forecasts(AHEAD)[0].coming(found.trained)
     assert ahead.max() + 150 - rise[-1] < 2 * (rise[-1] - 100)

@@ -109,3 +109,9 @@ def test_a_member_forecasts_the_mean_of_skewed_values_whatever_the_federations_t
     )
     np.testing.assert_allclose(own, in_logarithms)
     assert own.mean() == pytest.approx(panel.target[607:].mean(), rel=0.1)
+
+
+def test_intermittent_demand_stays_in_its_own_unit(shops):
+    """In logarithms its forecasts would be far below its mean."""
+    sold = np.random.default_rng(0).random(len(shops[0])) < 0.5
+    assert not suits_logarithm([replace(shop, target=shop.target * sold) for shop in shops])

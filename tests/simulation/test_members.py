@@ -64,7 +64,10 @@ def test_a_member_sends_the_rows_of_all_its_series():
     )
     assert paired.names == ("a", "b", "c", "d")
     assert paired.model.contributors == halved.model.contributors == 4
-    sent = [np.trace(model_to_precision(played.model)) for played in (paired, halved)]
+    sent = [
+        np.trace(model_to_precision(played.model)) / sum(v.weight for v in played.decided[0].verdicts)
+        for played in (paired, halved)
+    ]
     assert sent[0] / sent[1] == pytest.approx(2, rel=0.05)
 
 
