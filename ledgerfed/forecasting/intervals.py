@@ -108,6 +108,11 @@ def half_widths(errors: Floats, level: float) -> Floats:
     return np.array(widths)
 
 
+def excesses(errors: Floats, level: float) -> Floats:
+    """Return for each horizon by how much a share `level` of the values exceeds the forecast at most."""
+    return np.asarray(np.maximum(np.nanquantile(errors, level, axis=1), 0))
+
+
 def _lately(sizes: Floats) -> Floats:
     """Return the recent size of errors before each row and after the last, float64 [T + 1].
 

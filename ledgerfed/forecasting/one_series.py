@@ -23,13 +23,14 @@ from ledgerfed.forecasting.cold_start import FEWEST_VALUES, fewest_values
 from ledgerfed.forecasting.diagnostics import rows_late
 from ledgerfed.forecasting.ensemble import PRETRAINED, Ensemble, add, heaviest_first
 from ledgerfed.forecasting.forecaster import Forecaster, trained
-from ledgerfed.forecasting.intervals import half_widths, telling, trend_doubt
+from ledgerfed.forecasting.intervals import excesses, half_widths, telling, trend_doubt
 from ledgerfed.forecasting.own_models import Combined
 from ledgerfed.forecasting.result import Bands, Forecast
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.zero_shot import pretrained_forecast
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.models.chronos import Chronos
+from ledgerfed.models.intermittent import is_intermittent
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Booleans, Times
@@ -136,13 +137,19 @@ def _next_times(
 
 
 def _bands(member: Forecaster, found: Combined, levels: Iterable[float]) -> tuple[Bands, int]:
-    """Return the prediction intervals of the rows after the known ones, and how many were measured."""
-    steps, frequency = len(found.paths), member.view.basis.frequency
-    missed, middle = telling(member.errors(found), frequency), member.standard(found.coming(member.trained))
+    """Return the prediction intervals of the rows after the known ones, and how many were measured.
+
+    Those of intermittent demand begin at its least value, so only errors above the forecast count.
+    """
+    steps, frequency, mean = len(found.paths), member.view.basis.frequency, found.coming(member.trained)
+    missed, middle = telling(member.errors(found), frequency), member.standard(mean)
+    newest = member.values[: member.trained][-missed.shape[1] :]
     wider = trend_doubt(missed, frequency, steps, int((~np.isnan(member.values)).sum()))
-    bands, doubt = {}, member.view.profile.doubt(steps)
+    bands, doubt, one_sided = {}, member.view.profile.doubt(steps), is_intermittent(newest)
     for level in levels:
-        measured = np.pad(half_widths(missed, level / 100), (0, steps - len(missed)), mode="edge")
+        measured = (excesses if one_sided else half_widths)(missed, level / 100)
+        measured = np.pad(measured, (0, steps - len(missed)), mode="edge")
         half = np.hypot(wider * measured, NormalDist().inv_cdf(0.5 + level / 200) * doubt)
-        bands[level] = member.in_unit(middle - half), member.in_unit(middle + half)
+        lower = np.minimum(np.nanmin(newest), mean) if one_sided else member.in_unit(middle - half)
+        bands[level] = lower, np.maximum(mean, member.in_unit(middle + half))
     return bands, len(missed)

@@ -20,6 +20,8 @@ _ERRORS_STAY: Final = 0.9
 """The share of the average error that stays after another row: it covers about the last ten."""
 _USUAL: Final = 2.0
 """The limit of a single error in that average, in robust standard deviations: a holiday is no new level."""
+_RARE: Final = 0.02
+"""What the limit cuts off is added back on average, but for this share of the errors at each end."""
 _FAILURES_STAY: Final = 2 / 3
 """The share of a model's squared errors that stays after another row: they cover about the last three."""
 _TOLERATED: Final = 10.0
@@ -41,7 +43,11 @@ def corrected(paths: Floats, values: Floats, response: Floats, trained: int) -> 
     if not (known < trained).any():
         return paths
     usual = 1.4826 * _USUAL * float(np.median(np.abs(missed[known[known < trained]])))
-    averages = (1 - _ERRORS_STAY) * _fading(np.clip(missed[known], -usual, usual), _ERRORS_STAY)
+    limited = np.clip(missed[known], -usual, usual)
+    fitted = missed[known[known < trained]]
+    frequent = np.clip(fitted, *np.quantile(fitted, [_RARE, 1 - _RARE]))
+    cut_off = np.mean(frequent - np.clip(frequent, -usual, usual))  # of skewed errors, the positive ones
+    averages = (1 - _ERRORS_STAY) * _fading(limited + cut_off, _ERRORS_STAY)
     seen = np.searchsorted(known, np.arange(len(values)), side="right")
     lately = np.append(0.0, averages)[seen]  # a row without a value changes nothing
     found = np.array(paths)

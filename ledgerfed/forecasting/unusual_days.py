@@ -5,7 +5,7 @@ Rules:
 - a day is unusual if it is FAR times further from the median of its weekday in the nearest weeks than days
   are;
 - more than LONGEST such days in a row are a new level, and stay. So do the newest ones, unless they look like
-  the quietest day of the week;
+  the quietest day of the week or their last hours are usual again;
 - a day that a flag marks stays, since the models learn the flag's effect from it.
 """
 
@@ -42,13 +42,24 @@ def with_usual_days(panel: Panel, seen: int, flagged: Booleans) -> Floats:
     distance = np.sqrt(_daily_mean((values - usual) ** 2, days))
     if np.isnan(distance).all() or not 0 < np.nanmedian(distance) < STRONG * np.nanstd(values):
         return panel.target
-    unusual = (distance > FAR * np.nanmedian(distance)) & ~(_daily_mean(flagged[:seen] * 1.0, days) > 0)
+    limit = FAR * float(np.nanmedian(distance))
+    unusual = (distance > limit) & ~(_daily_mean(flagged[:seen] * 1.0, days) > 0)
     for start, stop in np.flatnonzero(np.diff(unusual, prepend=False, append=False)).reshape(-1, 2):
         rows = (days >= start) & (days < stop)
-        passing = stop <= days[-1] or _like_a_quiet_day(values, usual, rows, cycles[0])
+        over = stop <= days[-1] or _has_passed(values[rows], usual[rows], cycles[0], limit)
+        passing = over or _like_a_quiet_day(values, usual, rows, cycles[0])
         unusual[start:stop] = passing and stop - start <= LONGEST
     replaced = unusual[days] & ~np.isnan(values + usual)
     return np.concatenate([np.where(replaced, usual, values), panel.target[seen:]])
+
+
+def _has_passed(values: Floats, usual: Floats, day: int, limit: float) -> bool:
+    """Return whether the newest days end within `limit` of the usual, and are no multiple of it for long."""
+    known = ~np.isnan(values + usual)
+    values, usual = values[known], usual[known]
+    scaled = values - usual * (values @ usual) / (usual @ usual or 1.0)
+    lasts = len(values) > day and np.linalg.norm(scaled) < np.linalg.norm(values - usual) / 2
+    return bool(not lasts and np.abs(values - usual)[-max(1, day // 12) :].mean() < limit)
 
 
 def _like_a_quiet_day(values: Floats, usual: Floats, rows: Booleans, day: int) -> bool:

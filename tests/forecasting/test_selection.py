@@ -169,3 +169,20 @@ def test_a_noisy_series_in_logarithms_is_forecast_by_its_mean():
     found, _ = trained(series(values), basis, 300, model).forecasts(1)
     assert np.median(values) < 0.88 * values.mean()
     assert found.paths[0, 300:].mean() == pytest.approx(values[300:].mean(), rel=0.05)
+
+
+def test_the_interval_of_intermittent_demand_begins_at_zero_and_holds_its_share():
+    rng = np.random.default_rng(0)
+    values = (rng.random(2400) < 0.5) * rng.gamma(2, 5, 2400)
+    panel = series(values[:400])
+    (found,) = forecast_all([panel], *genesis(panel), 3, [80]).found
+    lower, upper = found.bands[80]
+    assert not lower.any()
+    assert np.mean(values[400:, None] <= upper) == pytest.approx(0.8, abs=0.06)
+
+
+def test_an_autoregression_of_skewed_values_is_not_too_low():
+    panel = series(intermittent(np.random.default_rng(0), 600))
+    basis, model = genesis(panel)
+    found, _ = trained(panel, basis, 3, model, "ar").forecasts(3)
+    assert np.nanmean(found.paths[2]) == pytest.approx(panel.target.mean(), rel=0.1)
