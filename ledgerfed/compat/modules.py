@@ -55,7 +55,7 @@ MOVED: Final = {
     "exchange.ahead": "exchange.direct",
     "exchange.claiming": "exchange.random_effects",
     "fusion": "forecasting.personalisation",
-    "fusion.bands": "forecasting.intervals",
+    "fusion.bands": "compat.python.forecasting forecasting.intervals",
     "fusion.paths": "forecasting.multistep",
     "fusion.personal": "forecasting.personalisation",
     "fusion.recent_errors": "forecasting.residuals",
@@ -64,8 +64,13 @@ MOVED: Final = {
     "node.chain_copy": "runtime.chain_replica",
     "node.federation_file": "membership.federation_file",
     "node.forecast_table": "forecasting.frame",
-    "node.forecasting": "compat.python.forecasting forecasting.forecaster forecasting.autoregression training.local",
-    "node.forecasts": "forecasting.predict forecasting.one_series forecasting.result forecasting.diagnostics forecasting.intervals",
+    "node.forecasting": (
+        "compat.python.forecasting forecasting.forecaster forecasting.autoregression training.local"
+    ),
+    "node.forecasts": (
+        "forecasting.predict forecasting.one_series forecasting.result forecasting.diagnostics "
+        "forecasting.intervals"
+    ),
     "node.founding": "",
     "node.founding.changes": "membership.epochs",
     "node.founding.decisions": "membership.settings",

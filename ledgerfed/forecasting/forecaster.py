@@ -41,11 +41,8 @@ class OwnModels:
     """A series whose last `ahead` rows are not trained on, with the member's own `forecast` by horizon."""
 
     def __init__(self, panel: Panel, basis: Basis, ahead: int, family: str) -> None:
-        values, needed = (
-            int((~np.isnan(panel.target[: max(0, len(panel) - ahead)])).sum()),
-            fewest_values(panel.frequency),
-        )
-        if values < needed:
+        values = int((~np.isnan(panel.target[: max(0, len(panel) - ahead)])).sum())
+        if values < (needed := fewest_values(panel.frequency)):
             raise InvalidValueError(
                 f"{panel.name!r} has {values} value{'s' * (values != 1)}, a forecast needs {needed}"
             )

@@ -42,21 +42,6 @@ _FEW_LAGS: Final = 200
 """With more lags, a Fourier transform finds their products sooner."""
 
 
-def as_if_unseen(errors: Floats, fitted: float) -> Floats:
-    """Return a model's errors on fitted rows, enlarged to the size expected on new rows.
-
-    With `fitted` parameters per row, the mean squared error is about (1 + fitted) / (1 - fitted) times as
-    large on new rows (Akaike's final prediction error, `fpe` in statsmodels).
-    Raises:
-        InvalidValueError: there are at least as many parameters as rows.
-    """
-    if fitted >= 1:
-        raise InvalidValueError(
-            f"{fitted:g} numbers fitted for each row leave no errors to estimate a band from"
-        )
-    return np.asarray(errors * sqrt((1 + fitted) / (1 - fitted)))
-
-
 def optimism(seen: Floats, unseen: Floats | None) -> float:
     """Return how many times larger errors are on new rows than on fitted ones, at least 1.
 

@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from itertools import accumulate
+from typing import Final
+
 from ledgerfed.errors import NotFoundError
 from ledgerfed.forecasting.selection import AUTO, cause_of, fit_chosen, named_family
 from ledgerfed.models import Family
 from ledgerfed.models.family import family_names
 from ledgerfed.training.local import LocalModel, PreparedSeries
+
+UPDATE_BUDGET: Final = 10_000
+"""The work that a member spends on selection for one update, about ten seconds (`Selectable.work`)."""
+_WORK_A_SERIES, _WORK_A_ROW = 100, 0.15
 
 
 def require_family(name: str) -> None:
@@ -14,6 +22,23 @@ def require_family(name: str) -> None:
     if name not in (known := (AUTO, *family_names())):
         raise NotFoundError(f"no model family {name!r}; there are {', '.join(known)}")
     named_family(name)
+
+
+def selected_for_update(rows: Sequence[int]) -> int:
+    """Return how many of a member's series, with so many `rows` each, select the family of their update.
+
+    An update is due within the commit window, so the work is bounded. The later series send exact statistics.
+    """
+    work = accumulate(_WORK_A_SERIES + _WORK_A_ROW * count for count in rows)
+    return max(1, sum(spent <= UPDATE_BUDGET for spent in work))
+
+
+def unselected(selected: int, series: int) -> str:
+    """Return the note for a member of whose series only the first select the family of their update."""
+    return (
+        f"the first {selected:,} of {series:,} series make their update by their selected family, and the "
+        "others by exact statistics, so that it is ready in time; all forecasts use the selected families"
+    )
 
 
 def fit_or_select(prepared: PreparedSeries, family: Family | None, steps: int) -> tuple[LocalModel, str]:

@@ -43,7 +43,7 @@ def with_usual_days(panel: Panel, seen: int, flagged: Booleans) -> Floats:
     if np.isnan(distance).all() or not 0 < np.nanmedian(distance) < STRONG * np.nanstd(values):
         return panel.target
     limit = FAR * float(np.nanmedian(distance))
-    unusual = (distance > limit) & ~(_daily_mean(flagged[:seen] * 1.0, days) > 0)
+    unusual = (distance > limit) & ~(_daily_mean(flagged[:seen].astype(np.float64), days) > 0)
     for start, stop in np.flatnonzero(np.diff(unusual, prepend=False, append=False)).reshape(-1, 2):
         rows = (days >= start) & (days < stop)
         over = stop <= days[-1] or _has_passed(values[rows], usual[rows], cycles[0], limit)

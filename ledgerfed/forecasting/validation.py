@@ -15,7 +15,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.series.arrays import Floats
+from ledgerfed.series.arrays import Floats, Integers
 from ledgerfed.series.frequency import Frequency
 
 VALIDATED: Final = 200
@@ -63,7 +63,7 @@ def weights(errors: Sequence[Floats], prior: Sequence[float]) -> Floats:
     return np.asarray(found / found.sum(axis=0))
 
 
-def _support(losses: Floats, counts: Floats, horizons: Floats, steps: int) -> Floats:
+def _support(losses: Floats, counts: Integers, horizons: Integers, steps: int) -> Floats:
     """Return the factors [models, steps] for `losses` [models, k] of so many errors at `horizons` [k]."""
     asked = np.linspace(0, np.log(steps), min(steps, _BANDS))
     near = np.exp(-0.5 * (asked[:, None] - np.log(horizons)) ** 2) * counts / horizons

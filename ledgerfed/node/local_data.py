@@ -18,7 +18,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError, LedgerFedError
-from ledgerfed.forecasting.named_fit import fit_or_select
+from ledgerfed.forecasting.named_fit import fit_or_select, selected_for_update, unselected
 from ledgerfed.models import Family
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.reporting import EVER, Reporter
@@ -26,7 +26,7 @@ from ledgerfed.node.signing import Signing
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.replay.rounds import CertifiedRound
 from ledgerfed.series.arrays import Integers
-from ledgerfed.training.local import LocalModel, PreparedSeries, Reading
+from ledgerfed.training.local import LocalModel, PreparedSeries, Reading, own_family
 
 SEEN: Final = "seen"
 _BEFORE_ALL: Final = -(1 << 62)
@@ -124,10 +124,13 @@ class OwnRows:
             self._reading, self._fits = reading, ()
 
     def _fit(self) -> tuple[tuple[PreparedSeries, LocalModel], ...]:
-        fits = []
-        for prepared in self._reporter.counted("fitting series", self.series):
+        fits, selected = [], selected_for_update([len(prepared.train.y) for prepared in self.series])
+        if self._family is None and selected < len(self.series):
+            self._reporter.note("note", unselected(selected, len(self.series)), EVER)
+        for place, prepared in enumerate(self._reporter.counted("fitting series", self.series)):
+            family = self._family or (None if place < selected else own_family(prepared.train.basis))
             try:
-                local, note = fit_or_select(prepared, self._family, self._horizon)
+                local, note = fit_or_select(prepared, family, self._horizon)
             except (FitError, InvalidValueError) as error:
                 if len(self.series) == 1:
                     raise

@@ -24,7 +24,7 @@ from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import ConfigurationError, InvalidValueError, RoundAbortedError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.cold_start import fewest_values
-from ledgerfed.forecasting.named_fit import fit_or_select
+from ledgerfed.forecasting.named_fit import fit_or_select, selected_for_update, unselected
 from ledgerfed.forecasting.parallel import each, one_thread
 from ledgerfed.forecasting.selection import AUTO, cause_of, named_family
 from ledgerfed.membership.defaults import configuration
@@ -39,7 +39,7 @@ from ledgerfed.simulation.dry_run import TaskRun
 from ledgerfed.simulation.played import Played as Played
 from ledgerfed.simulation.played import absences
 from ledgerfed.training.forecast_task import ForecastTask
-from ledgerfed.training.local import LocalModel, PreparedSeries, prepare, windows
+from ledgerfed.training.local import LocalModel, PreparedSeries, own_family, prepare, windows
 from ledgerfed.training.task import RoundStart, SatOut
 from ledgerfed.training.update import UpdateMaker, honest_update
 
@@ -117,9 +117,14 @@ def play(
     if workspace is not None and workspace.exists() and any(workspace.iterdir()):
         raise ConfigurationError(f"{workspace} is not empty; choose another directory")
     families = families or {}
-    named = [(panel, families.get(panel.name, AUTO)) for panel in panels]
-    fits, notes = _who_trains(named, basis, ahead, steps, on_progress, executor)
     keys: Sequence[object] = range(len(panels)) if owners is None else owners
+    exact, said = _exact(panels, keys, families, ahead) if rounds else (set(range(len(panels))), ())
+    named = [
+        (panel, own_family(basis).name if index in exact else families.get(panel.name, AUTO))
+        for index, panel in enumerate(panels)
+    ]
+    fits, notes = _who_trains(named, basis, ahead, steps, on_progress, executor)
+    notes += said
     places = {key: place for place, key in enumerate(dict.fromkeys(keys))}
     held: dict[int, list[int]] = {}
     for index in sorted(fits, key=lambda index: places[keys[index]]):
@@ -154,6 +159,22 @@ def play(
         *(names, trained_on, ahead, basis, decided.model, decided.decided, decided.given_up),
         *(families, notes if rounds else (), sat_out, decided.models, decided.payload_sizes),
     )
+
+
+def _exact(
+    panels: Sequence[Panel], keys: Sequence[object], families: Mapping[str, str], ahead: int
+) -> tuple[set[int], tuple[str, ...]]:
+    """Return the series that send exact statistics as their member has too many, and a note."""
+    members: dict[object, list[int]] = {}
+    for index, (key, panel) in enumerate(zip(keys, panels, strict=True)):
+        if families.get(panel.name, AUTO) == AUTO:
+            members.setdefault(key, []).append(index)
+    exact, notes = set[int](), list[str]()
+    for key, own in members.items():
+        if (selected := selected_for_update([len(panels[index]) - ahead for index in own])) < len(own):
+            exact.update(own[selected:])
+            notes.append(f"{key}: {unselected(selected, len(own))}")
+    return exact, tuple(note + "; likewise other members" * (len(notes) > 1) for note in notes[:1])
 
 
 def steps_of(series: int, members: int, rounds: int) -> int:

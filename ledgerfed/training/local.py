@@ -195,16 +195,14 @@ def _seasonally_adjusted(rows: Design) -> tuple[Design, Floats]:
     return replace(rows, basis=narrow, X=columns, y=rows.y - season, standing=standing), season
 
 
-def prepare_and_fit(
-    panel: Panel, basis: Basis, ahead: int, scale: Standardisation | None = None, *, sent: bool = True
-) -> tuple[PreparedSeries, LocalModel]:
+def prepare_and_fit(panel: Panel, basis: Basis, ahead: int) -> tuple[PreparedSeries, LocalModel]:
     """Return a member's series as regression rows without the last `ahead`, and its own model fitted to them.
 
     InvalidValueError: the panel does not fit the basis, or has too few rows.
     """
     seen = len(panel) - ahead
     try:
-        prepared = prepare(panel, windows(panel, basis, ahead), basis, scale, sent=sent)
+        prepared = prepare(panel, windows(panel, basis, ahead), basis)
         return prepared, fit_local(prepared, own_family(basis))
     except (InvalidValueError, FitError) as error:
         raise InvalidValueError(

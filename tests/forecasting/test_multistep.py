@@ -3,10 +3,11 @@
 import numpy as np
 import pytest
 
+from ledgerfed.compat.python.forecasting import as_if_unseen
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis, design
 from ledgerfed.exchange.basis import ChannelTerm
-from ledgerfed.forecasting.intervals import as_if_unseen, half_widths
+from ledgerfed.forecasting.intervals import half_widths
 from ledgerfed.forecasting.multistep import paths
 from ledgerfed.series import Panel, Window, align, standardisation
 from ledgerfed.series.panel import Modality

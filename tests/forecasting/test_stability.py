@@ -20,7 +20,9 @@ GENESIS = configuration("test", BASIS, 4).genesis_model()
 
 def member(values, family="auto"):
     (panel, *_) = read_series(daily(DAYS), 0).panels
-    return trained(until(replace(panel, target=np.asarray(values, float)), AHEAD), BASIS, AHEAD, GENESIS, family)
+    return trained(
+        until(replace(panel, target=np.asarray(values, float)), AHEAD), BASIS, AHEAD, GENESIS, family
+    )
 
 
 def test_an_autoregression_that_would_explode_is_contracted_and_still_fits_its_rows():

@@ -1,5 +1,7 @@
 """Series are grouped into members, each of which sends one update for all of them."""
 
+from dataclasses import replace
+
 import holidays
 import numpy as np
 import pandas as pd
@@ -11,6 +13,7 @@ import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.exchange import model_to_precision
 from ledgerfed.exchange.features import shared_columns
+from ledgerfed.forecasting import named_fit, selection
 from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.rounds import play
 from ledgerfed.tables.dataframe import read_series
@@ -123,3 +126,17 @@ def test_members_of_several_series_certify_the_same_model_on_a_chain(tmp_path):
     on_chain = lf.simulate(table, 3, member_col="firm", rounds=1, ledger=True, directory=tmp_path / "chain")
     assert on_chain.model == lf.simulate(table, 3, member_col="firm", rounds=1).model
     assert on_chain.refused.empty
+
+
+def test_a_member_with_many_series_selects_for_its_update_only_within_a_budget(monkeypatch):
+    monkeypatch.setattr(named_fit, "UPDATE_BUDGET", 250)
+    selected, ranked = [], selection._ranked
+    monkeypatch.setattr(selection, "_ranked", lambda rows, h: selected.append(rows.name) or ranked(rows, h))
+    panels = read_series(daily(70), 1).panels[:4]
+    many = [replace(panels[0], name=f"more {place}") for place in range(3)]
+    played = play(
+        [*panels, *many], shared_columns("y", "", DAY, 69), 1, {}, 1, lambda _: None, owners="abcdaaa"
+    )
+    assert selected == [*(panel.name for panel in panels), "more 0"]
+    assert len(played.panels) == 7
+    assert any(note.startswith("a: the first 2 of 4 series make their update") for note in played.notes)

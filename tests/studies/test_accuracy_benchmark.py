@@ -27,7 +27,9 @@ def scored(federation, unit=1.0, **errors):
     """Return a case whose true values are 10 and 10, and whose forecasts miss them by `errors`."""
     case = monthly(unit * np.array([9.0, 11.0, 10.0, 10.0]), 2)
     forecasts = {name: case.truth + unit * error for name, error in errors.items()}
-    return figures.Scored(case, str(federation), forecasts, (unit * np.array([10, 11]), unit * np.array([12, 12])))
+    return figures.Scored(
+        case, str(federation), forecasts, (unit * np.array([10, 11]), unit * np.array([12, 12]))
+    )
 
 
 def test_the_interval_of_a_geometric_mean_is_students_on_the_logarithms():

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from math import sqrt
 from typing import Final
 
 import numpy as np
 
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.design import Design
 from ledgerfed.exchange.features import lagged_columns
@@ -34,6 +36,21 @@ class Outlook:
     missed: Floats
     scale: Standardisation
     rests: str = ""
+
+
+def as_if_unseen(errors: Floats, fitted: float) -> Floats:
+    """Return a model's errors on fitted rows, enlarged to the size expected on new rows.
+
+    With `fitted` parameters per row, the mean squared error is about (1 + fitted) / (1 - fitted) times as
+    large on new rows (Akaike's final prediction error, `fpe` in statsmodels).
+    Raises:
+        InvalidValueError: there are at least as many parameters as rows.
+    """
+    if fitted >= 1:
+        raise InvalidValueError(
+            f"{fitted:g} numbers fitted for each row leave no errors to estimate a band from"
+        )
+    return np.asarray(errors * sqrt((1 + fitted) / (1 - fitted)))
 
 
 def outlook(panel: Panel, basis: Basis, model: GlobalModel, steps: int) -> Outlook:
