@@ -39,7 +39,7 @@ BUDGET, FOR_A_ROW = 15.0, 0.1
 (`Selectable.work`)."""
 SEARCH, SEARCH_FROM = 120, 30
 """Where neither a season nor zeros dominate, each row beyond SEARCH_FROM adds a unit, up to SEARCH. That pays
-for the likelihood searches of ARIMA and Markov switching, which gained nothing on other series."""
+for the likelihood searches of families such as ARIMA, which gained nothing on other series."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

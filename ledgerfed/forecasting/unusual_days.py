@@ -6,6 +6,7 @@ Rules:
   are;
 - more than LONGEST such days in a row are a new level, and stay. So do the newest ones, unless they look like
   the quietest day of the week or their last hours are usual again;
+- a level that wanders off and back is no holiday: the days beside must be at most half as far;
 - a day that a flag marks stays, since the models learn the flag's effect from it.
 """
 
@@ -24,6 +25,7 @@ FAR: Final = 2.5
 LONGEST: Final = 4
 STRONG: Final = 0.6
 """The largest distance of a usual day from its median, in standard deviations of the series."""
+_ABRUPT: Final = 2.0
 _WEEKS: Final = (-3, -2, -1, 1, 2, 3, -4)
 _FEWEST_WEEKS: Final = 4
 
@@ -48,7 +50,9 @@ def with_usual_days(panel: Panel, seen: int, flagged: Booleans) -> Floats:
         rows = (days >= start) & (days < stop)
         over = stop <= days[-1] or _has_passed(values[rows], usual[rows], cycles[0], limit)
         passing = over or _like_a_quiet_day(values, usual, rows, cycles[0])
-        unusual[start:stop] = passing and stop - start <= LONGEST
+        beside = np.nan_to_num([*distance[max(0, start - 1) : start], *distance[stop : stop + 1], 0.0])
+        abrupt = distance[start:stop].max() > _ABRUPT * beside.max()
+        unusual[start:stop] = passing and abrupt and stop - start <= LONGEST
     replaced = unusual[days] & ~np.isnan(values + usual)
     return np.concatenate([np.where(replaced, usual, values), panel.target[seen:]])
 

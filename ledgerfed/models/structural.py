@@ -23,6 +23,7 @@ from ledgerfed.models.paths import FromPaths
 from ledgerfed.models.seasonality import season_modelled, season_too_long
 from ledgerfed.models.state_space import Stretch, maximise, newest, noisy, on_grid, stretch
 from ledgerfed.models.structural_likelihood import contrasts
+from ledgerfed.models.trends import with_fading_slope
 from ledgerfed.series.arrays import Floats
 
 SEASONS: Final = 4
@@ -102,7 +103,9 @@ class FittedStructural(FromPaths):
 
     def paths(self, design: Design, steps: int) -> Floats:
         """Return forecasts made 1 to `steps` rows before, float64 [steps, T]; an episode starts at 0."""
-        return self.components.system(self.variances).paths(stretch(design, self.components.season), steps)
+        trend, season = self.components.trend, self.components.season
+        found = self.components.system(self.variances).paths(stretch(design, season), steps)
+        return with_fading_slope(found, season or 1, int(design.rows.sum())) if trend else found
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,6 +121,10 @@ class Structural:
         given, season = _fitted_rows(design)
         seasons = (0, season) if season else (0,)
         return fit_components(self.name, given, [Components(t, s) for s in seasons for t in (False, True)])
+
+    def work(self, design: Design) -> float:
+        """Return the work of a fit and its paths, which tries a trend beside the local level."""
+        return 10 + 2 * LocalLevel().work(design)
 
 
 @dataclass(frozen=True, slots=True)

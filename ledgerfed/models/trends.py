@@ -30,3 +30,15 @@ def faded(lasting: Floats, rows: float) -> Floats:
 def faded_drift(lasting: Floats, history: int) -> Floats:
     """Return `faded` for a trend that so many rows of `history` show."""
     return faded(lasting, max(ERROR_FADES, DRIFT_FADES * history))
+
+
+def with_fading_slope(paths: Floats, season: int, history: int) -> Floats:
+    """Return forecasts [steps, T] of a straight trend and a `season` of at most UNDAMPED rows, faded."""
+    if len(paths) <= UNDAMPED:
+        return paths
+    ahead, found = np.arange(1.0, len(paths) + 1), paths.copy()
+    slopes = (paths[season, season + 1 :] - paths[0, 1:-season]) / season  # by origin
+    excess = ahead - faded_drift(ahead, history)
+    for step in range(UNDAMPED + 1, min(len(paths) + 1, paths.shape[1])):
+        found[step - 1, step:] -= excess[step - 1] * slopes[: paths.shape[1] - step]
+    return found

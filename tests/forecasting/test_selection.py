@@ -10,6 +10,7 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting import selection
 from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.forecasting.predict import forecast_all
+from ledgerfed.forecasting.unusual_days import with_usual_days
 from ledgerfed.forecasting.validation import unseen_errors, weights
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series import Panel
@@ -186,3 +187,12 @@ def test_an_autoregression_of_skewed_values_is_not_too_low():
     basis, model = genesis(panel)
     found, _ = trained(panel, basis, 3, model, "ar").forecasts(3)
     assert np.nanmean(found.paths[2]) == pytest.approx(panel.target.mean(), rel=0.1)
+
+
+def test_a_level_that_wanders_has_no_unusual_days():
+    hour = np.arange(1008)
+    for seed in range(50, 60):
+        rng = np.random.default_rng(seed)
+        values = 100 + 10 * np.sin(2 * np.pi * hour / 24) + np.cumsum(rng.normal(0, 0.5, 1008))
+        values += rng.normal(0, 2, 1008)
+        np.testing.assert_array_equal(with_usual_days(series(values, HOUR), 1008, hour < 0), values)
