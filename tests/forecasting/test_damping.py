@@ -37,7 +37,7 @@ def test_the_fall_of_one_autumn_does_not_run_on_until_summer():
 
 @pytest.mark.parametrize("family", ["theta", "arima", "structural"])
 def test_the_trend_of_a_named_family_fades_too(family):
-    values = 500 + np.arange(120.0) + np.random.default_rng(0).normal(0, 2, 120)
+    values = 500 + np.cumsum(np.random.default_rng(0).normal(1, 0.5, 120))
     df = pd.DataFrame({"ds": pd.date_range("2025-01-06", periods=120), "y": values})
     found = lf.simulate(df, 200, family=family).forecasts().found[0].mean
     assert found[20] - found[0] == pytest.approx(20, rel=0.3)
