@@ -8,7 +8,7 @@ and forecast four times: 7 days or 24 hours ahead, refitted each time. `ledgerfe
 the newest rows of a table. Errors are over those of the best own model (geometric mean over members);
 `no worse` is the share of members whose error is at most 1 % larger. `to alone` is the error over that of
 ledgerfed without partners, with its 95 % confidence interval over the places. The last lines are about a
-series that comes with few days to others with long histories. docs/results.md has the table.
+series that comes with few days to others with long histories.
 """
 
 from __future__ import annotations
