@@ -21,9 +21,10 @@ from ledgerfed.cli.demo import demo
 from ledgerfed.cli.evaluate import evaluate
 from ledgerfed.cli.forecast import accuracy, forecast
 from ledgerfed.cli.init import init
+from ledgerfed.cli.invite import invite
 from ledgerfed.cli.join import join
 from ledgerfed.cli.key import key_app
-from ledgerfed.cli.members import approve, invite, remove
+from ledgerfed.cli.members import approve, remove
 from ledgerfed.cli.models import models
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.peers import peers

@@ -65,7 +65,7 @@ def join(
     """
     from ledgerfed.membership.invitation import Invitation
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.runtime.node import Run
+    from ledgerfed.runtime.equipment import Run
     from ledgerfed.runtime.partner import Partner, run_partner
     from ledgerfed.tables.member import Source
 

@@ -16,12 +16,14 @@ from typing import Any, Final
 MOVED: Final = {
     "audit.places": "audit.inclusion_proofs",
     "cli.backup_file": "runtime.backup",
-    "cli.founding": "compat.python.runtime runtime.founder",
-    "cli.guests": "cli.members runtime.admission membership.invitees",
+    "cli.founding": "compat.python.runtime runtime.founder runtime.founding runtime.door "
+    "runtime.chain_access",
+    "cli.guests": "cli.members cli.invite runtime.admission runtime.inviting membership.invitees",
     "cli.history": "runtime.audit_export",
     "cli.home": "compat.python.runtime runtime.directory",
     "cli.lost_chain": "runtime.chain_recovery",
-    "cli.node": "compat.python.runtime runtime.node cli.process",
+    "cli.node": "compat.python.runtime runtime.node runtime.equipment runtime.chain_access "
+    "runtime.roster cli.process",
     "cli.renewing": "runtime.forecast_refresh",
     "cli.telling": "cli.progress runtime.progress",
     "cli.workspace": "runtime.workspace",

@@ -57,7 +57,8 @@ def node(
     from ledgerfed.compat.node_start import own_place, run_in
     from ledgerfed.membership.federation_file import read_federation_file
     from ledgerfed.models import load_family
-    from ledgerfed.runtime.node import Equipment, Run, following_files
+    from ledgerfed.runtime.equipment import Equipment, Run
+    from ledgerfed.runtime.roster import following_files
 
     file, run = read_federation_file(federation), Run(rounds, poll, following=tuple(following or ()))
     files = (file, *following_files(run, file))

@@ -34,8 +34,10 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.runtime import moving
 from ledgerfed.runtime.directory import EARLIER, founded, held
+from ledgerfed.runtime.equipment import Equipment, Run
 from ledgerfed.runtime.first_directory import first_lock
-from ledgerfed.runtime.node import Equipment, Run, checked_members, run_node
+from ledgerfed.runtime.node import run_node
+from ledgerfed.runtime.roster import checked_members
 from ledgerfed.runtime.workspace import connect
 from ledgerfed.store import chain_place, open_store
 from ledgerfed.store.directory_version import MARKER

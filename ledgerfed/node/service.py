@@ -44,7 +44,7 @@ class NodeService:
     """Runs one agent until it is stopped, or a round is over.
 
     `wait` returns when a message arrives, or after `poll_seconds`. After each read of the chain, `on_members`
-    is called with the members' addresses, then `on_look`.
+    is called with the members' addresses, then `on_look`. `on_failure` gets each error that is waited out.
     `on_certified` is called with each certified round once its documents are here, oldest first; again after
     a restart only if the node died during the call.
     """
@@ -57,6 +57,7 @@ class NodeService:
     on_certified: Callable[[Manifest], None] = lambda _: None
     on_look: Callable[[], None] = lambda: None
     clock: Callable[[], float] = time.monotonic
+    on_failure: Callable[[LedgerFedError], None] = lambda _: None
     _moved: tuple[int, float] = (-1, 0.0)
     _asked_at: int = -1
     _failures: int = 0
@@ -91,6 +92,7 @@ class NodeService:
     def _wait_out(self, kind: str, error: LedgerFedError) -> None:
         """Report a failure, and pause twice as long as after the last one."""
         self.agent.node.reporter.report(kind, str(error))
+        self.on_failure(error)
         self.stop.wait(min(self.poll_seconds * 2**self._failures, MAX_PAUSE))
         self._failures = min(self._failures + 1, 16)
 

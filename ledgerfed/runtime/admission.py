@@ -1,4 +1,4 @@
-"""How a founder admits partners: it invites each, and approves the key with which the partner asks."""
+"""How a founder admits partners: it approves the key with which an invitee asks."""
 
 from __future__ import annotations
 
@@ -7,24 +7,14 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.errors import ConflictError, WaitTimeoutError
-from ledgerfed.membership.invitation import Invitation, fingerprint
-from ledgerfed.membership.invitees import GuestBook, invited
-from ledgerfed.membership.settings_file import Founder, read_founder
-from ledgerfed.runtime.directory import founded, own_signer, require_home
+from ledgerfed.errors import WaitTimeoutError
+from ledgerfed.membership.invitation import fingerprint
+from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.settings_file import read_founder
+from ledgerfed.runtime.directory import own_signer, require_home
+from ledgerfed.runtime.inviting import require_open
 
 LOOK_SECONDS: Final = 0.2
-
-
-def invite_partners(directory: Path, file: Path, names: list[str], *, again: bool) -> dict[str, Invitation]:
-    """Return an invitation for each name: the one that it has, or with `again` a new one in its place.
-
-    Raises:
-        ConflictError: the federation is immutable, or `again` names a partner that was approved.
-    """
-    founder, signer, book = read_founder(file), own_signer(directory), GuestBook(directory)
-    _require_open(founder, directory)
-    return {name: invited(book, name, founder.url, signer.address, again=again) for name in names}
 
 
 def approve_partners(
@@ -46,18 +36,13 @@ def approve_partners(
     """
     require_home(directory)
     if names and file.exists():
-        _require_open(read_founder(file), directory)
+        require_open(read_founder(file), directory)
     book, own = GuestBook(directory), own_signer(directory).address
     for name in names:
         address = _awaited(book, name, waiting, timeout)
         if address is not None:  # else the book says that nobody of that name was invited
             compare(name, fingerprint(address))
         book.approve(name, address or b"", [own])
-
-
-def _require_open(founder: Founder, directory: Path) -> None:
-    if founder.decisions.closed and founded(directory) is not None:
-        raise ConflictError("federation.toml says `closed`: nobody can join after the founding")
 
 
 def _awaited(

@@ -19,11 +19,12 @@ from typing import Final
 from ledgerfed.errors import ConfigurationError, InvalidValueError, VerificationError
 from ledgerfed.membership.invitation import Invitation
 from ledgerfed.membership.modality_tables import as_places
-from ledgerfed.runtime.admission import approve_partners, invite_partners
+from ledgerfed.runtime.admission import approve_partners
 from ledgerfed.runtime.control import Control, Stopped
 from ledgerfed.runtime.directory import DEFAULT_FILE, DEFAULT_NODE, make_private
+from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.init import Wanted, write_task_settings
-from ledgerfed.runtime.node import Run
+from ledgerfed.runtime.inviting import invite_partners
 from ledgerfed.runtime.partner import Partner, run_partner
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent
 from ledgerfed.runtime.start import start_node

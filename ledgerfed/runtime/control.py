@@ -22,8 +22,9 @@ class Stopped(BaseException):
 class Control:
     """How the caller follows and ends a node; nothing here belongs to the process or its main thread.
 
-    The node ends when `stop` is set. `running` is entered with that event once the chain answers; the command
-    line installs its signal handlers there. `dashboard` is entered with the directory and the chain's URL.
+    The node ends when `stop` is set. `running` is entered with that event before any link is opened. The
+    command line installs its signal handlers there: a KeyboardInterrupt would leave a link half open.
+    `dashboard` is entered with the directory and the chain's URL.
     """
 
     tell: Reporter

@@ -38,8 +38,9 @@ from ledgerfed.runtime.directory import (
     startup_of,
 )
 from ledgerfed.runtime.encoding_work import work_in
+from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.inputs import require_table_spared
-from ledgerfed.runtime.node import Run, run_node
+from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.progress import Reporter, tell_table
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import require_magnitude

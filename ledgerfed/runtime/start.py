@@ -10,8 +10,9 @@ from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.directory import held, is_risk, remember, remembered
+from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.inputs import require_table_spared
-from ledgerfed.runtime.node import Run, run_node
+from ledgerfed.runtime.node import run_node
 
 
 def start_node(

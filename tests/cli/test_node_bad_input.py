@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import json
 import shutil
+import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from support.command_line import Ended
+from support.command_line import PROGRAM, Ended
 from support.node_processes import Federation, Running, called, federation
 from support.ports import reserved_port
 from support.rewriting_proxy import Forward, rewritten
@@ -180,6 +181,16 @@ def test_a_chain_that_is_away_is_waited_for(tmp_path: Path) -> None:
             second.expect(lambda line: line["event"] == "started")
             assert second.end() == 130
         assert [line["event"] for line in second.said].count("waiting") == 1
+
+
+@pytest.mark.parametrize("seconds", [0.0, 0.12, 0.18])
+def test_ctrl_c_while_links_are_opened_leaves_none_half_open(home: Path, seconds: float) -> None:
+    nowhere = f"http://127.0.0.1:{reserved_port()}"
+    node = Running(*PROGRAM, "up", "--dir", str(home), "--rpc", nowhere, "--json")
+    node.expect(lambda line: line["event"] == "waiting")
+    time.sleep(seconds)
+    assert node.end() == 130
+    assert node.errors == ["ledgerfed: interrupted; the same command goes on where it stopped\n"]
 
 
 def test_a_server_that_is_no_chain_is_not_waited_for(founded: Federation, home: Path) -> None:

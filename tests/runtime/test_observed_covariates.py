@@ -29,9 +29,9 @@ from ledgerfed.network import Links, Peer
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.runtime import forecast_refresh
 from ledgerfed.runtime.directory import own_signer, remember, startup_of
+from ledgerfed.runtime.equipment import Equipment
 from ledgerfed.runtime.forecast_founding import told_founder, with_encodings
 from ledgerfed.runtime.member import continued
-from ledgerfed.runtime.node import Equipment
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.simulation.dry_run import NOWHERE, DryRun
 from ledgerfed.store import BlobStore

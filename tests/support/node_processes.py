@@ -25,8 +25,8 @@ from ledgerfed.network import Links, Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.runtime.control import Pause
-from ledgerfed.runtime.directory import Startup, own_signer, remember
-from ledgerfed.runtime.founder import NODE_PORT, found
+from ledgerfed.runtime.directory import NODE_PORT, Startup, own_signer, remember
+from ledgerfed.runtime.founding import found
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import survey
 from support.command_line import PROGRAM, Ended

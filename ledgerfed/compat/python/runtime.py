@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -15,7 +15,8 @@ from ledgerfed.runtime import directory
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
     from ledgerfed.ledger.keys import Signer
-    from ledgerfed.runtime.node import Run
+    from ledgerfed.runtime.equipment import Run
+    from ledgerfed.runtime.running import Running
 
 
 @contextmanager
@@ -36,7 +37,10 @@ def run_node(
     """Run the node of a directory until it is interrupted, or its rounds are over; return the exit code."""
     from ledgerfed.runtime import node
 
-    today = partial(node.run_node, home, startup, run, duties=duties)
+    def duty(running: Running) -> AbstractContextManager[Callable[[], None]]:
+        return nullcontext(duties(running.ledger, running.own.signer))
+
+    today = partial(node.run_node, home, startup, run, duties=(duty,))
     return run_in_terminal(today, Teller(as_json=as_json), browser=run.page)
 
 

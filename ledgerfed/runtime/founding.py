@@ -1,0 +1,110 @@
+"""Founds a federation: pays for its members where that is free, and deploys the contract."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import WaitTimeoutError
+from ledgerfed.ledger.anchors import found_anchors
+from ledgerfed.ledger.chain import block_number, read_header
+from ledgerfed.ledger.deployment import deploy
+from ledgerfed.ledger.funding import fund, is_development, unpaid
+from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.ledger.keys import Signer
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.federation_file import (
+    FOUNDED,
+    FederationFile,
+    write_federation_file,
+)
+from ledgerfed.membership.settings import Terms
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.network import Peer
+from ledgerfed.network.peer import peer_url
+from ledgerfed.network.tls import TlsKey
+from ledgerfed.protocol.anchor import AnchorPlace
+from ledgerfed.protocol.reputation import reputation_tree
+from ledgerfed.runtime.control import Pause
+from ledgerfed.runtime.directory import (
+    NODE_PORT,
+    own_signer,
+)
+from ledgerfed.runtime.progress import Reporter
+
+LOOK_SECONDS: Final = 0.5
+TIMED_BLOCKS: Final = 3
+STILL_SECONDS: Final = 120.0
+
+
+def found(
+    home: Path,
+    founder: Founder,
+    rpc: str,
+    pace: float,
+    guests: Sequence[Peer],
+    tell: Reporter,
+    pause: Pause = time.sleep,
+) -> None:
+    """Deploy the contract, and write the federation file into the founder's directory.
+
+    `pace` is the chain's time between blocks in seconds.
+    """
+    signer, chain, decisions = own_signer(home), JsonRpc(rpc), founder.decisions
+    url = peer_url(founder.at(NODE_PORT))
+    members = (Peer(signer.address, url, founder.member, TlsKey(signer).vouched), *guests)
+    config = decisions.configuration(len(members), pace)
+    addresses = tuple(peer.address for peer in members)
+    if is_development(chain):
+        fund(chain, addresses)
+    _await_money(chain, members, tell, pause)
+    config = replace(config, anchors=_found_anchors(decisions, signer, members, tell, pause))
+    reputations = reputation_tree((config.genesis_reputation,) * len(members), config.depth)
+    model, owner = config.genesis_model().hash(), None if decisions.closed else signer.address
+    made = deploy(rpc, signer, config, addresses, model, reputations.root, owner=owner)
+    ledger = LedgerGateway.connect(rpc, made.federation.contract, chain_id=made.federation.chain_id)
+    block = made.transaction.block_number
+    file = FederationFile(made.federation, block, ledger.transcript(block), config, members)
+    write_federation_file(home / FOUNDED, file)
+    contract = f"0x{made.federation.contract.hex()}"
+    said = f"founded {config.name!r} with {len(members)} members: contract {contract}"
+    tell("founded", said, contract=contract, gas=made.transaction.gas_used)
+
+
+def _found_anchors(
+    decisions: Terms, signer: Signer, members: Sequence[Peer], tell: Reporter, pause: Pause
+) -> AnchorPlace | None:
+    """Create the contract for the anchors if there are to be any; the founder must be able to pay there."""
+    if not decisions.anchor_every:
+        return None
+    chain = JsonRpc(decisions.anchor_chain)
+    if is_development(chain):
+        fund(chain, [peer.address for peer in members])
+    _await_money(chain, members[:1], tell, pause)
+    return found_anchors(decisions.anchor_chain, signer, decisions.anchor_every)
+
+
+def _await_money(chain: JsonRpc, members: Sequence[Peer], tell: Reporter, pause: Pause) -> None:
+    """Return once every member owns something to pay its transactions with."""
+    names = {peer.address: peer.name for peer in members}
+    while poor := unpaid(chain, [peer.address for peer in members]):
+        who = ", ".join(f"{names[address]} (0x{address.hex()})" for address in poor)
+        tell.once("unpaid", f"waiting until these accounts can pay for transactions on {chain.shown}: {who}")
+        pause(LOOK_SECONDS)
+
+
+def block_seconds(chain: JsonRpc, pause: Pause) -> float:
+    """Return the usual time between the newest blocks of a chain."""
+    deadline = time.monotonic() + STILL_SECONDS
+    while (newest := block_number(chain)) < TIMED_BLOCKS:
+        if time.monotonic() > deadline:
+            raise WaitTimeoutError(
+                f"{chain.shown} made no block for {STILL_SECONDS:g} s; a development chain needs a block time"
+            )
+        pause(LOOK_SECONDS)
+    first = max(1, newest - 50)
+    spent = read_header(chain, newest).timestamp - read_header(chain, first).timestamp
+    return max(spent / (newest - first), 0.05)

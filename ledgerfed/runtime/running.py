@@ -1,0 +1,40 @@
+"""A node that runs, as its duties besides the rounds see it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from pathlib import Path
+
+from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.network.zenoh_transport import ZenohTransport
+from ledgerfed.node import NodeAgent
+from ledgerfed.runtime.control import Control
+from ledgerfed.runtime.equipment import Equipment, Run
+from ledgerfed.store import Store
+
+
+@dataclass(frozen=True, slots=True)
+class Running:
+    """The parts of the node in the directory `home`; `names` returns the present members' names by index."""
+
+    home: Path
+    own: Equipment
+    run: Run
+    control: Control
+    store: Store
+    ledger: LedgerGateway
+    transport: ZenohTransport
+    agent: NodeAgent
+    names: Callable[[], dict[int, str]]
+
+
+Look = Callable[[], None]
+"""Is called in the node's own thread after each step in which the chain answered."""
+Duty = Callable[[Running], AbstractContextManager[Look]]
+"""Is entered before the node's first step, and left after its last."""
+
+
+class Again(BaseException):
+    """Unwinds a node that must connect anew, from a `Look` or from its pause; the process goes on."""
