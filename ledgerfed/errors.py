@@ -16,6 +16,12 @@ from typing import ClassVar, Final
 from urllib.parse import quote, unquote
 
 HIDDEN: Final = "***"
+PIN: Final = re.compile(r"#sha256=[0-9a-fA-F]{64}$")
+"""The end of a pinned URL (`pins`), which is no secret."""
+SOCKET_PATH: Final = r"(?:[/~][^,@?:]*\.(?:ipc|sock)|\\\\\.\\pipe\\[^,@?:]+)"
+"""The pattern of an IPC endpoint: a Unix socket, or a named pipe of Windows."""
+_BETWEEN_URLS: Final = re.compile(rf"\s*,[\s,]*(?=[a-zA-Z]+://|{SOCKET_PATH}\s*(?:,|$))")
+"""Other commas are part of a URL, as in a query or a password."""
 _URL_IN_TEXT: Final = re.compile(r"(?<![\w+])(?!tcp:|tls:)[a-z][\w+]+:/\S*[^\s.,;:)'\"`]", re.IGNORECASE)
 """With one slash too, as `Path` leaves a URL. Those of peers are a host and a port, or refused."""
 _URL: Final = re.compile(r"([a-z][\w+]*:/{1,2})?(?:(.*)@)?([^/?#]*)(.*)", re.IGNORECASE | re.DOTALL)
@@ -29,11 +35,22 @@ _KEY_CHARACTERS: Final = 8
 """Shorter parts of a path or a query are words such as `v2` and `eth`, which messages have anyway."""
 
 
+def listed_urls(text: str) -> tuple[str, ...]:
+    """Return the URLs and socket paths that a text lists with commas."""
+    return tuple(filter(None, _BETWEEN_URLS.split(text.strip(", \t\r\n"))))
+
+
 def shown_url(url: str) -> str:
-    """Return what may be printed of a URL, also of a malformed one: scheme, host and port.
+    """Return what may be printed of a URL or a list of them, also if malformed: scheme, host, port and pin.
 
     That of a database keeps the database's name, and the user's name before a hidden password.
     """
+    return ",".join(_shown(PIN.sub("", one)) + "".join(PIN.findall(one)) for one in listed_urls(url))
+
+
+def _shown(url: str) -> str:
+    if re.fullmatch(SOCKET_PATH, url):
+        return url
     scheme, user, host, rest = _parts(url)
     is_database = bool(_DATABASE.search(scheme))
     if is_database and url.startswith(f"{scheme}/"):  # no host: a file, or everything is in the query
@@ -50,7 +67,8 @@ def without_secrets(text: str, url: str = "") -> str:
     """Return a text with every URL in it as `shown_url` has it, and without the secrets of `url` anywhere."""
     if url:
         text = text.replace(url, shown_url(url))
-        for secret in sorted(_secrets(url), key=len, reverse=True):
+        secrets = {secret for one in listed_urls(url) for secret in _secrets(PIN.sub("", one))}
+        for secret in sorted(secrets, key=len, reverse=True):
             alone = rf"(?<!\w){re.escape(secret)}(?!\w)"
             text = re.sub(alone if len(secret) < _KEY_CHARACTERS else re.escape(secret), HIDDEN, text)
     return _URL_IN_TEXT.sub(lambda found: shown_url(found[0]), text)
@@ -120,6 +138,10 @@ class VerificationError(LedgerFedError):
 
     code = "verification-failed"
     exit_code = 3
+
+
+class WrongServerError(VerificationError):
+    """The server has another public key than its URL pins; nothing was sent to it."""
 
 
 class NotFoundError(LedgerFedError):

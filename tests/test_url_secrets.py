@@ -159,7 +159,7 @@ def test_a_table_may_be_in_a_database_of_the_scheme_postgres() -> None:
     [
         f"up --rpc rpc.example/v2/{KEY}",
         f"up https://rpc.example/{KEY}",
-        f"up --anchor-chain wss://rpc.example/{KEY}",
+        f"up --anchor-chain ftp://rpc.example/{KEY}",
         f"join https://rpc.example/{KEY} --data t.csv",
         f"simulate postgresql://me:{KEY}@db.example/rows",
     ],

@@ -1,8 +1,8 @@
 """The URL of an endpoint, which may hold a key: who is told it, and what libraries log of it.
 
 Rules:
-- a member's own URL reaches others only if it is no more than scheme, host and port, and no label of the host
-  looks like a key (`errors.shown_url`);
+- a member's own URL reaches others only if it is no more than scheme, host, port and pin, and no label of the
+  host looks like a key (`errors.shown_url`);
 - httpx logs the URL of each request, and httpcore the headers of each answer. Within `discreet`, these
   records and the project's errors lose the URL's secrets; other requests of the process are logged as ever.
 """
@@ -10,39 +10,77 @@ Rules:
 from __future__ import annotations
 
 import logging
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Final
+from urllib.parse import urlsplit
 
-from ledgerfed.errors import ConfigurationError, LedgerFedError, shown_url, without_secrets
+from ledgerfed.errors import (
+    PIN,
+    SOCKET_PATH,
+    ConfigurationError,
+    LedgerFedError,
+    listed_urls,
+    shown_url,
+    without_secrets,
+)
+from ledgerfed.pins import split_pin
 
+_SCHEMES: Final = ("http://", "https://", "ws://", "wss://")
 _LOGGERS: Final = ("httpx", *(f"httpcore.{part}" for part in ("connection", "http11", "http2", "proxy")))
 _asked: Final = ContextVar("asked", default="")
 
 
+def endpoints(text: str) -> tuple[str, ...]:
+    """Return the endpoints that a text lists with commas, in order, each once."""
+    return tuple(dict.fromkeys(listed_urls(text)))
+
+
+def is_socket(endpoint: str) -> bool:
+    """Return whether an endpoint is the path of an IPC socket."""
+    return bool(re.fullmatch(SOCKET_PATH, endpoint))
+
+
 def is_endpoint(url: str) -> bool:
-    """Return whether a text is meant as a URL of HTTP."""
-    return url.startswith(("http://", "https://"))
+    """Return whether a text is meant as one or more endpoints: URLs of HTTP or WebSocket, or IPC sockets."""
+    listed = endpoints(url)
+    return bool(listed) and all(one.startswith(_SCHEMES) or is_socket(one) for one in listed)
 
 
 def require_endpoint(url: str) -> str:
-    """Return the URL of a chain; ConfigurationError: it is not one of HTTP."""
-    if not is_endpoint(url):
-        raise ConfigurationError(
-            f"{shown_url(url)!r} is no URL of a JSON-RPC server; it starts with http:// or https://"
-        )
+    """Return the endpoints of a chain as given; ConfigurationError: one of them is malformed."""
+    for one in endpoints(url) or ("",):
+        if not is_socket(one) and not (one.startswith(_SCHEMES) and _has_host(split_pin(one)[0])):
+            raise ConfigurationError(
+                f"{shown_url(one)!r} is no URL of a JSON-RPC server; it starts with http://, https://, ws:// "
+                "or wss:// and a host, or is the absolute path of a socket (.ipc); commas separate several"
+            )
     return url
 
 
 def for_partners(own: str, public: str | None) -> str:
-    """Return the URL that partners are told: the `public` one, else the own one if it can hold no secret.
+    """Return the URLs that partners are told: the `public` ones, else the own ones that can hold no secret.
 
     It is empty if they are told none.
     """
     if public is not None:
         return public
-    return own if own.removesuffix("/") == shown_url(own) else ""
+    return ",".join(one for one in endpoints(own) if not is_socket(one) and not _may_hold_secret(one))
+
+
+def _may_hold_secret(url: str) -> bool:
+    bare = PIN.sub("", url)
+    return bare.removesuffix("/") != shown_url(bare)
+
+
+def _has_host(url: str) -> bool:
+    try:
+        parts = urlsplit(url)
+        return bool(re.fullmatch(r"[^\s,]+", parts.hostname or "")) and parts.port != 0
+    except ValueError:
+        return False
 
 
 @contextmanager

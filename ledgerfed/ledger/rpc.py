@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Callable, Sequence
 from itertools import count
@@ -26,6 +27,22 @@ BATCH = 100
 METHOD_NOT_FOUND = -32601
 _ERROR_SELECTOR = bytes.fromhex("08c379a0")  # keccak-256 of Error(string)
 _BUSY = (429, 502, 503, 504)
+_METHOD_OFF = -32604  # Besu: "Method not enabled"
+_NO_METHOD = re.compile(
+    r"method\b.*\b(not (found|enabled|available|supported|allowed|whitelisted)|does not exist)"
+    r"|(unsupported|unknown) (rpc )?method",
+    re.IGNORECASE,
+)
+_LIMITS = (-32005, -32007, -32016, 429)  # EIP-1474, QuickNode, Nethermind, Alchemy
+_RATE = re.compile(r"rate.?limit|request (rate|limit|count)|too many requests|per second", re.IGNORECASE)
+_SIZE = re.compile(
+    r"range|results|response size|too (large|big|many (logs|blocks))|batch|max(imum)? logs", re.IGNORECASE
+)
+_NOT_YET = re.compile(
+    r"indexing is in progress|unknown block|(header|block)\b.*\bnot found|beyond (the )?current head"
+    r"|timeout|timed out|try again|syncing",
+    re.IGNORECASE,
+)
 
 
 class RpcError(LedgerFedError):
@@ -39,6 +56,25 @@ class RpcError(LedgerFedError):
         self.number = number
         self.message = message
         self.data = data
+
+    @property
+    def unavailable(self) -> bool:
+        """Whether the endpoint lacks the method, or has switched it off."""
+        return self.number in (METHOD_NOT_FOUND, _METHOD_OFF) or self._says(_NO_METHOD)
+
+    @property
+    def limited(self) -> bool:
+        """Whether the endpoint is asked too often; not if one request asks for too much."""
+        return self._says(_RATE) or (self.number in _LIMITS and not _SIZE.search(self.message))
+
+    @property
+    def passing(self) -> bool:
+        """Whether the same call may succeed later: a rate limit, an unfinished index, an unknown block."""
+        return self.limited or self._says(_NOT_YET)
+
+    def _says(self, words: re.Pattern[str]) -> bool:
+        """A contract's reason may have any words."""
+        return "revert" not in self.message.lower() and bool(words.search(self.message))
 
 
 class JsonRpc:
