@@ -1,8 +1,8 @@
 """The member's own rows in its node, with a fitted model for each series.
 
 Rules:
-- the rows are read when a round opens, and every quarter of the commit window while it stays open, since new
-  rows are what a node waits for (`node.round_trigger`);
+- the rows are read when a round opens, and while it stays open whenever their file has changed and every
+  quarter of the commit window, since new rows are what a node waits for (`node.round_trigger`);
 - an error in the rows stops the node at its start; later it is reported, and the node goes on with the rows
   that it read before;
 - a series that the member's named family does not fit gets the selected one, which is reported;
@@ -13,7 +13,7 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final
+from typing import Final, Protocol, runtime_checkable
 
 import numpy as np
 
@@ -32,6 +32,13 @@ SEEN: Final = "seen"
 _BEFORE_ALL: Final = -(1 << 62)
 Newest = dict[str, int]
 """Maps each series' name to the time of its newest training row, in seconds since 1970 on its own clock."""
+
+
+@runtime_checkable
+class WatchedRows(Protocol):
+    """A reader of rows that can tell, without reading them, that they have changed since."""
+
+    def has_changed(self) -> bool: ...
 
 
 class OwnRows:
@@ -66,11 +73,12 @@ class OwnRows:
         return self._reading.series
 
     def renew(self) -> None:
-        """Read the rows again if a quarter of the commit window has passed, or another round has opened."""
+        """Read the rows again if they have changed, a quarter of the commit window is over, or a round."""
         chain = self._chain
         opened_at, pause = chain.view.opened_at, max(1, chain.view.window // 4)
         if self._read_at is not None:
-            if self._read_at[0] == opened_at and chain.head < self._read_at[1] + pause:
+            has_changed = isinstance(self._read_table, WatchedRows) and self._read_table.has_changed()
+            if not has_changed and self._read_at[0] == opened_at and chain.head < self._read_at[1] + pause:
                 return
             self._read()
         else:

@@ -27,13 +27,15 @@ from ledgerfed.errors import (
     VerificationError,
 )
 from ledgerfed.node.agent import NodeAgent
+from ledgerfed.node.looks import Looks
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.replay.rounds import CertifiedRound
 
-MAX_PAUSE = 30.0
+MAX_PAUSE = 5.0
+TICK_SECONDS = 0.2
 STALL_SECONDS = 60.0
 _FATAL = (VerificationError, StoreError)
 _DOCUMENTED: Final = b"the documents of this round and of all before are here: "
@@ -43,8 +45,9 @@ _DOCUMENTED: Final = b"the documents of this round and of all before are here: "
 class NodeService:
     """Runs one agent until it is stopped, or a round is over.
 
-    `wait` returns when a message arrives, or after `poll_seconds`. After each read of the chain, `on_members`
-    is called with the members' addresses, then `on_look`. `on_failure` gets each error that is waited out.
+    `wait` returns when a message arrives, or after so many seconds. `looks` says when to read the chain;
+    without it, every `poll_seconds`. After each read, `on_members` is called with the members' addresses,
+    then `on_look`. `on_failure` gets each error that is waited out.
     `on_certified` is called with each certified round once its documents are here, oldest first; again after
     a restart only if the node died during the call.
     """
@@ -58,6 +61,7 @@ class NodeService:
     on_look: Callable[[], None] = lambda: None
     clock: Callable[[], float] = time.monotonic
     on_failure: Callable[[LedgerFedError], None] = lambda _: None
+    looks: Looks | None = None
     _moved: tuple[int, float] = (-1, 0.0)
     _asked_at: int = -1
     _failures: int = 0
@@ -76,7 +80,21 @@ class NodeService:
             if over and not self._missing():
                 return
             if not busy:
-                self.wait(self.poll_seconds)
+                self._rest()
+
+    def _rest(self) -> None:
+        """Return when a message arrives or a step is due; `on_look` is called meanwhile, too."""
+        if self.looks is None:
+            self.wait(self.poll_seconds)
+            return
+        self.looks.looked()
+        called = self.clock()
+        while not self._failures and not self.stop.is_set() and (pause := self.looks.pause()):
+            if self.wait(min(pause, TICK_SECONDS)):
+                return
+            if self.clock() - called >= self.poll_seconds:
+                called = self.clock()
+                self._guarded(self.on_look)
 
     def _has_read_chain(self) -> bool:
         """Read the chain for the first time; errors other than silence end the node at its start."""
@@ -97,18 +115,25 @@ class NodeService:
         self._failures = min(self._failures + 1, 16)
 
     def _step(self, last_round: int | None) -> bool:
-        try:
+        def step() -> bool:
             busy = self.agent.step(last_round)
             self.on_members(self.agent.witnesses.members())
             self.on_look()
+            self._failures = 0
+            self._watch_blocks()
+            return busy
+
+        return bool(self._guarded(step))
+
+    def _guarded(self, work: Callable[[], object]) -> object:
+        """Return what `work` returns; None once a failure that may pass has been waited out."""
+        try:
+            return work()
         except _FATAL:
             raise
         except LedgerFedError as error:
             self._wait_out("chain away" if isinstance(error, ChainUnreachableError) else "trouble", error)
-            return False
-        self._failures = 0
-        self._watch_blocks()
-        return busy
+            return None
 
     def _watch_blocks(self) -> None:
         """Report when the chain has produced no block for STALL_SECONDS, since nothing can happen then."""

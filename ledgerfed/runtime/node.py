@@ -22,6 +22,8 @@ from ledgerfed.membership.federation_file import (
 from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.node import NodeAgent, NodeService, Ports, Progress
 from ledgerfed.node.anchoring import Anchoring
+from ledgerfed.node.local_data import WatchedRows
+from ledgerfed.node.looks import Looks, hurried_pause
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import CONTRACT_1
 from ledgerfed.runtime.chain_access import ChainAccess
@@ -126,6 +128,8 @@ def _run(
         renewing = _keeper(home, own, index, names, tell, say)
         service = NodeService(agent, transport.wait, stop, run.poll, roster.on_members, on_look=look)
         service.on_failure = failed
+        watched = own.rows if own.task is None and isinstance(own.rows, WatchedRows) else None
+        service.looks = Looks(agent, run.poll, lambda: watched is not None and watched.has_changed())
         _tell_start(running)
         if renewing is not None:
             service.on_certified = renewing.after_round
@@ -147,7 +151,8 @@ def _require_same_federation(home: Path, store: Store, file: FederationFile) -> 
 
 
 def _connected(own: Equipment, run: Run, control: Control, store: Store) -> LedgerGateway:
-    place, looks = own.file.federation, {"poll_interval": run.poll, "sleep": control.pause}
+    place = own.file.federation
+    looks = {"poll_interval": hurried_pause(own.file.config, run.poll), "sleep": control.pause}
     ledger = LedgerGateway.connect(own.rpc, place.contract, store.outbox, chain_id=place.chain_id, **looks)
     if ledger.contract == CONTRACT_1:
         flawed = f"contract version {ledger.contract.version} has known flaws (docs/upgrading.md)"

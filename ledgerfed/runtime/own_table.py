@@ -23,6 +23,8 @@ from ledgerfed.training.reading import read_rows, usable
 
 SETTLED_SECONDS: Final = 3.0
 """A file may change again without a new stamp for so long: some file systems count in steps of 2 seconds."""
+WRITTEN_SECONDS: Final = 0.25
+"""A file that has not changed for so long counts as written."""
 FRESH_SECONDS: Final = 300.0
 
 
@@ -37,9 +39,18 @@ class OwnTable:
     _tell: Reporter | None = None
     _clock: Callable[[], float] = time.time
     _last: tuple[tuple[int, int], float, Reading] | None = None
+    _read: tuple[int, int] | None = None
+
+    def has_changed(self) -> bool:
+        """Return whether the table is a file that has been written since it was last read."""
+        stamp = file_stamp(Path(self._source.place))
+        if stamp is None or stamp == self._read:
+            return False
+        return abs(self._clock() - stamp[0] / 1e9) >= WRITTEN_SECONDS
 
     def __call__(self) -> Reading:
-        now, stamp = self._clock(), None if self._places else file_stamp(Path(self._source.place))
+        self._read = file_stamp(Path(self._source.place))
+        now, stamp = self._clock(), None if self._places else self._read
         if self._last is not None and self._last[0] == stamp and 0 <= now - self._last[1] < FRESH_SECONDS:
             return self._last[2]
         basis = Basis.from_bytes(self._basis)

@@ -1,0 +1,57 @@
+"""When a node looks at the chain: several times a block while a round is under way, else once a block."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import Final
+
+from ledgerfed.ledger.pace import Pace
+from ledgerfed.membership.defaults import WINDOWS
+from ledgerfed.node.agent import NodeAgent
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.transcript import Phase
+
+SHORTEST_PAUSE: Final = 0.1
+LOOKS_A_BLOCK: Final = 3
+GATHERING_SECONDS: Final = 15.0
+"""A round counts as under way for so long after a leaf has come: too few members may have news."""
+
+
+def hurried_pause(config: FederationConfig, poll: float) -> float:
+    """Return the seconds between two looks during a round, `poll` at most.
+
+    The block time follows from the commit window, which the founding has made 40 seconds long.
+    """
+    return min(poll, max(SHORTEST_PAUSE, WINDOWS.commit / config.windows.commit / LOOKS_A_BLOCK))
+
+
+class Looks:
+    """Says when the next step of an agent is due, if no message comes; `has_news` asks the member's files."""
+
+    def __init__(
+        self,
+        agent: NodeAgent,
+        poll: float,
+        has_news: Callable[[], bool] = lambda: False,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._agent, self._has_news, self._clock = agent, has_news, clock
+        self._pace, self._hurried = Pace(poll), hurried_pause(agent.node.chain.config, poll)
+        self._heard: list[int] = []
+        self._heard_at = self._looked = clock()
+
+    def looked(self) -> None:
+        """Note that the agent has taken a step."""
+        self._looked, heard = self._clock(), self._agent.heard()
+        self._pace.saw(self._agent.view.block, self._looked)
+        if heard != self._heard:
+            self._heard, self._heard_at = heard, self._looked
+
+    def pause(self) -> float:
+        """Return the seconds until the next step is due, 0 if it is."""
+        now, view = self._clock(), self._agent.view
+        gathers = bool(self._heard) and now - self._heard_at < GATHERING_SECONDS
+        if gathers or view.phase is not Phase.OPEN or view.next_epoch is not None or self._has_news():
+            return max(0.0, self._looked + self._hurried - now)
+        return self._pace.pause(now)
