@@ -24,7 +24,7 @@ from ledgerfed.runtime.equipment import Equipment
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.running import Look, Running
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
-from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
+from ledgerfed.store.chain_place import OWN_CHAIN, ChainPlace, keep, read_place, remember_chain
 
 IDLE_SECONDS: Final = 15.0
 """Between two blocks while nobody sends a transaction. Nodes read their tables every ten blocks, so they find
@@ -49,7 +49,9 @@ class ChainAccess:
     def host(self, founder: Founder) -> tuple[str, str]:
         """Run the founder's chain; return its URL for this node, and for partners."""
         chain = _own_chain(self._home, founder, own_signer(self._home), self._control)
-        return self._stack.enter_context(chain)
+        own, told = self._stack.enter_context(chain)
+        keep(self._home, ChainPlace(0, own_signer(self._home).address, told, built=True))
+        return own, told
 
     @contextmanager
     def reached(self, own: Equipment) -> Iterator[str]:
@@ -73,6 +75,23 @@ class ChainAccess:
 
     def while_away(self) -> None:
         """Is called in the node's own thread after each step in which the chain did not answer."""
+
+
+def endpoints_for_partners(home: Path) -> str:
+    """Return where the embedded chain is now, for newcomers; empty on other chains, and during a move."""
+    place = read_place(home)
+    return "" if place is None else place.url
+
+
+def chain_host(home: Path) -> bytes | None:
+    """Return the address of the member that runs the embedded chain; None on other chains."""
+    place = read_place(home)
+    return None if place is None else place.host
+
+
+def block_seconds_in(home: Path) -> float:  # noqa: ARG001
+    """Return the time between blocks of the embedded chain that a founder's directory has, or would get."""
+    return BLOCK_SECONDS
 
 
 def await_chain(

@@ -1,17 +1,57 @@
-"""Records which chain a workspace uses: its own development chain, or the URL used last."""
+"""Records which chain a workspace uses: its own, or the URL used last; and who hosts an embedded one."""
 
 from __future__ import annotations
 
+import json
+from collections.abc import Callable
+from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Final
+from typing import Any, Final, TypeVar
 
+from ledgerfed.errors import NewerStoreError, StoreError
 from ledgerfed.files import write_whole
 
 OWN_CHAIN: Final = "devnet"
 """The folder in which a workspace keeps a chain of its own."""
 BEHIND: Final = "chain.behind"
 """Stands beside that chain while it may lack blocks that the members know."""
+FORMER_CHAIN: Final = "devnet.before-move-"
+"""With a move's number, the folder in which a former host keeps its chain; nothing reads it."""
 FILE: Final = "chain.url"
+PLACE, BALLOT = "chain.place", "chain.vote"
+VERSION: Final = 1
+"""Of those two files."""
+_Record = TypeVar("_Record")
+
+
+@dataclass(frozen=True, slots=True)
+class ChainPlace:
+    """Where a federation's embedded chain is after the move `number`; 0: with the founder.
+
+    `host` is the address of the member that runs it, and `url` its endpoint, empty until the host has told
+    it. `signatures` are the votes for the move. `built`: this directory holds the chain as of that move.
+    """
+
+    number: int
+    host: bytes
+    url: str = ""
+    signatures: tuple[bytes, ...] = ()
+    built: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Ballot:
+    """A member's newest vote, for `host` in the move `number`. It counts while the last move is `after`.
+
+    `after` is None once the vote is withdrawn. `listen` is where this member would serve the chain, as
+    HOST:PORT; empty for the port after its node's.
+    """
+
+    number: int
+    host: bytes
+    signature: bytes
+    after: int | None
+    listen: str = ""
 
 
 def remember_chain(directory: Path, url: str) -> None:
@@ -25,3 +65,42 @@ def remembered_chain(directory: Path) -> str | None:
         return (directory / FILE).read_text("utf-8").strip()
     except FileNotFoundError:
         return None
+
+
+def read_place(directory: Path) -> ChainPlace | None:
+    """Return where the embedded chain is; None if the directory's node has used none."""
+
+    def place(number: int, host: str, url: str, signatures: list[str], built: bool) -> ChainPlace:
+        votes = tuple(map(bytes.fromhex, signatures))
+        return ChainPlace(int(number), bytes.fromhex(host), str(url), votes, bool(built))
+
+    return _read(directory / PLACE, place)
+
+
+def read_ballot(directory: Path) -> Ballot | None:
+    """Return the member's newest vote for a move; None if it has never voted."""
+
+    def ballot(number: int, host: str, signature: str, after: int | None, listen: str) -> Ballot:
+        return Ballot(int(number), bytes.fromhex(host), bytes.fromhex(signature), after, str(listen))
+
+    return _read(directory / BALLOT, ballot)
+
+
+def keep(directory: Path, record: ChainPlace | Ballot) -> None:
+    """Store where the chain is, or the member's vote; it is on disk when this returns."""
+    text = json.dumps({"version": VERSION, **asdict(record)}, default=bytes.hex, indent=1)
+    write_whole(directory / (BALLOT if isinstance(record, Ballot) else PLACE), text.encode(), private=True)
+
+
+def _read(path: Path, make: Callable[..., _Record]) -> _Record | None:
+    try:
+        fields: dict[str, Any] = {**json.loads(path.read_bytes())}
+        if (version := fields.pop("version")) <= VERSION:
+            return make(**fields)
+    except FileNotFoundError:
+        return None
+    except (OSError, ValueError, TypeError, KeyError) as error:
+        raise StoreError(f"{path} cannot be read: {error}; bring it back from a backup") from error
+    raise NewerStoreError(
+        f"{path} has version {version}, and this program knows versions up to {VERSION}; upgrade ledgerfed"
+    )
