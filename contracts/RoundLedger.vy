@@ -10,15 +10,18 @@
     commitments, certify the outcome with a quorum of signatures. Every transition extends the transcript, one
     running hash: equal transcripts mean equal histories. Bytes and rules: docs/protocol.md.
 @dev Nobody moves a phase except by these rules: the owner, if there is one, may only propose what the next epoch
-    changes, and hand over. A round writes two words, the packed state and the transcript; all else is in events.
+    changes, and hand over; a quorum of the committee may then propose too, and replace the owner.
+    A round writes two words, the packed state and the transcript; all else is in events.
     Deadlines are block numbers, never times. A round ends CERTIFIED or ABORTED, and the packed state then already
     says OPEN for the next one. Whoever breaks its word can be removed by anyone with a proof (the challenges).
 """
 
 import challenges
+import checks
 import epochs
 import history
 import ownership
+import quorums
 import registry
 import rounds
 import statements
@@ -28,10 +31,11 @@ import turns
 initializes: history
 initializes: registry
 initializes: turns[registry := registry]
-initializes: rounds[history := history, registry := registry, turns := turns]
+initializes: quorums[history := history, registry := registry]
+initializes: rounds[history := history, quorums := quorums, registry := registry, turns := turns]
 initializes: challenges[history := history, registry := registry, rounds := rounds]
-initializes: ownership
-initializes: epochs[history := history, ownership := ownership, registry := registry]
+initializes: ownership[quorums := quorums]
+initializes: epochs[history := history, ownership := ownership, quorums := quorums, registry := registry]
 
 exports: rounds.__interface__
 exports: challenges.__interface__
@@ -190,7 +194,7 @@ def member(index: uint256) -> address:
     @param index Registry index from 0
     @return Its address, zero when it has left
     """
-    assert index < len(registry.members), "no member has this index"
+    checks.require(index < len(registry.members), "no member has this index")
     return registry.members[index]
 
 
@@ -251,7 +255,10 @@ def relayer() -> address:
     @return Address of a committee member
     """
     packed: uint256 = history.packed
-    return registry.members[registry.committee[turns.turn(packed, history.phase(packed))]]
+    steps: uint256 = history.phase(packed)
+    if steps == history.OPEN and block.number > history.end(packed):
+        steps = turns.idle_turns(unsafe_sub(block.number, history.end(packed)), history.WINDOWS[history.COMMIT_WINDOW])
+    return registry.members[registry.committee[turns.turn(packed, steps)]]
 
 
 @external
@@ -282,6 +289,16 @@ def proposal() -> bytes32:
     @return keccak-256 of its ABI encoding, empty if there is none
     """
     return epochs.proposal
+
+
+@external
+@view
+def nonces() -> uint256[2]:
+    """
+    @notice How many decisions quorums have made; the next of each kind is signed with its number.
+    @return The count of announced changes, and that of chosen owners
+    """
+    return [quorums.nonces[statements.CHANGE_TYPE_HASH], quorums.nonces[statements.OWNER_TYPE_HASH]]
 
 
 @external
@@ -395,7 +412,7 @@ def verify_inclusion(root: bytes32, leaf: bytes32, index: uint256, path: DynArra
     @param path The siblings, lowest level first
     @return True if it does
     """
-    assert leaf != empty(bytes32), "the leaf is empty"
+    checks.require(leaf != empty(bytes32), "the leaf is empty")
     return tree.root_from_path(leaf, index, path, history.DEPTH) == root
 
 

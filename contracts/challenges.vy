@@ -11,6 +11,7 @@
     a kind for one transcript, whatever happens (docs/protocol.md, "Word"), so no proof against them exists.
 """
 
+import checks
 import history
 import medians
 import registry
@@ -65,7 +66,7 @@ def challenge_statements(
     @param signature The first signature: r, s, v
     @param other The second
     """
-    assert fault >= TWO_LEAVES and fault <= TWO_COMMITMENTS, "the fault is not 1, 2 or 3"
+    checks.require(fault >= TWO_LEAVES and fault <= TWO_COMMITMENTS, "the fault is not 1, 2 or 3")
     digests: bytes32[2] = empty(bytes32[2])
     for i: uint256 in range(2):
         if fault == TWO_LEAVES:
@@ -127,11 +128,11 @@ def challenge_receipt(
     packed: uint256 = history.packed
     round: uint256 = self._sealed_round(packed)
     self._replay(keccak256(abi_encode(opened_at, history.SEAL, round, root, n)), tail, index, False)
-    assert sealed != receipted, "the receipt was honoured"
-    assert tree.root_from_path(sealed, index, path, history.DEPTH) == root, "the path leads to another root"
+    checks.require(sealed != receipted, "the receipt was honoured")
+    checks.require(tree.root_from_path(sealed, index, path, history.DEPTH) == root, "the path leads to another root")
     digest: bytes32 = statements.receipt_digest(round, index, receipted, opened_at)
     signer: address = statements.signer_of(digest, signature)
-    assert registry.seat_of(registry.words[signer]) == history.sealer(packed) + 1, "the sealer has not signed this"
+    checks.require(registry.seat_of(registry.words[signer]) == history.sealer(packed) + 1, "the sealer has not signed this")
     self._remove_one(packed, round, BROKEN_RECEIPT, signer, keccak256(abi_encode(digest, sealed)))
 
 
@@ -160,11 +161,11 @@ def challenge_doubled(
     packed: uint256 = history.packed
     round: uint256 = self._sealed_round(packed)
     forced: bytes32 = self._replay(keccak256(abi_encode(opened_at, history.SEAL, round, root, n)), tail, index, False)
-    assert forced != empty(bytes32), "the node forced no leaf"
+    checks.require(forced != empty(bytes32), "the node forced no leaf")
     self._require_differing(forced != leaf)
     digest: bytes32 = statements.leaf_digest(round, index, leaf, opened_at, deadline)
     signer: address = statements.signer_of(digest, signature)
-    assert registry.position_of(registry.words[signer]) == index + 1, "the node has not signed the leaf"
+    checks.require(registry.position_of(registry.words[signer]) == index + 1, "the node has not signed the leaf")
     self._remove_one(packed, round, DOUBLED_INDEX, signer, keccak256(abi_encode(digest, forced)))
 
 
@@ -199,8 +200,8 @@ def challenge_median(
     leaf: bytes32 = keccak256(
         concat(b"\x00LF1R", convert(index, bytes32), abi_encode(reputation), result)
     )
-    assert tree.root_from_path(leaf, index, path, history.DEPTH) == outcome[2], "the path leads to another root"
-    assert not medians.is_lower_median(median, row), "the score is the lower median"
+    checks.require(tree.root_from_path(leaf, index, path, history.DEPTH) == outcome[2], "the path leads to another root")
+    checks.require(not medians.is_lower_median(median, row), "the score is the lower median")
     signers: uint256 = (packed >> history.ANSWERABLE_AT) & (2**32 - 1)
     self._dispute(packed, round, WRONG_MEDIAN, signers, signers, leaf)
 
@@ -212,7 +213,7 @@ def _sealed_round(packed: uint256) -> uint256:
     round: uint256 = packed & (2**32 - 1)
     if history.phase(packed) != history.OPEN:
         return round
-    assert history.contestable(packed), "no round can be challenged now"
+    checks.require(history.contestable(packed), "no round can be challenged now")
     return round - 1
 
 
@@ -253,7 +254,7 @@ def _replay(t: bytes32, tail: Bytes[MAX_TAIL], index: uint256, certified: bool) 
 @internal
 @pure
 def _require_differing(differ: bool):
-    assert differ, "the two statements are the same"
+    checks.require(differ, "the two statements are the same")
 
 
 @internal
@@ -267,14 +268,14 @@ def _remove_equivocator(
 ):
     self._require_differing(differ)
     signer: address = statements.signer_of(digests[0], signature)
-    assert signer == statements.signer_of(digests[1], other), "the statements have two signers"
+    checks.require(signer == statements.signer_of(digests[1], other), "the statements have two signers")
     self._remove_one(history.packed, round, fault, signer, keccak256(abi_encode(digests)))
 
 
 @internal
 def _remove_one(packed: uint256, round: uint256, fault: uint256, signer: address, proof: bytes32):
     registered: uint256 = registry.require_word(signer)
-    assert not history.is_removed(packed, registered), "the culprit was removed already"
+    checks.require(not history.is_removed(packed, registered), "the culprit was removed already")
     seat: uint256 = registry.seat_of(registered)
     mask: uint256 = 0
     if seat != 0:
@@ -294,7 +295,7 @@ def _dispute(
     if contested:
         current -= 1
         phase = history.SCORED
-    assert round <= current, "the round has not begun"
+    checks.require(round <= current, "the round has not begun")
     t: bytes32 = keccak256(abi_encode(history.transcript, history.DISPUTE, round, fault, culprits, proof))
     log Disputed(
         round=round, fault=fault, culprits=culprits, proof=proof, contested=contested, transcript=t

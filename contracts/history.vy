@@ -113,9 +113,14 @@ def quorum(packed: uint256) -> uint256:
 
 
 @internal
-@pure
+@view
 def notice(packed: uint256) -> uint256:
-    return (packed >> NOTICE_AT) & (2**8 - 1)
+    """An announced epoch is also due once the round is idle: still open after its commit window."""
+    stored: uint256 = (packed >> NOTICE_AT) & (2**8 - 1)
+    if stored == ANNOUNCED and self.phase(packed) == OPEN:
+        if block.number > unsafe_add(self.end(packed), WINDOWS[COMMIT_WINDOW]):
+            return DUE
+    return stored
 
 
 @internal
@@ -186,9 +191,9 @@ def require_phase(packed: uint256, phase: uint256):
 
 
 @internal
-@pure
+@view
 def require_not_due(packed: uint256):
-    assert (packed >> NOTICE_AT) & (2**8 - 1) != DUE, "an epoch is due: open it first"
+    assert self.notice(packed) != DUE, "an epoch is due: open it first"
 
 
 @internal

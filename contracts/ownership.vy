@@ -5,7 +5,14 @@
 """
 @title The owner, who may only propose what the next epoch changes, and hand over
 @license Apache-2.0
+@notice A quorum of the committee can replace it. A federation without an owner never changes.
 """
+
+import checks
+import quorums
+import statements
+
+uses: quorums
 
 
 event OwnershipProposed:
@@ -45,9 +52,33 @@ def accept_ownership():
     @notice Makes the sender the owner, if the owner has named it.
     """
     assert msg.sender == self.successor, "the sender is not the successor"
-    log OwnershipTransferred(previous=self.owner, owner=msg.sender)
-    self.owner = msg.sender
+    self._transfer(msg.sender)
+
+
+@external
+def replace_owner(successor: address, signatures: Bytes[quorums.MAX_SIGNATURES]):
+    """
+    @notice Makes another account the owner, on the word of a quorum of the committee. Anybody may send it.
+    @param successor The next owner, not zero
+    @param signatures Of OwnerChange, 65 bytes r, s, v each, by ascending seat
+    """
+    self.require_changeable()
+    checks.require(successor != empty(address), "the owner is the zero address")
+    quorums.decide(statements.OWNER_TYPE_HASH, convert(successor, bytes32), signatures)
+    self._transfer(successor)
+
+
+@internal
+def _transfer(owner: address):
+    log OwnershipTransferred(previous=self.owner, owner=owner)
+    self.owner = owner
     self.successor = empty(address)
+
+
+@internal
+@view
+def require_changeable():
+    checks.require(self.owner != empty(address), "the federation is closed")
 
 
 @internal

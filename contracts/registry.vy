@@ -8,6 +8,8 @@
 @notice An index is given out once and never again. Only an epoch changes the registry.
 """
 
+import checks
+
 MAX_MEMBERS: constant(uint256) = 1024
 MAX_COMMITTEE: constant(uint256) = 31
 MAX_ENTRIES: constant(uint256) = 64
@@ -67,7 +69,7 @@ def __init__(members: DynArray[address, MAX_MEMBERS]):
 def require_word(member: address) -> uint256:
     """The word of a registered node."""
     word: uint256 = self.words[member]
-    assert word != 0, "not a registered node"
+    checks.require(word != 0, "not a registered node")
     return word
 
 
@@ -103,28 +105,28 @@ def require_change(change: Change, depth: uint256):
     count: uint256 = len(self.members)
     left: uint256 = self.vacant
     entries: uint256 = len(change.indices)
-    assert len(change.addresses) == entries, "an index for each address"
+    checks.require(len(change.addresses) == entries, "an index for each address")
     last: uint256 = 0
     for k: uint256 in range(MAX_ENTRIES):
         if k == entries:
             break
         index: uint256 = change.indices[k]
         member: address = change.addresses[k]
-        assert k == 0 or index > last, "the indices are not ascending"
+        checks.require(k == 0 or index > last, "the indices are not ascending")
         last = index
-        assert index <= count, "the next free index is lower"
+        checks.require(index <= count, "the next free index is lower")
         if index == count:
             count += 1
-            assert member != empty(address), "a member is the zero address"
+            checks.require(member != empty(address), "a member is the zero address")
         else:
-            assert self.members[index] != empty(address), "the node at this index has left"
+            checks.require(self.members[index] != empty(address), "the node at this index has left")
         if member == empty(address):
             left += 1
             continue
-        assert self.words[member] == 0, "a member is registered twice"
+        checks.require(self.words[member] == 0, "a member is registered twice")
         for other: uint256 in range(k, bound=MAX_ENTRIES):
             assert change.addresses[other] != member, "a member is registered twice"
-    assert count <= 1 << depth and count <= MAX_MEMBERS, "the tree has fewer positions"
+    checks.require(count <= 1 << depth and count <= MAX_MEMBERS, "the tree has fewer positions")
     self.require_committee(change.committee, count, change.min_updates, count - left)
     for index: uint256 in change.committee:
         holder: address = empty(address)
@@ -135,7 +137,7 @@ def require_change(change: Change, depth: uint256):
                 break
             if change.indices[k] == index:
                 holder = change.addresses[k]
-        assert holder != empty(address), "a committee member has left"
+        checks.require(holder != empty(address), "a committee member has left")
 
 
 @internal
@@ -143,12 +145,12 @@ def require_change(change: Change, depth: uint256):
 def require_committee(
     committee: DynArray[uint256, MAX_COMMITTEE], count: uint256, min_updates: uint256, active: uint256
 ):
-    assert len(committee) >= 1, "the committee is empty"
-    assert min_updates >= 1 and min_updates <= active, "min_updates is 0 or too high"
+    checks.require(len(committee) >= 1, "the committee is empty")
+    checks.require(min_updates >= 1 and min_updates <= active, "min_updates is 0 or too high")
     next: uint256 = 0
     for index: uint256 in committee:
-        assert index >= next, "the indices are not ascending"
-        assert index < count, "the committee has a non-member"
+        checks.require(index >= next, "the indices are not ascending")
+        checks.require(index < count, "the committee has a non-member")
         next = index + 1
 
 

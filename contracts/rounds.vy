@@ -10,12 +10,14 @@
 """
 
 import history
+import quorums
 import registry
 import statements
 import tree
 import turns
 
 uses: history
+uses: quorums
 uses: registry
 uses: turns
 
@@ -60,7 +62,7 @@ event Aborted:
 def seal(transcript: bytes32, root: bytes32, n: uint256):
     """
     @notice Anchors the root of the leaves of a round. The relayer of the turn sends it; in the second half of
-        the commit window any committee member may.
+        the commit window any committee member may. After that window the round is idle, and the turn goes round.
     @param transcript The transcript that the leaves were signed for, which must be the present one
     @param root Root of the positional Merkle tree of leaves
     @param n Number of leaves in the tree
@@ -143,7 +145,7 @@ def certify(
     manifest: bytes32,
     model: bytes32,
     reputations: bytes32,
-    signatures: Bytes[statements.SIGNATURE_BYTES * registry.MAX_COMMITTEE],
+    signatures: Bytes[quorums.MAX_SIGNATURES],
 ):
     """
     @notice Ends a round with its outcome, signed by a quorum of the committee over the transcript that includes
@@ -161,7 +163,7 @@ def certify(
     assert block.number <= history.end(packed), "the certify window has ended"
     assert msg.sender == tx.origin and not msg.sender.is_contract, "certify through no contract"
     t: bytes32 = keccak256(abi_encode(history.transcript, history.CERTIFY, round, manifest, model, reputations))
-    signers: uint256 = self._require_quorum(packed, statements.certificate_digest(round, t), signatures)
+    signers: uint256 = quorums.require_quorum(packed, statements.certificate_digest(round, t), signatures)
     history.transcript = t
     history.packed = history.opened(
         packed, unsafe_add(block.number, history.WINDOWS[history.CHALLENGE_WINDOW])
@@ -174,7 +176,7 @@ def abort(round: uint256):
     """
     @notice Gives up a round whose deadline has passed; model and reputations stay as they were. Anybody may
         send it. Whoever relayed the round has no more turns in this epoch, until a quorum has lost them: then all
-        have theirs again.
+        have theirs again. An idle round need not be given up: it can still be sealed.
     @param round The current round
     """
     packed: uint256 = history.packed
@@ -228,34 +230,3 @@ def give_up(packed: uint256, t: bytes32, phase: uint256):
 @pure
 def _require_root(root: bytes32):
     assert root != empty(bytes32), "the root is empty"
-
-
-@internal
-@view
-def _require_quorum(
-    packed: uint256, digest: bytes32, signatures: Bytes[statements.SIGNATURE_BYTES * registry.MAX_COMMITTEE]
-) -> uint256:
-    """The seats of the signers, as a bit mask."""
-    size: uint256 = len(signatures)
-    assert size % statements.SIGNATURE_BYTES == 0, "a signature is not 65 bytes long"
-    assert size >= history.quorum(packed) * statements.SIGNATURE_BYTES, "fewer signatures than the quorum"
-    removed: uint256 = packed >> history.REMOVED_AT
-    mask: uint256 = 0
-    at: uint256 = 0
-    for _: uint256 in range(registry.MAX_COMMITTEE):
-        if at == size:
-            break
-        signer: address = statements.recover(
-            digest,
-            extract32(signatures, at, output_type=uint256),
-            extract32(signatures, unsafe_add(at, 32), output_type=uint256),
-            extract32(signatures, unsafe_add(at, 33), output_type=uint256) & 255,
-        )
-        seat: uint256 = registry.seat_of(registry.words[signer])
-        assert seat != 0, "a signer is not on the committee"
-        bit: uint256 = 1 << unsafe_sub(seat, 1)
-        assert bit > mask, "the signers are not ascending"
-        assert removed & bit == 0, "a signer was removed"
-        mask |= bit
-        at = unsafe_add(at, statements.SIGNATURE_BYTES)
-    return mask

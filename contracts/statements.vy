@@ -28,6 +28,8 @@ RECEIPT_TYPE_HASH: constant(bytes32) = keccak256(
 COMMITMENT_TYPE_HASH: constant(bytes32) = keccak256(
     "ScoreCommitment(uint32 round,uint32 index,bytes32 commitment,bytes32 transcript)"
 )
+CHANGE_TYPE_HASH: constant(bytes32) = keccak256("EpochChange(uint16 epoch,uint256 nonce,bytes32 change)")
+OWNER_TYPE_HASH: constant(bytes32) = keccak256("OwnerChange(uint16 epoch,uint256 nonce,address owner)")
 
 
 @internal
@@ -59,6 +61,12 @@ def receipt_digest(round: uint256, index: uint256, leaf: bytes32, t: bytes32) ->
 @view
 def commitment_digest(round: uint256, index: uint256, commitment: bytes32, t: bytes32) -> bytes32:
     return self._digest(keccak256(abi_encode(COMMITMENT_TYPE_HASH, round, index, commitment, t)))
+
+
+@internal
+@view
+def decision_digest(type_hash: bytes32, epoch: uint256, nonce: uint256, subject: bytes32) -> bytes32:
+    return self._digest(keccak256(abi_encode(type_hash, epoch, nonce, subject)))
 
 
 @internal

@@ -8,6 +8,8 @@
 @notice Position = index, absent = empty, inner node = keccak(0x01 | left | right): docs/protocol.md.
 """
 
+import checks
+
 MAX_DEPTH: constant(uint256) = 20
 MAX_LEAVES: constant(uint256) = 1024
 
@@ -15,8 +17,8 @@ MAX_LEAVES: constant(uint256) = 1024
 @internal
 @pure
 def root_from_path(leaf: bytes32, index: uint256, path: DynArray[bytes32, MAX_DEPTH], depth: uint256) -> bytes32:
-    assert len(path) == depth, "the path is not depth nodes long"
-    assert index < 1 << depth, "the index is outside the tree"
+    checks.require(len(path) == depth, "the path is not depth nodes long")
+    checks.require(index < 1 << depth, "the index is outside the tree")
     node: bytes32 = leaf
     rest: uint256 = index
     for sibling: bytes32 in path:

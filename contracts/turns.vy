@@ -16,17 +16,27 @@ uses: registry
 
 @internal
 @pure
-def turn(packed: uint256, phase: uint256) -> uint256:
-    """The seat whose turn it is to leave a phase. Turns follow the number of the round, not the transcript, whose bytes a
-    relayer chooses. Seats that were removed or have lost their turns are passed over."""
+def turn(packed: uint256, steps: uint256) -> uint256:
+    """The seat whose turn it is, `steps` after that of the round's first turn. Turns follow the number of the round, not the
+    transcript, whose bytes a relayer chooses. Seats that were removed or have lost their turns are passed over."""
     size: uint256 = (packed >> history.COMMITTEE_AT) & (2**8 - 1)
     passed_over: uint256 = (packed >> history.REMOVED_AT) | (packed >> history.SUSPENDED_AT)
     seat: uint256 = 0
     for place: uint256 in range(registry.MAX_COMMITTEE):
-        seat = unsafe_add(unsafe_add(packed & (2**32 - 1), phase), place) % size
+        seat = unsafe_add(unsafe_add(packed & (2**32 - 1), steps), place) % size
         if (passed_over >> seat) & 1 == 0:
             break
     return seat
+
+
+@internal
+@pure
+def idle_turns(since: uint256, window: uint256) -> uint256:
+    """How many turns have begun in the `since` blocks of an open round after its commit window; each lasts a quarter of
+    that window and a block."""
+    if since <= window:
+        return 0
+    return unsafe_div(unsafe_add(unsafe_sub(since, window), window >> 2), unsafe_add(window >> 2, 1))
 
 
 @internal
@@ -42,9 +52,13 @@ def require_turn(packed: uint256, phase: uint256, window: uint256) -> uint256:
         ((packed >> history.REMOVED_AT) | (packed >> history.SUSPENDED_AT)) >> seat
     ) & 1 == 0, "the sender has lost its turns"
     since: uint256 = unsafe_sub(block.number, end)
-    assert since <= window, "the window has ended"
-    if since <= window >> 1:
-        assert seat == self.turn(packed, phase), "it is another relayer's turn"
+    steps: uint256 = phase
+    if since > window:
+        assert phase == history.OPEN, "the window has ended"
+        steps = self.idle_turns(since, window)
+    elif since > window >> 1:
+        return seat
+    assert seat == self.turn(packed, steps), "it is another relayer's turn"
     return seat
 
 

@@ -59,5 +59,5 @@ def contract_with(code: bytes) -> Contract | None:
 
 @cache
 def event_layouts() -> Mapping[bytes, LogLayout]:
-    """Return the layouts of the events, the same in every release, by the first topic of their logs."""
+    """Return the layouts of the events by the first topic of their logs; releases only add events."""
     return log_layouts(round_ledger().abi)

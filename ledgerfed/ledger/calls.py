@@ -35,6 +35,8 @@ class TransactionKind(StrEnum):
     OPEN_EPOCH = "open_epoch"
     PROPOSE_OWNER = "propose_owner"
     ACCEPT_OWNERSHIP = "accept_ownership"
+    PROPOSE_BY_QUORUM = "propose_by_quorum"
+    REPLACE_OWNER = "replace_owner"
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import astuple
 from typing import Any
 
 from ledgerfed.errors import ConfigurationError, ConflictError
@@ -15,11 +16,12 @@ from ledgerfed.ledger.outbox import POLL_INTERVAL, RECEIPT_TIMEOUT, Outbox
 from ledgerfed.ledger.reader import LedgerReader
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.transactions import MinedTransaction
-from ledgerfed.ledger.views import require_round_ledger
+from ledgerfed.ledger.views import read_views, require_round_ledger, state_of
 from ledgerfed.outbox import OutboxEntry, OutboxStore
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY
+from ledgerfed.protocol.typed_data import change_digest, owner_digest
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 
 
@@ -155,9 +157,7 @@ class LedgerGateway(LedgerReader):
         Raises (besides what `Outbox.send` raises):
             ConflictError: another epoch is the next.
         """
-        following = self.state().epoch + 1
-        if epoch != following:
-            raise ConflictError(f"epoch {following} is the next, not {epoch}; look at the state again")
+        self._require_next(epoch)
         calldata = functions()[TransactionKind.PROPOSE].selector + change.to_bytes()
         return self._sending().send(
             signer,
@@ -166,6 +166,43 @@ class LedgerGateway(LedgerReader):
             calldata,
             stands=lambda: self.proposal() == change.hash() or self.state().epoch >= epoch,
         )
+
+    def change_digest(self, change: Change) -> bytes:
+        """Return what validators sign for `propose_by_quorum`, until the next such call or epoch."""
+        epoch, nonce, _ = self._next_decisions()
+        return change_digest(self.federation, epoch, nonce, change.hash())
+
+    def owner_digest(self, successor: bytes) -> bytes:
+        """Return what validators sign for `replace_owner`, until the next such call or epoch."""
+        epoch, _, nonce = self._next_decisions()
+        return owner_digest(self.federation, epoch, nonce, successor)
+
+    def propose_by_quorum(
+        self, signer: Signer, epoch: int, change: Change, signatures: Sequence[bytes]
+    ) -> MinedTransaction:
+        """Announce the changes of epoch `epoch` with a quorum's signatures, by ascending seat; anybody may.
+
+        Raises (besides what `propose` raises):
+            ConfigurationError: the contract is older than version 3.
+        """
+        _, nonce, _ = self._next_decisions()
+        self._require_next(epoch)
+        kind, fields = TransactionKind.PROPOSE_BY_QUORUM, astuple(change)
+        calldata = functions()[kind].encode(fields, b"".join(signatures))
+        return self._sending().send(signer, kind, epoch, calldata, about=str(nonce))
+
+    def replace_owner(
+        self, signer: Signer, successor: bytes, signatures: Sequence[bytes]
+    ) -> MinedTransaction:
+        """Make `successor` the owner with a quorum's signatures, by ascending seat; anybody may.
+
+        Raises (besides what `Outbox.send` raises):
+            ConfigurationError: the contract is older than version 3.
+        """
+        _, _, nonce = self._next_decisions()
+        kind = TransactionKind.REPLACE_OWNER
+        calldata = functions()[kind].encode(successor, b"".join(signatures))
+        return self._sending().send(signer, kind, 0, calldata, about=str(nonce))
 
     def open_epoch(self, signer: Signer, epoch: int, change: Change) -> MinedTransaction:
         """Begin the announced epoch; anybody may, once it is due and the round is open."""
@@ -197,6 +234,21 @@ class LedgerGateway(LedgerReader):
             self._sleep(self._poll_interval)
 
     # ---- the wire ----
+
+    def _require_next(self, epoch: int) -> None:
+        following = self.state().epoch + 1
+        if epoch != following:
+            raise ConflictError(f"epoch {following} is the next, not {epoch}; look at the state again")
+
+    def _next_decisions(self) -> tuple[int, int, int]:
+        """Return the epoch in force, and the nonces of a quorum's next change and next owner."""
+        if not self.contract.quorum_governs:
+            raise ConfigurationError(
+                f"on contract version {self.contract.version} only the owner can change the federation; "
+                "`ledgerfed upgrade` moves it to one on which a quorum can"
+            )
+        state, (of_change, of_owner) = read_views(self._rpc, self.federation, ("state",), ("nonces",))
+        return state_of(state, self.contract).epoch, of_change, of_owner
 
     def _send_under(
         self, signer: Signer, kind: TransactionKind, round_number: int, history: bytes, *arguments: object

@@ -61,3 +61,8 @@ def _require_key(private_key: bytes) -> bytes:
     if not keys.prvkey_verify(private_key):
         raise InvalidValueError("the private key is not a number from 1 to the group order")
     return private_key
+
+
+def split_signatures(joined: bytes) -> tuple[bytes, ...]:
+    """Return the signatures that the contract reads from these bytes."""
+    return tuple(joined[k : k + SIGNATURE_BYTES] for k in range(0, len(joined), SIGNATURE_BYTES))

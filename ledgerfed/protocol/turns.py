@@ -5,6 +5,7 @@ Rules:
 - the members that relayed a round that was sealed and not certified have no more turns in the epoch;
 - once as many members as the quorum have lost their turns, all get them back, so that every quorum has a
   member that may relay;
+- in a round that is idle, the turn to seal goes round, so that an absent member is passed over;
 - on the first contract the turn follows the transcript instead, and nobody loses it.
 """
 
@@ -16,13 +17,22 @@ from ledgerfed.protocol.transcript import Phase
 
 
 def turns(
-    committee: Sequence[int], round_number: int, phase: Phase, passed_over: Collection[int]
+    committee: Sequence[int], round_number: int, phase: Phase, passed_over: Collection[int], idle: int = 0
 ) -> tuple[int, ...]:
     """Return the committee in the order in which members may end the phase; the first is the relayer.
 
-    Members in `passed_over`, which were removed or have lost their turns, come last.
+    Members in `passed_over`, which were removed or have lost their turns, come last. `idle` are the
+    `idle_turns` of an open round.
     """
-    return begun_with(committee, (round_number + phase) % len(committee), passed_over)
+    return begun_with(committee, (round_number + phase + idle) % len(committee), passed_over)
+
+
+def idle_turns(since: int, window: int) -> int:
+    """Return how many turns have begun after the commit window, in the first `since` blocks of an open round.
+
+    Each lasts a quarter of the window and a block.
+    """
+    return max(0, (since - window + window // 4) // (window // 4 + 1))
 
 
 def turns_by_transcript(committee: Sequence[int], transcript: bytes) -> tuple[int, ...]:

@@ -61,7 +61,7 @@ class Format:
 
 
 RULES: Final = Format("rules", 4)
-CONTRACT: Final = Format("contract", 2)
+CONTRACT: Final = Format("contract", 3)
 BUNDLE: Final = Format("audit bundle", 2)
 DIRECTORY: Final = Format("directory", 3)
 BACKUP: Final = Format("backup", 2)
@@ -106,17 +106,25 @@ class Contract:
     `fair_turns`: turns to relay follow the round's number, and who spoils a round loses them; otherwise they
     follow the transcript, which a relayer can influence. `calls_name_history`: a seal, scores and a forced
     leaf name the history that they were decided under; otherwise the round, on any branch of the chain.
+    `quorum_governs`: a quorum of the committee can announce a change and replace the owner, if there is one.
+    `rounds_idle`: a round that is still open after its commit window is idle, and can be sealed or give way
+    to an epoch at any time; otherwise it can only be aborted.
     """
 
     version: int
     rules: Rules
     fair_turns: bool
     calls_name_history: bool
+    quorum_governs: bool = False
+    rounds_idle: bool = False
 
 
 CONTRACT_1: Final = Contract(1, RULES_1, fair_turns=False, calls_name_history=False)
 CONTRACT_2: Final = Contract(2, RULES_2, fair_turns=True, calls_name_history=True)
-CONTRACTS: Final = {contract.version: contract for contract in (CONTRACT_1, CONTRACT_2)}
+CONTRACT_3: Final = Contract(
+    3, RULES_2, fair_turns=True, calls_name_history=True, quorum_governs=True, rounds_idle=True
+)
+CONTRACTS: Final = {contract.version: contract for contract in (CONTRACT_1, CONTRACT_2, CONTRACT_3)}
 NEWEST_CONTRACT: Final = CONTRACTS[CONTRACT.version]
 
 

@@ -6,9 +6,9 @@ from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.abi import decode
 from ledgerfed.protocol.anchor import Anchor
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.signature import SIGNATURE_BYTES, recover_address
+from ledgerfed.protocol.signature import recover_address, split_signatures
 from ledgerfed.protocol.typed_data import certificate_digest
-from ledgerfed.replay.events import Certified
+from ledgerfed.replay.events import Certified, QuorumSigned
 from ledgerfed.replay.state import FederationState, require
 
 _CERTIFY = ("uint256", "bytes32", "bytes32", "bytes32", "bytes")
@@ -17,8 +17,7 @@ _CERTIFY = ("uint256", "bytes32", "bytes32", "bytes32", "bytes")
 
 def signatures_of(calldata: bytes) -> tuple[bytes, ...]:
     """Return the signatures in the calldata of `certify`, split as the contract does."""
-    joined = decode(_CERTIFY, calldata[4:])[-1]
-    return tuple(joined[k : k + SIGNATURE_BYTES] for k in range(0, len(joined), SIGNATURE_BYTES))
+    return split_signatures(decode(_CERTIFY, calldata[4:])[-1])
 
 
 def signers_of(state: FederationState, event: Certified) -> tuple[int, ...]:
@@ -29,16 +28,24 @@ def signers_of(state: FederationState, event: Certified) -> tuple[int, ...]:
             removed.
     """
     digest = certificate_digest(state.federation, event.round, event.transcript)
+    return quorum_of(state, event, digest)
+
+
+def quorum_of(state: FederationState, event: Certified | QuorumSigned, digest: bytes) -> tuple[int, ...]:
+    """Return who signed `digest` with the event's signatures; raises as `signers_of`."""
+    where, what = f"epoch {state.epoch.number}", "decision"
+    if isinstance(event, Certified):
+        where, what = f"round {event.round}", "certificate"
     signers: list[int] = []
     for signature in event.signatures:
         try:
             signer = recover_address(digest, signature)
         except VerificationError as error:
-            raise VerificationError(f"round {event.round}: {error}") from error
+            raise VerificationError(f"{where}: {error}") from error
         index = state.epoch.index_of(signer)
         if index is None:
             raise VerificationError(
-                f"round {event.round}: certificate signed by {to_hex(signer)}, who is not on the committee"
+                f"{where}: {what} signed by {to_hex(signer)}, who is not on the committee"
             )
         require(event, index not in state.removed, f"signed by {index}, who was removed")
         signers.append(index)

@@ -26,6 +26,7 @@ class Epoch:
 
     `committee` are registry indices by seat, `members` addresses by registry index, VACANT where a node has
     left. It began in `block` with `round` and `transcript`, through `change`; epoch 0 has none.
+    `signers` are the quorum of the previous committee that announced the change; empty if the owner did.
     """
 
     number: int
@@ -37,6 +38,7 @@ class Epoch:
     block: int
     transcript: bytes
     change: Change | None = None
+    signers: tuple[int, ...] = ()
 
     @property
     def quorum(self) -> int:

@@ -161,7 +161,7 @@ class Disputed(LedgerEvent):
 
 @dataclass(frozen=True, slots=True)
 class EpochProposed(LedgerEvent):
-    """The owner announced the changes of the next epoch, replacing an earlier announcement."""
+    """The owner or a quorum announced the changes of the next epoch, replacing an earlier announcement."""
 
     epoch: int
     change: Change
@@ -194,6 +194,17 @@ class OwnershipTransferred(LedgerEvent):
     owner: Address
 
 
+@dataclass(frozen=True, slots=True)
+class QuorumSigned(LedgerEvent):
+    """A quorum, not the owner, decided the EpochProposed or OwnershipTransferred that follows.
+
+    `nonce` counts the earlier decisions of that kind; `signatures` are 65 bytes each, ascending by index.
+    """
+
+    nonce: int
+    signatures: tuple[Signature, ...]
+
+
 RoundEvent = Sealed | Forced | Scored | Certified | Aborted | Disputed | EpochOpened
 """The events that extend the transcript."""
 
@@ -213,6 +224,7 @@ EVENTS: Mapping[str, type[LedgerEvent]] = {
         EpochOpened,
         OwnershipProposed,
         OwnershipTransferred,
+        QuorumSigned,
     )
 }
 _PLACE = ("block_number", "block_hash", "tx_hash", "timestamp")
@@ -251,7 +263,8 @@ def event_document(event: LedgerEvent) -> dict[str, Any]:
     """Return the flat document of an event, without a certificate's signatures and without `log_index`,
     because a document lists events in their order."""
     own = arguments_of(event)
-    own.pop("signatures", None)
+    if isinstance(event, Certified):
+        del own["signatures"]
     return {"name": type(event).__name__, **own, **{name: plain(getattr(event.at, name)) for name in _PLACE}}
 
 

@@ -2,10 +2,12 @@
 
 Rules, for an event in block b:
 - the owner, if there is one, announces the changes of the next epoch, while none is due, and only changes
-  that can be applied; the epoch is due once the current round has ended;
+  that can be applied; the epoch is due once the current round has ended, or is idle;
 - an epoch opens with the announced changes, in phase OPEN, b > end, after the registrations that belong to
   them, in the same transaction; then end = b, and all removed committee members are allowed again;
-- ownership passes to the successor that the owner named, when that one accepts.
+- ownership passes to the successor that the owner named, when that one accepts;
+- since contract 3, if there is an owner, a quorum of the committee can announce a change, which the owner
+  cannot replace, and choose another owner. Its signatures stand directly before, in the same transaction.
 """
 
 from __future__ import annotations
@@ -16,6 +18,7 @@ from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.replay.certificates import quorum_of
 from ledgerfed.replay.epochs import Epoch, enrolments, require_applicable
 from ledgerfed.replay.events import (
     EpochOpened,
@@ -25,6 +28,7 @@ from ledgerfed.replay.events import (
     MemberRegistered,
     OwnershipProposed,
     OwnershipTransferred,
+    QuorumSigned,
 )
 from ledgerfed.replay.rounds import RoundTrace
 from ledgerfed.replay.state import FederationState, require
@@ -35,20 +39,48 @@ MAX_EPOCH = (1 << 16) - 1
 def apply_governance(state: FederationState, event: LedgerEvent) -> FederationState:
     """Return the state after an event that does not extend the transcript; VerificationError: impossible."""
     if isinstance(event, EpochProposed):
+        require(event, not state.proposed_by, "a quorum has announced a change")
         return _propose(state, event)
+    if isinstance(event, QuorumSigned):
+        require(event, state.contract.quorum_governs, f"contract {state.contract.version} has no such event")
+        require(event, any(state.owner), "the federation has no owner")
+        return replace(state, signed=event)
     if isinstance(event, OwnershipProposed):
         owns = any(event.owner) and event.owner == state.owner
         require(event, owns, f"the owner is {to_hex(state.owner)}")
         return replace(state, successor=event.successor, owner_block=event.at.block_number)
     if isinstance(event, OwnershipTransferred):
-        require(event, event.previous == state.owner, f"the owner was {to_hex(state.owner)}")
+        transferred = _transfer(state, event, ())
         named = any(event.owner) and event.owner == state.successor
         require(event, named, f"{to_hex(event.owner)} was not named as the next owner")
-        return replace(state, owner=event.owner, successor=VACANT, owner_block=event.at.block_number)
+        return transferred
     if isinstance(event, MemberLeft | MemberRegistered):
         require(event, state.due, "no epoch is due")
         return replace(state, enrolled=(*state.enrolled, event))
     raise VerificationError(f"{type(event).__name__} in block {event.at.block_number} after the deployment")
+
+
+def apply_decision(state: FederationState, signed: QuorumSigned, event: LedgerEvent) -> FederationState:
+    """Return the state after the event that follows a quorum's signatures; VerificationError: impossible."""
+    require(
+        event, event.at.tx_hash == signed.at.tx_hash, "a quorum's signatures stand without their decision"
+    )
+    nonce = state.change_nonce if isinstance(event, EpochProposed) else state.owner_nonce
+    require(signed, signed.nonce == nonce, f"the nonce is {nonce}")
+    if isinstance(event, EpochProposed):
+        signers = quorum_of(state, signed, state.change_digest(event.change))
+        return replace(_propose(state, event), proposed_by=signers, signed=None, change_nonce=nonce + 1)
+    require(event, isinstance(event, OwnershipTransferred), "a quorum decides only changes and owners")
+    assert isinstance(event, OwnershipTransferred)
+    require(event, any(event.owner), "the owner is the zero address")
+    signers = quorum_of(state, signed, state.owner_digest(event.owner))
+    return replace(_transfer(state, event, signers), signed=None, owner_nonce=nonce + 1)
+
+
+def _transfer(state: FederationState, event: OwnershipTransferred, by: tuple[int, ...]) -> FederationState:
+    require(event, event.previous == state.owner, f"the owner was {to_hex(state.owner)}")
+    block = event.at.block_number
+    return replace(state, owner=event.owner, successor=VACANT, owner_block=block, appointed_by=by)
 
 
 def _propose(state: FederationState, event: EpochProposed) -> FederationState:
@@ -85,6 +117,7 @@ def open_epoch(state: FederationState, event: EpochOpened) -> FederationState:
         block,
         event.transcript,
         change,
+        state.proposed_by,
     )
     return replace(
         state,
@@ -93,6 +126,7 @@ def open_epoch(state: FederationState, event: EpochOpened) -> FederationState:
         end=block,
         transcript=event.transcript,
         proposed=None,
+        proposed_by=(),
         due=False,
         last=None,
         since=(),

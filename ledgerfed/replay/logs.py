@@ -9,6 +9,7 @@ from typing import Any
 from ledgerfed.protocol.abi import decode, encode
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.signature import split_signatures
 from ledgerfed.replay.events import EVENTS, LedgerEvent
 
 
@@ -27,14 +28,26 @@ class LogLayout:
         values = decode([kind for _, kind in self.indexed], b"".join(topics[1:]))
         values += decode([kind for _, kind in self.plain], data)
         named = zip(self.indexed + self.plain, values, strict=True)
-        return {name: Change.from_bytes(v) if name == "change" else v for (name, _), v in named}
+        return {name: field_value(name, value) for (name, _), value in named}
 
     def write(self, event: LedgerEvent) -> tuple[tuple[bytes, ...], bytes]:
         """Return the topics and the data that the contract logs for an event."""
         topics = (encode([kind], [getattr(event, name)]) for name, kind in self.indexed)
-        plain = [getattr(event, name) for name, _ in self.plain]
-        values = [value.to_bytes() if isinstance(value, Change) else value for value in plain]
+        values = [_logged(name, getattr(event, name)) for name, _ in self.plain]
         return (self.topic, *topics), encode([kind for _, kind in self.plain], values)
+
+
+def field_value(name: str, logged: Any) -> Any:
+    """Return an event's field from its decoded ABI value; a change and signatures are logged as bytes."""
+    if name == "change":
+        return Change.from_bytes(logged)
+    return split_signatures(logged) if name == "signatures" else logged
+
+
+def _logged(name: str, value: Any) -> Any:
+    if name == "change":
+        return value.to_bytes()
+    return b"".join(value) if name == "signatures" else value
 
 
 def log_layouts(abi: Iterable[Mapping[str, Any]]) -> dict[bytes, LogLayout]:

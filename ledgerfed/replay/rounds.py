@@ -94,6 +94,11 @@ class RoundTrace:
         return attempts
 
     @property
+    def idle(self) -> bool:
+        """Whether the round ended before anything was sealed: a pause, and no round that failed."""
+        return isinstance(self.ended, Aborted) and self.ended.phase == Phase.OPEN
+
+    @property
     def phase(self) -> Phase:
         """The phase of the round, or how it ended."""
         if self.ended is not None:

@@ -6,6 +6,7 @@ block in which the last window ended:
 - Sealed in OPEN unless an epoch is due, end < b <= end + commit window; Scored in SEALED, end < b <= end +
   score window; both by the relayer of the turn (`protocol.turns`), in the second half of the window by any
   committee member; never by a removed or suspended member;
+- since contract 3, Sealed also in an idle round, b > end + commit window, by the relayer of the turn in b;
 - Forced in SEALED, b <= end, by a registered node, once a round;
 - Certified in SCORED, b <= end, signed by a quorum; the next round opens with end = b + challenge window;
 - Aborted once the window of the phase is over; the next round opens with end = b;
@@ -40,7 +41,7 @@ from ledgerfed.replay.events import (
     transition_of,
 )
 from ledgerfed.replay.founding import apply_deployment
-from ledgerfed.replay.governance import apply_governance, open_epoch
+from ledgerfed.replay.governance import apply_decision, apply_governance, open_epoch
 from ledgerfed.replay.rounds import CertifiedRound, RoundTrace
 from ledgerfed.replay.state import FederationState, require
 
@@ -53,7 +54,7 @@ def apply(state: FederationState, event: LedgerEvent) -> FederationState:
     """
     block = event.at.block_number
     require(event, block >= state.block, f"block {state.block} came before it")
-    return replace(_after(state, event), block=block)
+    return replace(_after(state.before(block), event).before(block), block=block)
 
 
 def _after(state: FederationState, event: LedgerEvent) -> FederationState:
@@ -61,6 +62,8 @@ def _after(state: FederationState, event: LedgerEvent) -> FederationState:
         return apply_deployment(state, event)
     if state.doomed is not None:
         require_abort(event, state.doomed)
+    if state.signed is not None:
+        return apply_decision(state, state.signed, event)
     entry = isinstance(event, MemberLeft | MemberRegistered | EpochOpened)
     require(event, entry or not state.enrolled, "registrations stand before it without their epoch")
     return _move(state, event) if isinstance(event, RoundEvent) else apply_governance(state, event)
@@ -176,12 +179,14 @@ def _require_phase(state: FederationState, event: LedgerEvent, phase: Phase) -> 
 
 def _require_turn(state: FederationState, event: Sealed | Scored) -> None:
     block, end, window, epoch = event.at.block_number, state.end, state.window, state.epoch
-    require(event, end < block <= end + window, f"the window is from block {end + 1} to {end + window}")
+    idle = state.is_idle(block)
+    in_time = idle or end < block <= end + window
+    require(event, in_time, f"the window is from block {end + 1} to {end + window}")
     relayer, index = to_hex(event.relayer), epoch.index_of(event.relayer)
     require(event, index is not None, f"the relayer {relayer} is not on the committee")
     passed_over = state.removed | state.suspended
     require(event, index not in passed_over, f"the relayer {relayer} has lost its turns")
-    first, *_ = state.turns
-    late = block > end + window // 2
+    first, *_ = state.turns_in(block)
+    late = not idle and block > end + window // 2
     turn = to_hex(epoch.members[first])
     require(event, late or index == first, f"sent by {relayer} in the turn of {turn}")

@@ -12,7 +12,8 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Transition
-from ledgerfed.protocol.turns import begun_with, turns, turns_by_transcript
+from ledgerfed.protocol.turns import begun_with, idle_turns, turns, turns_by_transcript
+from ledgerfed.protocol.typed_data import change_digest, owner_digest
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 from ledgerfed.replay.epochs import Epoch
 from ledgerfed.replay.events import (
@@ -24,6 +25,7 @@ from ledgerfed.replay.events import (
     LedgerEvent,
     MemberLeft,
     MemberRegistered,
+    QuorumSigned,
     Sealed,
     transition_of,
 )
@@ -44,10 +46,13 @@ class FederationState:
     `removed` are the committee members, by index, that disputes removed in this epoch, `out` other convicted
     nodes, until they get a new key; `suspended` have lost their turns to relay; `faulted` were convicted
     since the last valid certificate. `proposed` was announced for the next epoch; it is `due` once the round
-    of the announcement has ended. `owner_block` had the last change of `owner` or `successor`.
+    of the announcement has ended or is idle. `owner_block` had the last change of `owner` or `successor`.
+    `proposed_by` and `appointed_by` are the quorums, by index, that announced the change and chose the owner;
+    empty where an owner did. `change_nonce` and `owner_nonce` count the decisions of quorums.
 
     Within a transaction, `enrolled` holds registrations whose epoch has not opened yet, `doomed` a dispute
     after which the round must abort; `owned`: the deployment is complete, since the owner comes last.
+    `signed` holds a quorum's signatures until the event of their decision.
     `contract` is the version of RoundLedger whose rules the events follow.
     """
 
@@ -77,6 +82,11 @@ class FederationState:
     block: int = -1
     block_hash: bytes = EMPTY
     contract: Contract = NEWEST_CONTRACT
+    change_nonce: int = 0
+    owner_nonce: int = 0
+    signed: QuorumSigned | None = None
+    proposed_by: tuple[int, ...] = ()
+    appointed_by: tuple[int, ...] = ()
 
     # ---- the federation ----
 
@@ -157,6 +167,14 @@ class FederationState:
         """The hash of the model in force: that of the last valid certificate, or of genesis."""
         return self.certified[-1].model if self.certified else self._genesis.model
 
+    def change_digest(self, change: Change) -> bytes:
+        """Return what validators sign now to announce a change as a quorum."""
+        return change_digest(self.federation, self.epoch.number, self.change_nonce, change.hash())
+
+    def owner_digest(self, successor: bytes) -> bytes:
+        """Return what validators sign now to replace the owner."""
+        return owner_digest(self.federation, self.epoch.number, self.owner_nonce, successor)
+
     # ---- the round ----
 
     @property
@@ -186,8 +204,12 @@ class FederationState:
 
     @property
     def deadline(self) -> int:
-        """The last block in which the phase can end without an abort."""
+        """The last block of the phase's window; after it the round is idle, or can only be aborted."""
         return self.end + self.window
+
+    def is_idle(self, block: int) -> bool:
+        """Return whether in `block` the round is open beyond its commit window, and can still be sealed."""
+        return self.contract.rounds_idle and self.phase is Phase.OPEN and block > self.deadline
 
     @property
     def history(self) -> tuple[Transition, ...]:
@@ -215,7 +237,11 @@ class FederationState:
 
     @property
     def turns(self) -> tuple[int, ...]:
-        """The committee in the order in which it acts in this phase; the relayer of the turn comes first.
+        """The committee in the order in which it acts in the next block; the relayer comes first."""
+        return self.turns_in(self.block + 1)
+
+    def turns_in(self, block: int) -> tuple[int, ...]:
+        """Return the committee in the order in which it acts in `block`; the relayer of the turn comes first.
 
         In phase SCORED that is the member that anchored the scores.
         """
@@ -224,7 +250,8 @@ class FederationState:
             return begun_with(self.committee, self.committee.index(relayers[-1]), passed_over)
         if not self.contract.fair_turns:
             return turns_by_transcript(self.committee, self.transcript)
-        return turns(self.committee, self.round, self.phase, passed_over)
+        idle = idle_turns(block - self.end, self.window) if self.is_idle(block) else 0
+        return turns(self.committee, self.round, self.phase, passed_over, idle)
 
     def contestable(self, block: int) -> RoundTrace | None:
         """Return the round whose certificate a transaction in `block` can still challenge, or None."""
@@ -235,11 +262,15 @@ class FederationState:
     @property
     def complete(self) -> bool:
         """Whether all events of the last transaction have been applied."""
-        return self.owned and not self.enrolled and self.doomed is None
+        return self.owned and not self.enrolled and self.doomed is None and self.signed is None
 
     def seen(self, block: int, block_hash: bytes) -> FederationState:
         """Return the state after reading up to `block`, whether or not it held an event."""
-        return replace(self, block=block, block_hash=block_hash)
+        return replace(self.before(block + 1), block=block, block_hash=block_hash)
+
+    def before(self, block: int) -> FederationState:
+        """Return the state that a transaction in `block` finds: an idle round makes an epoch due."""
+        return replace(self, due=True) if self.proposed is not None and self.is_idle(block) else self
 
     def with_round_ended(self, trace: RoundTrace, end: int, block: int) -> FederationState:
         """Return the state in which the round after `trace` is open; an announced epoch is due."""

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Fault
 from ledgerfed.replay.events import LedgerEvent, arguments_of
 
@@ -37,12 +38,16 @@ def told(kind: str, values: Mapping[str, Any], names: Names) -> str:
         case "Certified":
             return "Most of the committee signed the result: a new shared model."
         case "Aborted":
+            if values["phase"] == Phase.OPEN:
+                return "An idle pause ended: nothing had been sealed, and the next round began."
             return "The round was given up; the next one began."
         case "Disputed":
             fault = Fault(values["fault"]).name.lower().replace("_", " ")
             return f"Somebody proved a breach of the protocol: {fault}."
         case "EpochProposed":
-            return "The owner announced other members or rules."
+            return "Other members or rules were announced."
+        case "QuorumSigned":
+            return f"{len(values['signatures'])} validators, not the owner, decided the next event."
         case "EpochOpened":
             return "What had been announced came into force."
         case "OwnershipProposed":

@@ -162,7 +162,7 @@ def test_another_contract_at_the_address(home: Path) -> None:
         sent = _rpc(other.url, "eth_sendTransaction", {"from": account.checksum_address, "data": code})
         contract = _rpc(other.url, "eth_getTransactionReceipt", sent)["contractAddress"]
         _alter(home, lambda document: document.update(contract=contract))
-        _says(_up(home, "--rpc", other.url), 2, "is no RoundLedger of version 2")
+        _says(_up(home, "--rpc", other.url), 2, "is no RoundLedger of version 3")
 
 
 def test_a_chain_that_is_away_is_waited_for(tmp_path: Path) -> None:

@@ -13,6 +13,7 @@ from ledgerfed.store.migrations import HEAD
 CODE = {
     1: "81b83affc3d5e038a95f836574782f861634169b12b026b5d4db0daa5ac8b8c3",
     2: "d034b266059d17c4e8c4ca9c06ccdf88b3770fab3696c8550f8751313c87c443",
+    3: "9069efc6f29285971124ba2cbcce8e557f43d818b3570064ad7793fadd27cc18",
 }
 """Add a line for a new contract, and keep its predecessor's artifact; never change one."""
 SCHEMAS = {1: "0003", 2: "0006", 3: "0007"}
@@ -22,11 +23,11 @@ def test_each_version_of_the_contract_has_one_code():
     assert {n: keccak(round_ledger(found).runtime_code).hex() for n, found in CONTRACTS.items()} == CODE
 
 
-def test_every_contract_has_the_same_events_and_slot_of_the_transcript():
+def test_every_contract_keeps_the_first_ones_events_and_slot_of_the_transcript():
     first, *later = (
         {e["name"]: e for e in round_ledger(c).abi if e["type"] == "event"} for c in CONTRACTS.values()
     )
-    assert later == [first] * len(later)
+    assert all(events.items() >= first.items() for events in later)
     assert round_ledger(CONTRACTS[1]).layout["storage_layout"]["_transcript"]["slot"] == transcript_slot()
 
 
@@ -35,7 +36,7 @@ def test_another_schema_is_another_version_of_the_directory():
 
 
 def test_the_command_prints_every_version():
-    expected = {"rules": 4, "contract": 2, "bundle": 2, "node_directory": 3, "backup": 2, "protocol": "LFR-2"}
+    expected = {"rules": 4, "contract": 3, "bundle": 2, "node_directory": 3, "backup": 2, "protocol": "LFR-2"}
     assert called("version", "--json").document.items() >= expected.items()
     assert "\nnode directory 3\n" in called("version").out
 
