@@ -2,16 +2,76 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import secrets
 import stat
+import tempfile
 import tomllib
 from collections.abc import Callable, Iterable
 from functools import partial
+from glob import escape
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
-from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.errors import ConfigurationError, NotFoundError, StoreError
+
+_NO_ROOM: Final = {
+    errno.ENOSPC: "the disk is full",
+    errno.EDQUOT: "the disk is full for this account (quota)",
+    errno.EFBIG: "the disk is full for this process (file size limit)",
+}
+_SQLITE_FULL, _SQLITE_IOERR, _SQLITE_CANTOPEN = 13, 10, 14
+_PROBE_BYTES: Final = 1 << 16
+
+
+class DiskFullError(StoreError, OSError):
+    """There is no room to write. What was stored before is whole; `strerror` is the message, too."""
+
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
+        self.strerror = message
+
+    def __str__(self) -> str:
+        return str(self.args[0])
+
+
+def disk_full(error: BaseException, path: Path | None = None) -> DiskFullError | None:
+    """Return the error to raise if a write to `path` failed for lack of room; None for any other `error`.
+
+    `error` is the system's or SQLite's. SQLite calls some of these I/O errors, so then a write is tried.
+    """
+    if isinstance(error, DiskFullError):
+        return error
+    number = error.errno if isinstance(error, OSError) else None
+    code = getattr(error, "sqlite_errorcode", 0) & 0xFF
+    if code == _SQLITE_FULL:
+        number = errno.ENOSPC
+    elif code in (_SQLITE_IOERR, _SQLITE_CANTOPEN) and path is not None:
+        number = _why_no_growth(path)
+    if number not in _NO_ROOM:
+        return None
+    what = path or getattr(error, "filename", None) or "a file"
+    return DiskFullError(
+        f"{_NO_ROOM[number]}, so {what} cannot be written. What was stored before is whole and still needed: "
+        "keep all of ledgerfed's files, make room or enlarge the disk, and run the same command again"
+    )
+
+
+def _why_no_growth(database: Path) -> int | None:
+    """Return the error number with which a database or its log cannot grow; None if they can."""
+    try:
+        size = max(
+            (file.stat().st_size for file in database.parent.glob(f"{escape(database.name)}*")), default=0
+        )
+        with tempfile.TemporaryFile(dir=database.parent) as probe:
+            probe.seek(size if os.name == "posix" else 0)  # a hole takes no room, but counts for a size limit
+            probe.write(os.urandom(_PROBE_BYTES))
+            probe.flush()
+            os.fsync(probe.fileno())
+    except OSError as refusal:
+        return refusal.errno
+    return None
 
 
 def require_spared(
@@ -64,7 +124,7 @@ def write_whole(path: Path, data: bytes, *, private: bool = False) -> None:
     `private` file, and nobody gains a right that the replaced file did not give.
 
     Raises:
-        OSError: the disk refuses.
+        OSError: the disk refuses; a DiskFullError if it has no room.
     """
     draft = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
     mode = 0o600 if private else 0o666
@@ -76,8 +136,10 @@ def write_whole(path: Path, data: bytes, *, private: bool = False) -> None:
             file.flush()
             os.fsync(file.fileno())
         draft.replace(path)
-    except BaseException:
+    except BaseException as error:
         draft.unlink(missing_ok=True)
+        if (full := disk_full(error, path)) is not None:
+            raise full from error
         raise
     sync_directory(path.parent)
 

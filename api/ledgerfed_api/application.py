@@ -14,6 +14,7 @@ from starlette.types import Lifespan
 from ledgerfed.store import open_store
 from ledgerfed_api import problems
 from ledgerfed_api.cursors import open_cursor_key
+from ledgerfed_api.guard import Guard
 from ledgerfed_api.memory import Memory
 from ledgerfed_api.openapi import TAGS, describe
 from ledgerfed_api.own_risks import OwnRisks
@@ -56,6 +57,7 @@ def create_app(settings: Settings) -> FastAPI:
         store.close()
 
     app = bare_app(lifespan)
+    app.add_middleware(Guard, settings=settings)
     if settings.origins:
         app.add_middleware(
             CORSMiddleware,

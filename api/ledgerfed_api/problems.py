@@ -39,6 +39,18 @@ CATALOGUE: Mapping[str, Kind] = {
     "invalid-cursor": Kind(404, "The list has no such page", "Start again without a cursor."),
     "cursor-stale": Kind(410, "A fork took back what the cursor stood on", "Start again without a cursor."),
     "not-found": Kind(404, "There is no such resource", "Follow the links of the collection above it."),
+    "key-required": Kind(
+        401,
+        "The federation is private",
+        "The member makes a key with `ledgerfed key reader NAME`. Send it as `Authorization: Bearer KEY`, or "
+        "give it to a browser as the password.",
+    ),
+    "unknown-host": Kind(
+        421, "The server is not known by this name", "Use its IP address, or name it in LEDGERFED_HOSTS."
+    ),
+    "indexing": Kind(
+        503, "The index has not caught up yet", "Try again; /v1/node/health says how far it is."
+    ),
     "conflict": Kind(409, "Two statements that cannot both stand", "See detail."),
     "method-not-allowed": Kind(405, "This resource is only read", "Use GET."),
     "too-large": Kind(413, "The request is too large", "Send fewer cases at a time."),
@@ -63,6 +75,12 @@ class CursorStaleError(LedgerFedError):
     """A fork took back the block that the cursor was made at."""
 
     code = "cursor-stale"
+
+
+class IndexingError(LedgerFedError):
+    """What was asked for may be on the chain, which has not been read yet."""
+
+    code = "indexing"
 
 
 class TooLargeError(LedgerFedError):
@@ -127,10 +145,13 @@ def problem(request: Request, code: str, detail: str, errors: list[FieldProblem]
         errors=errors or [],
         trace_id=secrets.token_hex(8),
     )
-    if kind.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+    headers = {"Cache-Control": "no-store"}
+    if code == IndexingError.code:
+        headers["Retry-After"] = "2"
+    elif kind.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         _log.error("%s %s: %s", document.trace_id, request.url.path, detail)
     body = document.model_dump_json().encode()
-    return Response(body, kind.status, {"Cache-Control": "no-store"}, MEDIA_TYPE)
+    return Response(body, kind.status, headers, MEDIA_TYPE)
 
 
 def _answer(request: Request, error: Exception) -> Response:

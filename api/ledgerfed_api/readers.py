@@ -1,4 +1,4 @@
-"""Keys with which programs elsewhere read a member's forecasts or risks; stored as hashes only."""
+"""Keys with which programs elsewhere read what is not public; stored as hashes only."""
 
 from __future__ import annotations
 

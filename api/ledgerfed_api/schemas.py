@@ -620,6 +620,7 @@ class Check(Schema):
     name: str = Field(examples=["database"])
     ok: bool
     detail: str = Field(examples=["reachable"])
+    remedy: str | None = Field(default=None, description="What to do, if something is wrong or waits")
 
 
 class Health(Schema):

@@ -9,6 +9,7 @@ from pydantic import Field, field_validator
 from pydantic_settings import BaseSettings, SettingsConfigDict
 
 _FEDERATION = re.compile(r"(?P<chain>[1-9][0-9]{0,15}):(?P<contract>0x[0-9a-f]{40})")
+_HOST = re.compile(r"[A-Za-z0-9_.-]*")
 
 
 class Settings(BaseSettings):
@@ -28,6 +29,20 @@ class Settings(BaseSettings):
         default="",
         description="Sites whose scripts may read all this in a browser, with commas between them; * for any",
     )
+    hosts: str = Field(
+        default="",
+        description="Host names by which others reach this server, with commas between them",
+    )
+
+    @field_validator("hosts")
+    @classmethod
+    def _require_hosts(cls, value: str) -> str:
+        for name in value.split(","):
+            if not _HOST.fullmatch(name.strip()):
+                raise ValueError(
+                    f"write host names without scheme or port, such as node.example, got {name!r}"
+                )
+        return value
 
     @field_validator("federation")
     @classmethod

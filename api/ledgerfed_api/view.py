@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import lru_cache
@@ -19,6 +19,7 @@ from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.epochs import Epoch
 from ledgerfed.replay.events import Genesis
+from ledgerfed.runtime.chain_watch import ChainSight
 from ledgerfed.store import BlobStore, Store
 from ledgerfed.store.chain_log import canonical_block, checkpoint, list_federations
 from ledgerfed.store.names import read_names
@@ -33,6 +34,7 @@ from ledgerfed.store.reading import (
 )
 from ledgerfed.store.records import Checkpoint, FederationRecord, RoundRecord
 from ledgerfed_api.cursors import CursorKey
+from ledgerfed_api.problems import IndexingError
 from ledgerfed_api.schemas import Meta
 from ledgerfed_api.settings import Settings
 
@@ -229,12 +231,30 @@ def _evidence(blobs: BlobStore, digest: bytes) -> RoundEvidence:
 
 
 class Desk:
-    """What the routes share: the store and the key of the cursors."""
+    """What the routes share: the store and the key of the cursors.
+
+    Who follows the chain sets `chain`, which returns what is known of it, and `pending`, which says why the
+    index has not caught up once yet.
+    """
 
     def __init__(self, settings: Settings, store: Store, cursors: CursorKey) -> None:
         self.settings = settings
         self.store = store
         self.cursors = cursors
+        self.chain: Callable[[], ChainSight | None] = lambda: None
+        self.pending: Callable[[], str | None] = lambda: None
+
+    @contextmanager
+    def read(self) -> Iterator[Connection]:
+        """Yield one snapshot of the index; IndexingError: it lacks something, and has not caught up yet."""
+        pending = self.pending()
+        try:
+            with self.store.database.read() as connection:
+                yield connection
+        except NotFoundError as error:
+            if pending is None:
+                raise
+            raise IndexingError(f"{pending}; so far, {error}") from error
 
     def served(self, connection: Connection) -> list[FederationRecord]:
         """Return the federations that this server shows."""
@@ -250,7 +270,7 @@ class Desk:
             NotFoundError: this server shows no such federation.
             ConflictError: it shows two, on two chains.
         """
-        with self.store.database.read() as connection:
+        with self.read() as connection:
             matching = [r for r in self.served(connection) if _contract(r) == contract.lower()]
             if not matching:
                 raise NotFoundError(f"the federation {contract} is not known here; see /v1/federations")
@@ -264,7 +284,7 @@ class Desk:
     @contextmanager
     def newest(self) -> Iterator[View]:
         """Yield a view of the federation that this server shows, the newest if there are several."""
-        with self.store.database.read() as connection:
+        with self.read() as connection:
             found = self.served(connection)
             if not found:
                 raise NotFoundError("no federation is indexed here yet; reload in a moment")

@@ -7,12 +7,12 @@ import signal
 import socket
 import threading
 import webbrowser
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import lru_cache, partial
 from pathlib import Path
 from types import FrameType
-from typing import TYPE_CHECKING, Annotated, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
@@ -22,14 +22,15 @@ from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import Teller, log_as_json
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
 from ledgerfed.files import write_whole
-from ledgerfed.runtime.directory import require_founded
+from ledgerfed.runtime.directory import KEY, require_founded
 
 if TYPE_CHECKING:
     from ledgerfed_api import Settings
     from uvicorn import Server
 
+    from ledgerfed.ledger.transactions import ObservedTransaction
     from ledgerfed.membership.federation_file import FederationFile
-    from ledgerfed.observer import Finality
+    from ledgerfed.runtime.indexing import Indexing
     from ledgerfed.store import Store
 
 PORT = 8080
@@ -45,6 +46,10 @@ END_SECONDS = 15.0
 """A node that ends waits so long for its page, which may be asking a chain that does not answer."""
 FOLLOW_SECONDS = 0.5
 """So often the chain is asked for new blocks: pages show a new one within a second."""
+OPEN: Final = (
+    "this directory is not private: whoever reaches this port can download all members' updates; "
+    "`ledgerfed up --private` closes it"
+)
 
 
 def serve(
@@ -59,6 +64,14 @@ def serve(
             help="How many blocks make a block final, or the chain's tag: safe, finalized.",
         ),
     ] = "1",
+    hosts: Annotated[
+        str,
+        typer.Option(
+            envvar="LEDGERFED_HOSTS",
+            help="Host names by which others reach this server, with commas between them. "
+            "A private directory answers only to these, to localhost and to IP addresses.",
+        ),
+    ] = "",
     browser: Annotated[bool, typer.Option("--open", help="Open the dashboard in your browser.")] = False,
     as_json: options.AsJson = False,
 ) -> None:
@@ -68,12 +81,18 @@ def serve(
 
     Example: ledgerfed serve --dir ledgerfed-node --open
     """
+    from ledgerfed_api.access import is_known_host
+
     from ledgerfed.network.web_server import listen
+    from ledgerfed.store.privacy import is_private
 
     if as_json:
         log_as_json()
     contract = "0x" + require_founded(directory, rpc).federation.contract.hex()
-    settings = _settings(directory)
+    is_named = (hosts or is_private(directory)) and not is_known_host(host.lower(), hosts)
+    settings = _settings(directory, hosts=f"{hosts},{host}" if is_named else hosts)
+    if (directory / KEY).exists() and not is_private(directory):
+        say(OPEN)
     listener = listen(host, port, "give another --port")
     with closing(listener), _server(settings, rpc, finality) as server:
         address = f"http://{host}:{listener.getsockname()[1]}"
@@ -121,12 +140,12 @@ def page_of_node(directory: Path, rpc: str | None, tell: Teller, *, browser: boo
             if not select.select([listener], [], [], ASKED_SECONDS)[0]:
                 continue
             try:
-                with _server(settings, rpc, "1") as server:
+                with _server(settings, rpc, "1", of_node=True) as server:
                     servers.append(server)
                     if not over.is_set():
                         server.run(sockets=[listener])
                 return
-            except LedgerFedError as error:  # the chain may be away; who asked for the page waits
+            except LedgerFedError as error:  # the database may be away; who asked for the page waits
                 tell.once("page", f"the page cannot be shown yet: {error}")
                 over.wait(ASKED_SECONDS)
 
@@ -147,36 +166,27 @@ def page_of_node(directory: Path, rpc: str | None, tell: Teller, *, browser: boo
 
 
 @contextmanager
-def _server(settings: Settings, rpc: str | None, finality: str) -> Iterator[Server]:
-    """Yield a web server of a workspace's page, whose index follows the chain meanwhile if there is one."""
+def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool = False) -> Iterator[Server]:
+    """Yield a web server of a workspace's page, whose index follows the chain meanwhile.
+
+    The page `of_node` waits for a chain that is away, as its node does.
+    """
     from ledgerfed_api import create_app
 
-    from ledgerfed.ledger.funding import balances
-    from ledgerfed.ledger.rpc import JsonRpc
-    from ledgerfed.ledger.transactions import observe_transaction
     from ledgerfed.network.web_server import web_server
-    from ledgerfed.observer import Finality
-    from ledgerfed.runtime.workspace import chain_of
-    from ledgerfed.store.chain_log import find_federation
 
-    directory = settings.workspace
-    file = require_founded(directory)
+    file = require_founded(settings.workspace)
     with ExitStack() as stack:
         app = create_app(settings)
-        store = stack.enter_context(app.state.desk.store)  # the application closes it only if it has run
-        try:
-            url = stack.enter_context(chain_of(directory, rpc))
-        except ChainUnreachableError as error:
-            with store.database.read() as connection:
-                if find_federation(connection, file.federation) is None:  # nothing was ever indexed
-                    raise
-            say(f"serving what is known so far: {error}")
-        else:
-            _keep_in_step(stack, store, file, url, Finality.from_text(finality), app.state.bell.ring)
-            asked = JsonRpc(url, attempts=1, timeout=ASK_SECONDS)
-            app.state.balances = partial(balances, asked)
-            app.state.observe = lru_cache(maxsize=KEPT_TRANSACTIONS)(partial(observe_transaction, asked))
-            app.state.report = partial(report_for_page, url, store, file)
+        desk = app.state.desk
+        store = stack.enter_context(desk.store)  # the application closes it only if it has run
+        indexing = _indexing(stack, store, file, rpc, finality, waits=of_node)
+        desk.chain, desk.pending = indexing.watch.sight, indexing.pending
+        app.state.balances = lambda accounts: _balances(indexing.url, accounts)
+        app.state.observe = lru_cache(maxsize=KEPT_TRANSACTIONS)(lambda tx: _observed(indexing.url, tx))
+        app.state.report = lambda ending: report_for_page(indexing.url, store, file, ending)
+        stack.enter_context(indexing.running(FOLLOW_SECONDS, app.state.bell.ring))
+        indexing.await_first_look(FIRST_SECONDS)
         server = web_server(app, log_level="warning", log_config=None)
         leave = server.handle_exit
 
@@ -188,46 +198,53 @@ def _server(settings: Settings, rpc: str | None, finality: str) -> Iterator[Serv
         yield server
 
 
-def _settings(directory: Path) -> Settings:
+def _settings(directory: Path, **given: Any) -> Settings:
     """Return the settings of the API; raises ConfigurationError when the environment makes no sense."""
     from ledgerfed_api import Settings
     from pydantic import ValidationError
 
     try:
-        return Settings(workspace=directory)
+        return Settings(workspace=directory, **given)
     except ValidationError as error:
         wrong = error.errors()[0]
         name = "LEDGERFED_" + "_".join(str(part) for part in wrong["loc"]).upper()
         raise ConfigurationError(f"{name}={wrong['input']} cannot be used: {wrong['msg']}") from error
 
 
-def _keep_in_step(
-    stack: ExitStack,
-    store: Store,
-    file: FederationFile,
-    rpc: str,
-    finality: Finality,
-    tell: Callable[[], None],
-) -> None:
-    """Follow the chain in a thread until the stack unwinds; what is wrong with the chain is raised here.
+def _indexing(
+    stack: ExitStack, store: Store, file: FederationFile, rpc: str | None, finality: str, *, waits: bool
+) -> Indexing:
+    """Return the indexer. Unless it `waits`, a chain that was named wrongly, or never read, is an error."""
+    from ledgerfed.observer import Finality
+    from ledgerfed.runtime.indexing import Indexing
+    from ledgerfed.runtime.workspace import chain_of
 
-    `tell` is called after each look at the chain. This returns after the first one, so that the first page
-    shows what is there, or after FIRST_SECONDS.
-    """
-    from ledgerfed.observer import follow, observe
-    from ledgerfed.runtime.workspace import connect
+    indexing = partial(Indexing, store, file, finality=Finality.from_text(finality))
+    try:
+        found = indexing(stack.enter_context(chain_of(store.directory, rpc)), fixed=bool(rpc) and not waits)
+    except ChainUnreachableError as error:
+        found = indexing(None, fixed=False)
+        if not (waits or found.is_begun()):
+            raise
+        found.watch.failed(error)
+        say(f"serving what is known so far: {error}")
+    else:
+        if not waits:
+            found.connect()
+    return found
 
-    ledger = connect(rpc, file)
-    finality.newest_final(ledger, ledger.head().number)  # a tag that the chain does not know is said now
-    observer = observe(store, ledger, file.federation, file.deployed_in, finality)
-    stop, looked = threading.Event(), threading.Event()
 
-    def told() -> None:
-        looked.set()
-        tell()
+def _balances(url: str, accounts: Sequence[bytes]) -> Sequence[int]:
+    """Return what the accounts own, in wei; nothing where gas is free."""
+    from ledgerfed.ledger.funding import balances
+    from ledgerfed.ledger.rpc import JsonRpc, quantity
 
-    follower = threading.Thread(target=follow, args=(observer, stop, FOLLOW_SECONDS, told), daemon=True)
-    follower.start()
-    looked.wait(FIRST_SECONDS)
-    stack.callback(follower.join, 10)
-    stack.callback(stop.set)
+    chain = JsonRpc(url, attempts=1, timeout=ASK_SECONDS)
+    return balances(chain, accounts) if quantity(chain.call("eth_gasPrice")) else ()
+
+
+def _observed(url: str, transaction: bytes) -> ObservedTransaction:
+    from ledgerfed.ledger.rpc import JsonRpc
+    from ledgerfed.ledger.transactions import observe_transaction
+
+    return observe_transaction(JsonRpc(url, attempts=1, timeout=ASK_SECONDS), transaction)

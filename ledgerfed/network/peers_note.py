@@ -20,24 +20,30 @@ NOTE_SECONDS: Final = 5.0
 
 
 class PeersNote:
-    """Notes down what a node sees of the others, at most once in NOTE_SECONDS."""
+    """Notes down what a node sees of the others, every NOTE_SECONDS; `transport` is None if it has none."""
 
-    def __init__(self, home: Path, transport: ZenohTransport) -> None:
-        self._path, self._transport = home / FILE, transport
+    def __init__(self, home: Path, transport: ZenohTransport | None) -> None:
+        self._path, self.transport = home / FILE, transport
         self._written = -NOTE_SECONDS
-        self._under_way: Mapping[str, Any] = {}
+        self._said: Mapping[str, Any] = {}
+        self._seen: Mapping[str, Any] = {"url": None, "peers": []}
 
-    def look(self, under_way: Mapping[str, Any]) -> None:
-        """Write the file if it is time, or if something has changed in the round `under_way`."""
-        if time.monotonic() - self._written >= NOTE_SECONDS or under_way != self._under_way:
-            self._written, self._under_way = time.monotonic(), under_way
-            peers = [asdict(sight) for sight in self._transport.sights()]
-            document = {
-                "at": int(time.time()),
-                "url": self._transport.url,
-                "peers": peers,
-                "under_way": under_way,
-            }
+    def look(
+        self,
+        under_way: Mapping[str, Any],
+        facts: Mapping[str, Any] | None = None,
+        besides: Mapping[str, Any] | None = None,
+    ) -> None:
+        """Write the file if it is time, or if the round `under_way` or the `facts` have changed.
+
+        `facts` and `besides` are further keys of the note. Without a transport the peers stay as last seen.
+        """
+        said, transport = {"under_way": under_way, **(facts or {})}, self.transport
+        if time.monotonic() - self._written >= NOTE_SECONDS or said != self._said:
+            self._written, self._said = time.monotonic(), said
+            if transport is not None:
+                self._seen = {"url": transport.url, "peers": [asdict(sight) for sight in transport.sights()]}
+            document = {"at": int(time.time()), **self._seen, **said, **(besides or {})}
             write_whole(self._path, json.dumps(document, indent=1).encode())
 
 

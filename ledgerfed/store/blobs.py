@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
-from ledgerfed.files import write_whole
+from ledgerfed.files import disk_full, write_whole
 from ledgerfed.protocol.hashing import keccak, require_hash
 
 MAX_BLOB_BYTES = 1 << 26
@@ -20,7 +20,8 @@ class BlobStore:
         try:
             directory.mkdir(parents=True, exist_ok=True)
         except OSError as error:
-            raise StoreError(f"the blob directory {directory} cannot be made: {error.strerror}") from error
+            refused = StoreError(f"the blob directory {directory} cannot be made: {error.strerror}")
+            raise disk_full(error, directory) or refused from error
 
     def put(self, data: bytes) -> bytes:
         """Store a blob and return its digest; storing it again changes nothing.
@@ -40,9 +41,8 @@ class BlobStore:
             except OSError as error:
                 # Windows refuses to replace a file that is being read: then another thread was first.
                 if not self._holds(path, data):
-                    raise StoreError(
-                        f"the blob {digest.hex()} cannot be written: {error.strerror}"
-                    ) from error
+                    refused = StoreError(f"the blob {digest.hex()} cannot be written: {error.strerror}")
+                    raise disk_full(error, path) or refused from error
         return digest
 
     def get(self, digest: bytes) -> bytes:

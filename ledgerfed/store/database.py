@@ -20,6 +20,7 @@ from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 from sqlalchemy.pool import ConnectionPoolEntry
 
 from ledgerfed.errors import StoreError, shown_url, without_secrets
+from ledgerfed.files import disk_full
 
 BUSY_MILLISECONDS = 30_000
 _POOL = {"pool_size": 8, "max_overflow": 40}  # a FastAPI thread pool has 40 threads
@@ -150,6 +151,8 @@ def _explained(engine: Engine) -> Iterator[None]:
         said, url = str(error.orig), engine.url.render_as_string(hide_password=False)
         if engine.dialect.name != "sqlite":
             said = without_secrets(said, url)
+        elif error.orig and (full := disk_full(error.orig, Path(engine.url.database or ""))):
+            raise full from error
         cause = said.strip().splitlines() or [type(error.orig).__name__]
         raise StoreError(f"the database {shown_url(url)} refused: {cause[0]}") from error
     except PoolTimeoutError as error:

@@ -13,7 +13,6 @@ import sys
 import time
 import webbrowser
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -22,6 +21,8 @@ from urllib.parse import urlsplit
 import httpx
 import pytest
 from support.command_line import PROGRAM
+from support.ports import reserved_port
+from support.waiting import until
 
 from chain_devnet import DevnetServer
 from ledgerfed.audit.verify import verify_bundle
@@ -170,20 +171,22 @@ def test_a_page_that_nobody_opens_starts_no_server(
         time.sleep(2 * serve.ASKED_SECONDS)
 
 
-def test_a_page_opened_while_the_chain_is_away_is_shown_when_it_is_back(
+def test_a_page_opened_while_the_chain_is_away_says_so_and_is_shown_when_it_is_back(
     demonstration: Demonstration, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     workspace = tmp_path / "workspace"
-    shutil.copytree(demonstration[0], workspace)
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
-    rpc, tell = f"http://127.0.0.1:{port}", Teller(as_json=True)
-    with serve.page_of_node(workspace, rpc, tell, browser=False), ThreadPoolExecutor() as pool:
-        asked = pool.submit(httpx.get, json.loads(capsys.readouterr().out)["url"], timeout=30)
-        while "cannot be shown" not in capsys.readouterr().out:
-            time.sleep(0.1)
-        with DevnetServer(workspace / "devnet", port=port):
-            assert "It works:" in asked.result().text
+    shutil.copytree(demonstration[0], workspace, ignore=shutil.ignore_patterns("ledgerfed.sqlite*"))
+    port = reserved_port()
+    with serve.page_of_node(workspace, f"http://127.0.0.1:{port}", Teller(as_json=True), browser=False):
+        with httpx.Client(base_url=json.loads(capsys.readouterr().out)["url"], timeout=30) as page:
+            until(lambda: page.get("/v1/node/health").status_code == 503)
+            assert page.get("/readyz").json()["checks"][-1]["name"] == "chain-away"
+            assert "ledgerfed_chain_away 1.0" in page.get("/metrics").text
+            asked = page.get(f"/v1/federations/{demonstration[1]['contract']}/rounds/1")
+            assert (asked.status_code, asked.json()["code"]) == (503, "indexing")
+            with DevnetServer(workspace / "devnet", port=port):
+                until(lambda: page.get("/v1/node/health").status_code == 200)
+                assert "It works:" in page.get("/").text
 
 
 def test_a_node_ends_although_its_page_waits_for_a_chain_that_does_not_answer(

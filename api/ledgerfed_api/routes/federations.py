@@ -24,8 +24,10 @@ _ZIP = "application/zip"
 @router.get("", response_model=FederationList, summary="Every federation that this server indexes")
 def list_federations(desk: DeskOf) -> Response:
     """In the order in which they were entered."""
-    with desk.store.database.read() as connection:
+    with desk.read() as connection:
         records = desk.served(connection)
+        if not records and desk.pending():
+            raise NotFoundError("no federation is known here")
         items = [present.federation(desk.view(connection, record)) for record in records]
     return reply_live(FederationList(items=items))
 

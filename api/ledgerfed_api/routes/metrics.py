@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from shutil import disk_usage
 
 from fastapi import APIRouter, Request
-from fastapi.responses import Response
+from fastapi.responses import PlainTextResponse, Response
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.metrics_core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
@@ -19,30 +20,37 @@ from ledgerfed.network.peers_note import read_note, silence, sitting_out
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.runtime.concerns import CHAIN_AWAY, TITLES, Concern
 from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.reading import count_rounds, read_rounds
+from ledgerfed_api.access import may_read
+from ledgerfed_api.condition import concerns_of
 from ledgerfed_api.routes.parameters import DeskOf
 from ledgerfed_api.view import Desk, View
 
-router = APIRouter(include_in_schema=False)
+router = APIRouter(tags=["operation"])
 Balances = Callable[[Sequence[bytes]], Sequence[int]]
+"""Returns what each address owns, in wei; nothing where gas is free."""
 _FORMAT = "text/plain; version=1.0.0; charset=utf-8"
 
 
-@router.get("/metrics")
+@router.get("/metrics", response_class=PlainTextResponse, summary="Metrics in the text format of Prometheus")
 def get_metrics(request: Request, desk: DeskOf) -> Response:
     """How each federation stands; docs/deployment/alerts.yaml says when that should wake somebody."""
     registry = CollectorRegistry(auto_describe=False)
-    registry.register(_Federations(desk, request.app.state.balances))
+    concerns = concerns_of(desk)
+    balances = None if any(one.kind == CHAIN_AWAY for one in concerns) else request.app.state.balances
+    registry.register(_Federations(desk, balances, is_told=may_read(request, desk.settings.workspace)))
+    registry.register(_Concerns(desk, concerns))
     registry.register(_Machine(desk.settings.workspace))
     return Response(generate_latest(registry), media_type=_FORMAT, headers={"Cache-Control": "no-store"})
 
 
 class _Federations(Collector):
-    """Reads the index anew for every request."""
+    """Reads the index anew for every request; verdicts and names are for those who may be told."""
 
-    def __init__(self, desk: Desk, balances: Balances | None) -> None:
-        self._desk, self._balances = desk, balances
+    def __init__(self, desk: Desk, balances: Balances | None, *, is_told: bool) -> None:
+        self._desk, self._balances, self._is_told = desk, balances, is_told
 
     def collect(self) -> Iterator[Metric]:
         """Yield one family of values for each thing to watch, with a value for each federation."""
@@ -51,13 +59,37 @@ class _Federations(Collector):
             for record in self._desk.served(connection):
                 view = self._desk.view(connection, record)
                 federation = to_hex(record.federation.contract)
+                if not self._is_told:
+                    view = replace(view, names=())
                 for name, help_text, labels, value in (*_values(view), *_accounts(view, self._balances)):
+                    if name == "updates" and not self._is_told:
+                        continue
                     family = families.setdefault(
                         name,
                         GaugeMetricFamily(f"ledgerfed_{name}", help_text, labels=["federation", *labels]),
                     )
                     family.add_metric([federation, *labels.values()], value)
         yield from families.values()
+
+
+class _Concerns(Collector):
+    """What holds the federation up, and when its chain last answered."""
+
+    def __init__(self, desk: Desk, concerns: Sequence[Concern]) -> None:
+        self._desk, self._kinds = desk, {concern.kind for concern in concerns}
+
+    def collect(self) -> Iterator[Metric]:
+        """Yield 1 or 0 for each kind of concern, and the times of the chain."""
+        for kind, title in TITLES.items():
+            name = f"ledgerfed_{kind.replace('-', '_')}"
+            yield GaugeMetricFamily(name, f"1 while this holds: {title}", float(kind in self._kinds))
+        if (seen := self._desk.chain()) is not None:
+            for name, help_text, value in (
+                ("last_look_timestamp_seconds", "When the chain last answered; 0: never", seen.looked or 0),
+                ("last_block_timestamp_seconds", "When its newest block was first seen", seen.moved),
+                ("patience_seconds", "After so long without a block the chain is away", seen.patience),
+            ):
+                yield GaugeMetricFamily(f"ledgerfed_chain_{name}", help_text, value)
 
 
 class _Machine(Collector):
@@ -82,12 +114,12 @@ class _Machine(Collector):
 
 
 def _accounts(view: View, balances: Balances | None) -> Iterator[tuple[str, str, dict[str, str], float]]:
-    """Yield what members of the committee can pay transactions with, while the chain answers."""
+    """Yield what members of the committee can pay transactions with, if the chain answers and gas costs."""
     if balances is None or view.reached is None or view.reached.trouble:
         return
     seated = view.state.committee
     with suppress(ChainUnreachableError):
-        for node, wei in zip(seated, balances([view.state.members[n] for n in seated]), strict=True):
+        for node, wei in zip(seated, balances([view.state.members[n] for n in seated]), strict=False):
             labels = {"member": view.name(node) or str(node)}
             yield "account_wei", "What a member of the committee can pay transactions with", labels, wei
 

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from fastapi import APIRouter, Path
+from fastapi import APIRouter, Path, Request
 from fastapi.responses import Response
 
 from ledgerfed.errors import NotFoundError, StoreError
+from ledgerfed.runtime.concerns import CHAIN_AWAY, TITLES
+from ledgerfed_api.access import may_read
+from ledgerfed_api.condition import concerns_of
 from ledgerfed_api.problems import CATALOGUE
 from ledgerfed_api.replies import JSON
 from ledgerfed_api.routes.parameters import DeskOf
@@ -27,22 +30,28 @@ def get_liveness() -> Response:
 @router.get(
     "/readyz", response_model=Health, responses={503: _NOT_READY}, summary="Whether requests can be answered"
 )
-def get_readiness(desk: DeskOf) -> Response:
-    """503 while the database is away or an index stands still."""
-    checks, _ = _checks(desk)
-    ready = all(check.ok for check in checks)
-    return _health(200 if ready else 503, "ready" if ready else "failing", checks)
+def get_readiness(request: Request, desk: DeskOf) -> Response:
+    """503 while the database or the chain is away, an index stands still, or it has not caught up once."""
+    own, concerns, _ = _checks(request, desk)
+    checks = [*own, *(check for check in concerns if check.name == CHAIN_AWAY)]
+    if not all(check.ok for check in checks):
+        return _health(503, "failing", checks)
+    return _health(503, "syncing", checks) if desk.pending() else _health(200, "ready", checks)
 
 
 @router.get(
     "/v1/node/health",
     response_model=Health,
     responses={206: {"model": Health, "description": "Ready, but behind the chain"}, 503: _NOT_READY},
-    summary="Whether the index has caught up",
+    summary="Whether rounds can go on, and the index has caught up",
 )
-def get_node_health(desk: DeskOf) -> Response:
-    """200 caught up, 206 syncing, 503 failing."""
-    checks, syncing = _checks(desk)
+def get_node_health(request: Request, desk: DeskOf) -> Response:
+    """200 caught up, 206 syncing, 503 failing.
+
+    The checks node-stopped, chain-away, quorum-missing and rules-missing fail it; change-waits does not.
+    """
+    own, concerns, syncing = _checks(request, desk)
+    checks = [*own, *concerns]
     if not all(check.ok for check in checks):
         return _health(503, "failing", checks)
     return _health(206 if syncing else 200, "syncing" if syncing else "ready", checks)
@@ -62,16 +71,24 @@ def get_problem_kind(
     return Response(page.model_dump_json(), media_type=JSON)
 
 
-def _checks(desk: Desk) -> tuple[list[Check], bool]:
-    """Return the checks, and whether any federation is behind its chain."""
+def _checks(request: Request, desk: Desk) -> tuple[list[Check], list[Check], bool]:
+    """Return the server's checks, the federation's concerns, and whether an index is behind its chain."""
     try:
         with desk.store.database.read() as connection:
             views = [desk.view(connection, record) for record in desk.served(connection)]
             indexes = [_index_check(view) for view in views]
-            syncing = any(view.syncing() for view in views)
+            syncing = any(view.syncing() for view in views) or desk.pending() is not None
+        concerns = concerns_of(desk)
+        is_told = may_read(request, desk.settings.workspace)
     except StoreError as error:
-        return [Check(name="database", ok=False, detail=str(error))], False
-    return [Check(name="database", ok=True, detail="reachable"), *indexes], syncing
+        return [Check(name="database", ok=False, detail=str(error))], [], False
+    found = [
+        Check(name=one.kind, ok=not one.stops, detail=one.what, remedy=one.remedy)
+        if is_told
+        else Check(name=one.kind, ok=not one.stops, detail=TITLES[one.kind], remedy="See `ledgerfed status`.")
+        for one in concerns
+    ]
+    return [Check(name="database", ok=True, detail="reachable"), *indexes], found, syncing
 
 
 def _index_check(view: View) -> Check:

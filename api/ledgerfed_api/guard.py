@@ -1,0 +1,74 @@
+"""Closes the server of a private directory to everybody but its member and the holders of reader keys.
+
+Rules:
+- every path needs a key unless `is_open` names it, so a new route is closed. Models, scores and verdicts all
+  derive from the members' updates;
+- a request under a host name that the settings do not know is refused, with or without a key: another site
+  may have pointed its name at this machine (DNS rebinding);
+- the guard stands before the answers in memory, and no shared cache may keep what it lets through.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fastapi import Request
+from fastapi.responses import Response
+from starlette.concurrency import run_in_threadpool
+from starlette.datastructures import MutableHeaders
+from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+from ledgerfed.errors import StoreError
+from ledgerfed.store.privacy import is_private
+from ledgerfed_api.access import host_of, is_known_host, may_read
+from ledgerfed_api.problems import problem
+from ledgerfed_api.settings import Settings
+
+_OPEN: Final = frozenset({"/healthz", "/readyz", "/v1/node/health", "/metrics", "/openapi.json"})
+_OPEN_UNDER: Final = ("/static/", "/problems/")
+
+
+def is_open(path: str) -> bool:
+    """Return whether a path answers without a key in a private directory."""
+    return path in _OPEN or path.startswith(_OPEN_UNDER)
+
+
+class Guard:
+    """ASGI middleware that applies the rules above."""
+
+    def __init__(self, app: ASGIApp, settings: Settings) -> None:
+        self._app, self._settings = app, settings
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Refuse a request, or pass it on."""
+        if scope["type"] != "http" or not (self._settings.hosts or is_private(self._settings.workspace)):
+            await self._app(scope, receive, send)
+            return
+
+        async def send_privately(message: Message) -> None:
+            if message["type"] == "http.response.start" and is_private(self._settings.workspace):
+                message = {**message, "headers": list(message["headers"])}  # the memory keeps the original
+                headers = MutableHeaders(scope=message)
+                if (allowed := headers.get("cache-control", "")).startswith("public"):
+                    headers["cache-control"] = allowed.replace("public", "private")
+            await send(message)
+
+        refusal = await run_in_threadpool(self._refusal, Request(scope))
+        await (refusal or self._app)(scope, receive, send_privately)
+
+    def _refusal(self, request: Request) -> Response | None:
+        if not is_known_host(host := host_of(request), self._settings.hosts):
+            detail = (
+                f"this server is not known as {host[:253]!r}; its operator can name it in LEDGERFED_HOSTS"
+            )
+            return problem(request, "unknown-host", detail)
+        try:
+            if is_open(request.scope["path"]) or may_read(request, self._settings.workspace):
+                return None
+        except StoreError as error:
+            return problem(request, error.code, str(error))
+        detail = "this federation is private; ask the member for a reader key (`ledgerfed key reader NAME`)"
+        refusal = problem(request, "key-required", detail)
+        refusal.headers.append("WWW-Authenticate", 'Bearer realm="ledgerfed"')
+        refusal.headers.append("WWW-Authenticate", 'Basic realm="ledgerfed: the password is a reader key"')
+        return refusal

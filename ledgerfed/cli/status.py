@@ -1,0 +1,82 @@
+"""`ledgerfed status`: a member's state now, and the single points of failure that are left."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict
+from typing import TYPE_CHECKING
+
+from ledgerfed.cli import options
+from ledgerfed.cli.output import emit
+
+if TYPE_CHECKING:
+    from ledgerfed.runtime.concerns import Concern
+    from ledgerfed.runtime.status import Status
+
+
+def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False) -> None:
+    """Show the state now, and every single point of failure.
+
+    It reads only the node's directory, so it also works while the node or the chain is away.
+
+    Example: ledgerfed status
+    """
+    from ledgerfed.runtime.status import read_status
+
+    found = read_status(directory)
+    node = found.node
+    runs = node is not None and node.runs
+    document = {
+        "federation": found.file.config.name,
+        "contract": "0x" + found.file.federation.contract.hex(),
+        "ok": runs and not any(concern.stops for concern in found.concerns),
+        "runs": runs,
+        "age": node and node.age,
+        "chain": asdict(node.chain) if node and node.chain else None,
+        "standing": asdict(node.standing) if node and node.standing else None,
+        "not_heard": sorted(node.away) if node and runs else None,
+        "concerns": [asdict(concern) for concern in found.concerns],
+        "single_points_of_failure": [
+            {"kind": point.kind, "what": point.what, "remedy": point.remedy} for point in found.weak_points
+        ],
+    }
+    emit(document, as_json=as_json, lines=_lines(found))
+
+
+def _lines(found: Status) -> Iterator[str]:
+    from ledgerfed.network.peers_note import sitting_out
+    from ledgerfed.replay.words import namer
+    from ledgerfed.runtime.concerns import listed
+
+    node, file = found.node, found.file
+    yield f"{file.config.name}: contract 0x{file.federation.contract.hex()}, chain {file.federation.chain_id}"
+    if node is None:
+        yield "No node has noted down its state here; `ledgerfed up` starts it."
+    elif (standing := node.standing) is not None:
+        block = f" at block {node.chain.block}" if node.chain and node.chain.block is not None else ""
+        last = f"round {standing.last_certified}" if standing.last_certified else "none yet"
+        yield (
+            f"The node {'runs' if node.runs else 'stopped'}{block}: epoch {standing.epoch}, round "
+            f"{standing.round} is {standing.phase}; last certified: {last}."
+        )
+        silent = node.away.intersection(standing.members) if node.runs else ()
+        yield (
+            f"{len(standing.members)} members; a round needs {standing.min_updates} updates and "
+            f"{standing.quorum} of {len(standing.committee)} signatures."
+            + (f" Not heard: {listed(silent, namer(file.names))}." if silent else "")
+        )
+    elif node.runs:
+        yield "The node runs, and has not read the chain yet."
+    if node is not None and (absent := sitting_out(node.note)):
+        yield absent
+    if node is not None or found.concerns:
+        yield from _section("Now", found.concerns, "Nothing holds the federation up.")
+    yield from _section("Single points of failure", found.weak_points, "None that this node can see.")
+
+
+def _section(title: str, concerns: Sequence[Concern], otherwise: str) -> Iterator[str]:
+    yield from ("", f"{title}:")
+    for concern in concerns:
+        yield from (f"- {concern.what}", f"  {concern.remedy}")
+    if not concerns:
+        yield f"  {otherwise}"

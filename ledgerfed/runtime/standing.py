@@ -1,0 +1,100 @@
+"""How a federation stands, and what its node here last noted down: the facts behind health and `status`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from ledgerfed.network.peers_note import NOTE_SECONDS, read_note
+from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.runtime.chain_watch import ChainSight
+
+if TYPE_CHECKING:
+    from ledgerfed.replay import FederationState
+
+STOPPED_SECONDS: Final = 4 * NOTE_SECONDS
+"""A node that has written no note for so long does not run."""
+
+
+@dataclass(frozen=True, slots=True)
+class Standing:
+    """A federation on its ledger. Members are registry indices; `committee` are those that may still sign.
+
+    `owner` is an address, None if there is none. `announced`: the next epoch waits for the end of the round.
+    `last_certified` is the number of the newest certified round.
+    """
+
+    contract_version: int
+    quorum_governs: bool
+    epoch: int
+    round: int
+    phase: str
+    last_certified: int | None
+    members: tuple[int, ...]
+    committee: tuple[int, ...]
+    quorum: int
+    min_updates: int
+    owner: str | None
+    announced: bool
+
+    @classmethod
+    def of(cls, state: FederationState) -> Standing | None:
+        """Return how a state stands; None before the founding has been read."""
+        if state.genesis is None:
+            return None
+        return cls(
+            state.contract.version,
+            state.contract.version >= 3,
+            state.epoch.number,
+            state.round,
+            state.phase.name.lower(),
+            state.certified[-1].round if state.certified else None,
+            tuple(index for index, address in enumerate(state.members) if address != VACANT),
+            state.active_validators,
+            state.epoch.quorum,
+            state.epoch.min_updates,
+            None if state.owner == VACANT else to_hex(state.owner),
+            state.proposed is not None,
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class NodeSight:
+    """What a node noted down `age` seconds ago; None for what it did not know or did not note.
+
+    `away` are the members that it does not hear; `obstacle` says why it cannot follow the epoch's rules.
+    `note` is the whole document.
+    """
+
+    age: int
+    runs: bool
+    chain: ChainSight | None
+    standing: Standing | None
+    away: frozenset[int]
+    obstacle: str
+    note: Mapping[str, Any]
+
+
+def read_sight(home: Path) -> NodeSight | None:
+    """Return what the node of a directory has noted down; None if there is no note that can be read."""
+    try:
+        age, note = read_note(home)
+        chain, standing = note.get("chain"), note.get("standing")
+        return NodeSight(
+            age,
+            age < STOPPED_SECONDS and not note.get("stopped"),
+            ChainSight(**chain) if chain else None,
+            Standing(**{key: _frozen(value) for key, value in standing.items()}) if standing else None,
+            frozenset(note.get("away", ())),
+            note.get("obstacle", ""),
+            note,
+        )
+    except (OSError, ValueError, KeyError, TypeError, AttributeError):  # a node writes it anew
+        return None
+
+
+def _frozen(value: Any) -> Any:
+    return tuple(value) if isinstance(value, list) else value
