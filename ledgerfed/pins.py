@@ -60,6 +60,14 @@ def proxy_for(url: str) -> str | None:
     return named.get(parts.scheme.replace("ws", "http")) or named.get("all")
 
 
+def authorities() -> str:
+    """Return the file or directory with the certificate authorities that servers without a pin need."""
+    from requests.utils import DEFAULT_CA_BUNDLE_PATH
+
+    named = filter(None, map(os.environ.get, ("SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE")))
+    return next(named, DEFAULT_CA_BUNDLE_PATH)
+
+
 def session_for(url: str) -> requests.Session:
     """Return a session for requests to the server of `url`; they may name it with or without the pin.
 
@@ -81,8 +89,7 @@ def session_for(url: str) -> requests.Session:
     if pin:
         session.adapters.clear()
         session.mount("https://", _pinned_adapter(bare, pin))
-    authorities = filter(None, map(os.environ.get, ("SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE")))
-    session.verify = False if pin else next(authorities, True)
+    session.verify = False if pin else authorities()
     return session
 
 

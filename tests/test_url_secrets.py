@@ -96,7 +96,7 @@ def test_a_secret_is_hidden_where_others_repeat_it_without_its_url(url: str, sai
         lambda path, _: (200, {"error": {"code": path, "message": f"no project {path[4:]}"}}),
     ],
 )
-def test_what_an_endpoint_answers_and_what_httpx_logs_holds_no_key(answer, caplog) -> None:
+def test_what_an_endpoint_answers_and_what_libraries_log_holds_no_key(answer, caplog) -> None:
     caplog.set_level(logging.DEBUG)
     with answering(answer) as origin:
         rpc = JsonRpc(f"{origin}/v2/{KEY}", attempts=1)
@@ -104,7 +104,8 @@ def test_what_an_endpoint_answers_and_what_httpx_logs_holds_no_key(answer, caplo
             with pytest.raises(LedgerFedError) as raised:
                 ask()
             assert KEY not in _all_of(raised)
-    assert f"POST {origin} " in caplog.text
+    assert f'{origin} "POST / HTTP/1.1"' in caplog.text
+    assert f"URI: {origin}, Method: eth_chainId" in caplog.text
     assert KEY not in caplog.text
 
 

@@ -3,7 +3,7 @@
 Rules:
 - a member's own URL reaches others only if it is no more than scheme, host, port and pin, and no label of the
   host looks like a key (`errors.shown_url`);
-- httpx logs the URL of each request, and httpcore the headers of each answer. Within `discreet`, these
+- web3, urllib3 and httpx log the URL of each request, and parts of each answer. Within `discreet`, these
   records and the project's errors lose the URL's secrets; other requests of the process are logged as ever.
 """
 
@@ -29,7 +29,16 @@ from ledgerfed.errors import (
 from ledgerfed.pins import split_pin
 
 _SCHEMES: Final = ("http://", "https://", "ws://", "wss://")
-_LOGGERS: Final = ("httpx", *(f"httpcore.{part}" for part in ("connection", "http11", "http2", "proxy")))
+_LOGGERS: Final = (
+    "httpx",
+    *(f"httpcore.{part}" for part in ("connection", "http11", "http2", "proxy")),
+    *(
+        f"urllib3.{part}"
+        for part in ("connection", "connectionpool", "poolmanager", "response", "util.retry")
+    ),
+    *(f"web3.providers.{kind}Provider" for kind in ("HTTP", "IPC", "WebSocket")),
+)
+_REQUEST_LINE: Final = re.compile(r"(GET|POST) /\S*")
 _asked: Final = ContextVar("asked", default="")
 
 
@@ -98,7 +107,8 @@ def discreet(url: str) -> Iterator[None]:
 
 def _hide(record: logging.LogRecord) -> bool:
     if url := _asked.get():
-        record.msg, record.args = without_secrets(record.getMessage(), url), ()
+        said = _REQUEST_LINE.sub(r"\1 /", record.getMessage())
+        record.msg, record.args, record.exc_info = without_secrets(said, url), (), None
     return True
 
 

@@ -1,91 +1,48 @@
-"""JSON-RPC over HTTP, with retries and readable errors."""
+"""JSON-RPC calls to a chain, through web3.py (docs/adr/0070). Results are the server's JSON, unformatted.
+
+web3 takes a second to import, so the first call imports it.
+"""
 
 from __future__ import annotations
 
-import re
+import threading
 import time
-from collections.abc import Callable, Sequence
-from itertools import count
-from typing import Any
+import weakref
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
-import httpx
+from ledgerfed.errors import PIN, LedgerFedError, TransactionRevertedError, shown_url
+from ledgerfed.ledger.endpoint import endpoints, require_endpoint
+from ledgerfed.ledger.libraries import imported
+from ledgerfed.ledger.rpc_errors import METHOD_NOT_FOUND as METHOD_NOT_FOUND
+from ledgerfed.ledger.rpc_errors import RpcError as RpcError
+from ledgerfed.ledger.rpc_errors import error_in
 
-from ledgerfed.errors import (
-    ChainAwayError,
-    ChainUnreachableError,
-    LedgerFedError,
-    TransactionRevertedError,
-    shown_url,
-    without_secrets,
-)
-from ledgerfed.ledger.endpoint import discreet, require_endpoint
+if TYPE_CHECKING:
+    from ledgerfed.ledger.failover import Connection
 
 ATTEMPTS = 5
 FIRST_PAUSE = 0.1
 TIMEOUT = 30.0
 BATCH = 100
-METHOD_NOT_FOUND = -32601
+SHORT_WAIT = 2.0
+"""The longest pause in a thread that nothing can interrupt."""
 _ERROR_SELECTOR = bytes.fromhex("08c379a0")  # keccak-256 of Error(string)
-_BUSY = (429, 502, 503, 504)
-_METHOD_OFF = -32604  # Besu: "Method not enabled"
-_NO_METHOD = re.compile(
-    r"method\b.*\b(not (found|enabled|available|supported|allowed|whitelisted)|does not exist)"
-    r"|(unsupported|unknown) (rpc )?method",
-    re.IGNORECASE,
-)
-_LIMITS = (-32005, -32007, -32016, 429)  # EIP-1474, QuickNode, Nethermind, Alchemy
-_RATE = re.compile(r"rate.?limit|request (rate|limit|count)|too many requests|per second", re.IGNORECASE)
-_SIZE = re.compile(
-    r"range|results|response size|too (large|big|many (logs|blocks))|batch|max(imum)? logs", re.IGNORECASE
-)
-_NOT_YET = re.compile(
-    r"indexing is in progress|unknown block|(header|block)\b.*\bnot found|beyond (the )?current head"
-    r"|timeout|timed out|try again|syncing",
-    re.IGNORECASE,
-)
-
-
-class RpcError(LedgerFedError):
-    """The chain answered with a JSON-RPC error object."""
-
-    code = "rpc"
-
-    def __init__(self, method: str, number: int, message: str, data: object) -> None:
-        super().__init__(f"{method}: {message} (code {number})")
-        self.method = method
-        self.number = number
-        self.message = message
-        self.data = data
-
-    @property
-    def unavailable(self) -> bool:
-        """Whether the endpoint lacks the method, or has switched it off."""
-        return self.number in (METHOD_NOT_FOUND, _METHOD_OFF) or self._says(_NO_METHOD)
-
-    @property
-    def limited(self) -> bool:
-        """Whether the endpoint is asked too often; not if one request asks for too much."""
-        return self._says(_RATE) or (self.number in _LIMITS and not _SIZE.search(self.message))
-
-    @property
-    def passing(self) -> bool:
-        """Whether the same call may succeed later: a rate limit, an unfinished index, an unknown block."""
-        return self.limited or self._says(_NOT_YET)
-
-    def _says(self, words: re.Pattern[str]) -> bool:
-        """A contract's reason may have any words."""
-        return "revert" not in self.message.lower() and bool(words.search(self.message))
+_pause: ContextVar[Callable[[float], None] | None] = ContextVar("pause", default=None)
 
 
 class JsonRpc:
-    """A connection to one URL.
+    """A connection to a chain, for any number of threads. `url` lists one or more endpoints, with commas.
 
-    Calls are repeated with growing pauses while nobody answers; every call made here may safely be repeated
-    (a transaction is sent as the same bytes). A server that has kept a call waiting for the whole time limit
-    is not asked again: whoever ends a node would wait for that, too.
-    `url` may hold a key; messages name the server by `shown`.
+    Calls are repeated with growing pauses while no endpoint answers; every call made here may safely be
+    repeated (a transaction is sent as the same bytes). A server that has kept a call waiting for the whole
+    time limit is not asked again: whoever ends a node would wait for that, too.
+    `url` may hold keys; messages name the server by `shown`.
     Raises:
-        ConfigurationError: the URL is not one of HTTP.
+        ConfigurationError: an endpoint is malformed.
     """
 
     def __init__(
@@ -97,59 +54,81 @@ class JsonRpc:
         sleep: Callable[[float], None] = time.sleep,
     ) -> None:
         self.url = require_endpoint(url)
-        self.shown = shown_url(url)
-        self._attempts = attempts
-        self._sleep = sleep
-        # Reading the certificates of authorities takes a twentieth of a second; plain HTTP needs none.
-        self._client = httpx.Client(timeout=timeout, verify=url.startswith("https://"))
-        self._ids = count(1)
+        self._attempts, self._timeout, self._sleep = attempts, timeout, sleep
+        self._connection: Connection | None = None
+        self._connecting = threading.Lock()
+        self._chain_id: int | None = None
+
+    @property
+    def shown(self) -> str:
+        """The endpoint in use, without secrets and pin."""
+        url = endpoints(self.url)[0] if self._connection is None else self._connection.failover.in_use.url
+        return shown_url(PIN.sub("", url))
+
+    @property
+    def answered_at(self) -> float | None:
+        """When an endpoint last answered, in seconds since 1970; None before the first answer."""
+        return None if self._connection is None else self._connection.failover.answered_at
+
+    @property
+    def switches(self) -> int:
+        """How often another endpoint has taken over."""
+        return 0 if self._connection is None else self._connection.failover.switches
+
+    def expect(self, chain_id: int) -> None:
+        """Of several endpoints, use only those of this chain; else the first to answer names the chain."""
+        with self._connecting:
+            self._chain_id = chain_id
+            if self._connection is not None:
+                self._connection.failover.expect(chain_id)
 
     def call(self, method: str, *params: object) -> Any:
         """Return the result of one call.
 
         Raises:
-            ChainAwayError: nobody answered after all attempts.
-            ChainUnreachableError: the server does not speak JSON-RPC.
+            ChainAwayError: nobody answered after all attempts, or the endpoints ask for a longer pause.
+            ChainUnreachableError: no endpoint speaks JSON-RPC for this chain.
             RpcError: the chain answered with an error.
         """
-        return _result(method, self._exchange(self._request(method, params)), self.url)
+        return _result(method, self._connected().request(method, params))
 
     def batch(self, calls: Sequence[tuple[str, Sequence[object]]]) -> list[Any]:
-        """Return the results of many calls, in order, sent BATCH at a time; raises as `call`."""
-        results = []
-        for start in range(0, len(calls), BATCH):
-            part = [self._request(method, params) for method, params in calls[start : start + BATCH]]
-            responses = self._exchange(part)
-            if not isinstance(responses, list):
-                _result("batch", responses, self.url)
-                raise ChainUnreachableError(f"{self.shown} does not answer batches of JSON-RPC calls")
-            told = {r["id"]: r for r in responses if isinstance(r, dict) and isinstance(r.get("id"), int)}
-            results += [_result(r["method"], told.get(r["id"]), self.url) for r in part]
-        return results
+        """Return the results of many calls, in order, sent at most BATCH at a time; raises as `call`."""
+        responses = self._connected().batch(list(calls))
+        return [_result(method, response) for (method, _), response in zip(calls, responses, strict=True)]
 
-    def _request(self, method: str, params: Sequence[object]) -> dict[str, Any]:
-        return {"jsonrpc": "2.0", "id": next(self._ids), "method": method, "params": params}
+    def _connected(self) -> Connection:
+        with self._connecting:
+            if self._connection is None:
+                imported("web3")
+                from ledgerfed.ledger.failover import Connection
+                from ledgerfed.ledger.middleware import Patience
 
-    def _exchange(self, body: object) -> Any:
-        with discreet(self.url):
-            return self._patiently(body)
+                patience = Patience(self._attempts, FIRST_PAUSE, partial(_waited, self._sleep))
+                self._connection = Connection(endpoints(self.url), self._timeout, patience, BATCH)
+                weakref.finalize(self, self._connection.failover.close).atexit = False
+                if self._chain_id is not None:
+                    self._connection.failover.expect(self._chain_id)
+            return self._connection
 
-    def _patiently(self, body: object) -> Any:
-        attempt = 0
-        while True:
-            try:
-                return self._client.post(self.url, json=body).raise_for_status().json()
-            except (httpx.HTTPError, httpx.InvalidURL) as error:
-                attempt += 1
-                if not _passing(error):
-                    raise ChainUnreachableError(_unreachable(self.shown, attempt, error)) from error
-                if attempt >= self._attempts or isinstance(error, httpx.TimeoutException):
-                    raise ChainAwayError(_unreachable(self.shown, attempt, error)) from error
-            except ValueError as error:
-                raise ChainUnreachableError(
-                    f"{self.shown} answers, but not in JSON-RPC; is it the URL of an Ethereum node?"
-                ) from error
-            self._sleep(FIRST_PAUSE * 2 ** (attempt - 1))
+
+@contextmanager
+def pausing_by(pause: Callable[[float], None]) -> Iterator[None]:
+    """Let this thread's calls wait between attempts by `pause`, which may raise to end the wait."""
+    before = _pause.set(pause)
+    try:
+        yield
+    finally:
+        _pause.reset(before)
+
+
+def _waited(sleep: Callable[[float], None], seconds: float) -> bool:
+    """Wait, unless it is long and nothing could interrupt it: Ctrl-C reaches the main thread only."""
+    pause = (_pause.get() or sleep) if sleep is time.sleep else sleep
+    if pause is time.sleep and seconds > SHORT_WAIT and threading.current_thread() != threading.main_thread():
+        return False
+    pause(seconds)
+    return True
 
 
 def reverted(error: RpcError, what: str) -> LedgerFedError:
@@ -189,32 +168,7 @@ def data(value: str) -> bytes:
     return bytes.fromhex(value[2:])
 
 
-def _result(method: str, response: Any, url: str) -> Any:
-    """Return the result of a response; a server's words lose the key of its `url`, which they may repeat."""
-    if not isinstance(response, dict) or ("result" not in response and "error" not in response):
-        raise ChainUnreachableError(
-            f"{shown_url(url)} answers, but not in JSON-RPC; is it the URL of an Ethereum node?"
-        )
-    if (error := response.get("error")) is not None:
-        told = error if isinstance(error, dict) else {"message": error}
-        number = told["code"] if isinstance(told.get("code"), int) else 0
-        raise RpcError(method, number, without_secrets(str(told.get("message", "")), url), told.get("data"))
-    result = response.get("result")
-    return without_secrets(result, url) if isinstance(result, str) and result[:2] != "0x" else result
-
-
-def _passing(error: Exception) -> bool:
-    """Return whether to try again: no connection, no answer in time, or a busy server."""
-    if isinstance(error, httpx.HTTPStatusError):
-        return error.response.status_code in _BUSY
-    return isinstance(error, httpx.TransportError) and not isinstance(error, httpx.UnsupportedProtocol)
-
-
-def _unreachable(url: str, attempts: int, error: Exception) -> str:
-    if isinstance(error, httpx.HTTPStatusError):
-        return (
-            f"{url} answers with HTTP status {error.response.status_code}; is it the URL of an Ethereum node?"
-        )
-    kind = "did not answer in time" if isinstance(error, httpx.TimeoutException) else "cannot be reached"
-    tries = f"{attempts} attempts" if attempts > 1 else "one attempt"
-    return f"{url} {kind} ({tries}); is the chain running, and is the URL right?"
+def _result(method: str, response: Mapping[str, Any]) -> Any:
+    if error := error_in(method, response):
+        raise error
+    return response.get("result")

@@ -1,0 +1,148 @@
+"""web3.py's providers for HTTP, WebSocket and IPC, set up to block, to fail fast, and to serve any thread."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import socket
+import ssl
+from collections.abc import Callable
+from functools import cache
+from threading import Lock, Thread
+from typing import Any, Final
+
+from web3 import HTTPProvider, IPCProvider, WebSocketProvider
+from web3.providers import JSONBaseProvider
+from web3.providers.ipc import PersistentSocket
+from web3.types import RPCEndpoint
+
+from ledgerfed.ledger.endpoint import is_socket
+from ledgerfed.pins import authorities, proxy_for, session_for, split_pin
+
+CONNECT_SECONDS: Final = 5.0
+"""A machine that is switched off refuses no connection; the next endpoint should not wait long for that."""
+_SILENT: Final = logging.Logger("websockets", logging.CRITICAL + 1)
+"""websockets logs the path, the password and cut pieces of frames, which no filter can be sure to clean."""
+
+
+def provider_for(endpoint: str, timeout: float) -> tuple[JSONBaseProvider, Callable[[], None]]:
+    """Return the provider for an endpoint, and the function that closes its connections."""
+    if is_socket(endpoint):
+        ipc = _Ipc(endpoint, timeout)
+        return ipc, ipc.close
+    if endpoint.startswith("ws"):
+        blocking = _BlockingWebSocket(endpoint, timeout)
+        return blocking, blocking.close
+    session = session_for(endpoint)
+    settings = {
+        "timeout": (min(CONNECT_SECONDS, timeout), timeout),
+        "headers": HTTPProvider.get_request_headers(),
+    }
+    http = HTTPProvider(split_pin(endpoint)[0], settings, session, exception_retry_configuration=None)
+    return http, session.close
+
+
+def _by_id(responses: Any) -> Any:
+    """Return a batch's responses in the order of its calls; a refusal of the whole batch is no list."""
+    return sorted(responses, key=lambda one: one.get("id") or 0) if isinstance(responses, list) else responses
+
+
+class _Ipc(IPCProvider):
+    _socket: Any
+
+    def __init__(self, path: str, timeout: Any) -> None:
+        super().__init__(path, timeout)
+        self._socket = _EndingSocket(os.path.expanduser(path))
+
+    def make_batch_request(self, requests: list[tuple[RPCEndpoint, Any]]) -> Any:
+        return _by_id(self._make_request(self.encode_batch_rpc_request(requests)))
+
+    def close(self) -> None:
+        if self._socket.sock is not None:
+            self._socket.sock.close()
+
+
+class _EndingSocket(PersistentSocket):
+    """web3 reads a socket that the chain has closed over and over, until the time limit; this one raises."""
+
+    class _Socket(socket.socket):
+        def recv(self, size: int, flags: int = 0, /) -> bytes:
+            if received := super().recv(max(size, 1 << 20), flags):  # web3 copies all it has at each read
+                return received
+            raise ConnectionResetError("the chain has closed the socket")
+
+    def _open(self) -> socket.socket:
+        opened = super()._open()
+        if not isinstance(opened, socket.socket):  # a named pipe
+            return opened
+        ending = self._Socket(fileno=opened.detach())
+        ending.settimeout(0.5)
+        return ending
+
+
+class _WebSocket(WebSocketProvider):
+    """Reads each answer itself: web3's listener for subscriptions is polled in a busy loop."""
+
+    async def exchange(self, request: bytes) -> Any:
+        try:
+            async with asyncio.timeout(self.request_timeout):
+                if self._ws is None or not self.is_open():
+                    await self._provider_specific_connect()
+                await self.socket_send(request)
+                return await self.socket_recv()
+        except BaseException:
+            self.abort()  # a late answer would be taken for that of the next request
+            raise
+
+    def abort(self) -> None:
+        if self._ws is not None:
+            self._ws.transport.abort()
+            self._ws = None
+
+
+class _BlockingWebSocket(JSONBaseProvider):
+    """web3's provider for WebSocket is asynchronous; this one runs it in a thread, a request at a time."""
+
+    def __init__(self, url: str, timeout: float) -> None:
+        super().__init__()
+        settings: dict[str, Any] = {
+            "logger": _SILENT,
+            "max_size": None,
+            "open_timeout": min(CONNECT_SECONDS, timeout),
+            "proxy": proxy_for(url),
+        }
+        if url.startswith("wss"):
+            trusted = authorities()
+            settings["ssl"] = ssl.create_default_context(
+                cafile=None if os.path.isdir(trusted) else trusted,
+                capath=trusted if os.path.isdir(trusted) else None,
+            )
+        self._socket = _WebSocket(url, settings, use_text_frames=True, request_timeout=timeout)
+        self._turn = Lock()
+        self._loop = _event_loop(os.getpid())
+
+    def make_request(self, method: RPCEndpoint, params: Any) -> Any:
+        return self._exchange(self.encode_rpc_request(method, params))
+
+    def make_batch_request(self, requests: list[tuple[RPCEndpoint, Any]]) -> Any:
+        return _by_id(self._exchange(self.encode_batch_rpc_request(requests)))
+
+    def close(self) -> None:
+        self._loop.call_soon_threadsafe(self._socket.abort)
+
+    def _exchange(self, request: bytes) -> Any:
+        with self._turn:
+            answer = asyncio.run_coroutine_threadsafe(self._socket.exchange(request), self._loop)
+            try:
+                return answer.result()
+            finally:
+                answer.cancel()  # after Ctrl-C
+
+
+@cache
+def _event_loop(_process: int) -> asyncio.AbstractEventLoop:
+    """Return the loop of all WebSockets of a process; it answers pings between calls."""
+    loop = asyncio.new_event_loop()
+    Thread(target=loop.run_forever, name="chain-websockets", daemon=True).start()
+    return loop
