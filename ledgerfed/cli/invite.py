@@ -17,23 +17,37 @@ def invite(
     file: options.Decided = options.DEFAULT_FILE,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
+    new_key: Annotated[
+        bool, typer.Option("--new-key", help="The member of this name has lost its key, and gets a new one.")
+    ] = False,
+    door: Annotated[
+        str | None,
+        typer.Option(
+            help="Partner: HOST:PORT where invitees ask, from now on; default: --listen's port + 1."
+        ),
+    ] = None,
 ) -> None:
     """Print the command by which an invitee joins.
 
+    After the founding any member can invite. Its node must run, and the invitee must reach its door.
+
     Example: ledgerfed invite south
+
+    Example: ledgerfed invite west --new-key --door south.example:9101
     """
     from ledgerfed.membership.invitees import GuestBook
+    from ledgerfed.pins import split_pin
     from ledgerfed.runtime.inviting import invite_partners
 
-    invitations = invite_partners(directory, file, names, again=again)
+    invitations = invite_partners(directory, file, names, again=again, new_key=new_key, door=door)
     lines = {name: f"ledgerfed join {invitation.to_text()}" for name, invitation in invitations.items()}
     guests = GuestBook(directory).read()
     for name in names:
-        if guests[name].approved:
-            say(f"{name} has joined already; another partner needs a name of its own.")
+        if guests[name].approved and guests[name].replaces is None:
+            say(f"{name} has joined already; another partner needs a name of its own, a lost key --new-key.")
     if not as_json:
         sys.stderr.write(
             "Send each partner its line; the partner adds its own table, and --modality for each further "
-            f"file. It must reach {invitations[names[0]].url}.\n"
+            f"file. It must reach {split_pin(invitations[names[0]].url)[0]}.\n"
         )
     emit({"invitations": lines}, as_json=as_json, lines=lines.values())

@@ -15,7 +15,7 @@ from ledgerfed.released import keep_released
 
 
 def join(
-    invitation: Annotated[str, typer.Argument(help="What the founder has sent.")],
+    invitation: Annotated[str, typer.Argument(help="What the inviting member has sent.")],
     data: Annotated[str | None, typer.Option(help="Your table, if it is not given as TABLE.")] = None,
     target: options.TargetColumn = None,
     time: options.TimeColumn = None,
@@ -33,7 +33,11 @@ def join(
         typer.Option("--peer", help="HOST:PORT of a node or relay to dial besides; repeatable."),
     ] = None,
     rpc: Annotated[
-        str | None, typer.Option(help="The chain's JSON-RPC URL; default: what the founder names.")
+        list[str] | None,
+        typer.Option(
+            help="The chain's JSON-RPC URL; several, repeated or with commas, fail over. Default: what the "
+            "inviter names."
+        ),
     ] = None,
     other_size: Annotated[
         bool, typer.Option("--other-size", help="Your values are much larger or smaller than the founder's.")
@@ -43,7 +47,7 @@ def join(
     page: options.OpenPage = False,
     as_json: options.AsJson = False,
     anchor_chain: Annotated[
-        str | None, typer.Option(help="The anchors' chain by URL; default: what the founder names.")
+        str | None, typer.Option(help="The anchors' chain by URL; default: what the inviter names.")
     ] = None,
     table: Annotated[
         str | None, typer.Argument(help="Your series or outcomes: CSV, Excel, Parquet or a database URL.")
@@ -80,7 +84,7 @@ def join(
         family,
         listen,
         tuple(peers or ()),
-        rpc,
+        options.listed(rpc),
         anchor_chain,
         other_size,
         named_places(modality),

@@ -8,7 +8,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
-from ledgerfed.runtime.directory import is_risk, own_signer
+from ledgerfed.runtime.directory import is_risk, own_signer, require_founded
 
 key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
 
@@ -35,7 +35,7 @@ def reader(
     revoke: Annotated[bool, typer.Option("--revoke", help="Revoke its key.")] = False,
     as_json: options.AsJson = False,
 ) -> None:
-    """Issue a REST API key for your forecasts or risks.
+    """Issue a key for the REST API and the dashboard.
 
     It prints the key once; a program on another machine sends it with each request.
 
@@ -43,16 +43,16 @@ def reader(
     """
     from ledgerfed_api.readers import admit, dismiss
 
-    from ledgerfed.runtime.member import remembered
-
-    remembered(directory)  # it is a node's directory
+    if not (directory / "member.json").exists():
+        require_founded(directory)
     if revoke:
         dismiss(directory, name)
         emit({"reader": name, "key": None}, as_json=as_json, lines=[f"{name} can read nothing any more"])
         return
     key, what = admit(directory, name), "risks" if is_risk(directory) else "forecasts"
     lines = [
-        f"{name} reads your {what} with this key, which is shown only now:",
+        f"{name} reads the federation's updates and your {what} with this key, which is shown only now:",
         f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/{what}',
+        "In a browser, give it as the password, with any user name.",
     ]
     emit({"reader": name, "key": key}, as_json=as_json, lines=lines)

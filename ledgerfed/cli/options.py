@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated
 
@@ -94,6 +95,11 @@ Decided = Annotated[
     Path, typer.Option("--file", help="The founder's settings, as `init` writes them.", dir_okay=False)
 ]
 DEFAULT_FILE = directory.DEFAULT_FILE
+
+
+def listed(urls: Sequence[str] | str | None) -> str | None:
+    """Return the endpoints of a repeated option as one text with commas; None if it was not given."""
+    return urls if urls is None or isinstance(urls, str) else ",".join(urls) if urls else None
 
 
 def addresses_in(members: str) -> tuple[bytes, ...]:

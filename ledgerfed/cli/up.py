@@ -19,8 +19,11 @@ SIMULATED = Path("ledgerfed-simulated")
 def up(
     file: options.Decided = options.DEFAULT_FILE,
     rpc: Annotated[
-        str | None,
-        typer.Option(help="The chain's JSON-RPC URL; default: a devnet inside the founder's node."),
+        list[str] | None,
+        typer.Option(
+            help="The chain's JSON-RPC URL; several, repeated or with commas, fail over. Default: the last "
+            "ones, or a devnet inside the founder's node."
+        ),
     ] = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     rounds: options.Rounds = None,
@@ -57,6 +60,13 @@ def up(
         str | None,
         typer.Option(help="Partner: your model family from now on, or auto; default: the last one."),
     ] = None,
+    private: Annotated[
+        bool,
+        typer.Option("--private", help="Close an existing directory for good: reader keys, and pinned TLS."),
+    ] = False,
+    listen: Annotated[
+        str | None, typer.Option(help="Partner: HOST:PORT at which others can dial this node from now on.")
+    ] = None,
 ) -> None:
     """Run this member's node.
 
@@ -70,6 +80,8 @@ def up(
         raise ConfigurationError(
             "--family is for one partner's node; `ledgerfed simulate --family` tries families"
         )
+    if simulate is not None and (private or listen is not None):
+        raise ConfigurationError("--private and --listen are for a member's own node; leave out --simulate")
     if simulate is not None:
         from ledgerfed.cli.up_simulated import run_simulated
         from ledgerfed.tables.member import Source
@@ -93,10 +105,12 @@ def up(
         directory,
         file,
         run,
-        rpc=rpc,
+        rpc=options.listed(rpc),
         public_rpc=public_rpc,
         anchor_chain=anchor_chain,
         keep_unusual=keep_unusual,
         family=family,
+        private=private,
+        listen=listen,
     )
     raise typer.Exit(run_in_terminal(node, Teller(as_json=as_json), browser=page))

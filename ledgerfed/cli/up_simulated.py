@@ -31,8 +31,10 @@ from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
 from ledgerfed.membership.table_options import checked_source
+from ledgerfed.runtime.closing import settle_founders_privacy
 from ledgerfed.runtime.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
 from ledgerfed.runtime.inputs import require_table_spared
+from ledgerfed.runtime.inviting import founders_url
 from ledgerfed.runtime.table_extent import SHRUNK
 from ledgerfed.series.zones import Zone
 from ledgerfed.store.directory_version import require_known
@@ -135,9 +137,9 @@ def _decide(tables: Tables, found: Survey, home: Path) -> None:
     own = replace(own, freq=source.freq, agg=source.agg, timezone=source.timezone)
     decisions = decide(found, None, len(tables.names), source.country)
     decisions = replace(decisions, min_series=1)  # nothing leaves this machine
+    port = free_ports(FOUNDER_PORTS, home / DECISIONS)
     write_founder(
-        home / DECISIONS,
-        Founder(decisions, tables.names[0], own, "127.0.0.1", free_ports(FOUNDER_PORTS, home / DECISIONS)),
+        home / DECISIONS, Founder(decisions, tables.names[0], own, "127.0.0.1", port, private=False)
     )
 
 
@@ -145,14 +147,16 @@ def _commands(
     home: Path, names: tuple[str, ...], founder: Founder, book: GuestBook
 ) -> Mapping[str, list[str]]:
     """Return what each member runs: the founder `up`, others `join`, and later `up` too."""
-    first = own_signer(home / names[0]).address
+    signer = own_signer(home / names[0])
+    settle_founders_privacy(home / names[0], bool(founder.private), home / DECISIONS)
+    url = founders_url(home / names[0], founder, signer)
     commands = {names[0]: ["up", "--file", str(home / DECISIONS), "--dir", str(home / names[0])]}
     own = [f"--{option}={value}" for option in _PASSED_ON if (value := getattr(founder.source, option))]
     for name in names[1:]:
         if (home / name / JOINED).exists():
             commands[name] = ["up", "--dir", str(home / name)]
         else:
-            text = invited(book, name, founder.url, first).to_text()
+            text = invited(book, name, url, signer.address).to_text()
             commands[name] = ["join", text, "--data", str(home / _own_table(name)), "--dir", str(home / name)]
             commands[name] += own
     return commands

@@ -1,17 +1,18 @@
-"""The invitation, one line of text, and the messages in which partner and founder refer to it.
+"""The invitation, one line of text, and the messages in which partner and inviter refer to it.
 
 Rules:
-- the invitation holds a secret that only founder and partner know. The partner never sends it again: each of
+- the invitation holds a secret that only inviter and partner know. The partner never sends it again: each of
   its questions carries an HMAC (RFC 2104) made with it;
-- the founder signs each answer with its node key, whose address stands in the invitation;
+- the inviter signs each answer with its node key, whose address stands in the invitation;
+- an invitation to a door with TLS has a second word, `lf2.…`, with other members' doors. Earlier releases
+  cannot reach such a door; they read the last word only, and say that it needs an upgrade;
 - somebody who intercepted the invitation could still ask to join with a key of his own. So before approving,
-  the founder compares the key's fingerprint with the partner, by telephone for instance.
+  the inviter compares the key's fingerprint with the partner, by telephone for instance.
 """
 
 from __future__ import annotations
 
 import base64
-import binascii
 import hmac
 import json
 import re
@@ -28,6 +29,7 @@ from ledgerfed.protocol.hashing import from_hex, keccak
 from ledgerfed.protocol.signature import require_signer
 
 MARK: Final = "lf1."
+_DOORS_MARK: Final = "lf2."
 _LATER_MARK: Final = re.compile(r"lf(?:[2-9]|[1-9]\d+)\.")
 SECRET_BYTES: Final = 16
 _PLAIN: Final = re.compile(r"[\w-]+")
@@ -37,27 +39,49 @@ _SAID: Final = b"ledgerfed answer to a guest"
 
 
 @dataclass(frozen=True, slots=True)
+class Door:
+    """Where partners ask to join: the URL, and the 20-byte address of the member who answers there."""
+
+    url: str
+    keeper: bytes
+
+
+@dataclass(frozen=True, slots=True)
 class Invitation:
-    """What a partner needs to ask to join: its member name, the URL of the founder's node, the founder's
-    20-byte address, and the secret."""
+    """What a partner needs to ask to join: its member name, the URL of the inviter's door, the inviter's
+    20-byte address (`founder`), the secret, and the doors to try when the inviter's does not answer."""
 
     name: str
     url: str
     founder: bytes
     secret: bytes
+    others: tuple[Door, ...] = ()
 
     def __post_init__(self) -> None:
         require_address("the founder", self.founder)
-        if not self.name or len(self.name) > 64 or not self.name.isprintable():
-            raise InvalidValueError(f"a member's name has 1 to 64 printable characters, got {self.name!r}")
+        require_name(self.name)
         if len(self.secret) != SECRET_BYTES:
             raise InvalidValueError(f"the secret of an invitation has {SECRET_BYTES} bytes")
 
+    @property
+    def is_pinned(self) -> bool:
+        """Whether the inviter's door has TLS with a key that the invitation names."""
+        return "#sha256=" in self.url
+
+    @property
+    def token(self) -> bytes:
+        """What stands for the secret at other members' doors; the secret does not follow from it."""
+        return token_of(self.secret)
+
     def to_text(self) -> str:
-        """Return the invitation as one word; it begins with the partner's name if that is a plain word."""
-        raw = self.founder + self.secret + json.dumps([self.name, self.url], ensure_ascii=False).encode()
-        word = MARK + base64.urlsafe_b64encode(raw + keccak(raw)[:_CHECK_BYTES]).decode("ascii").rstrip("=")
-        return f"{self.name}:{word}" if _PLAIN.fullmatch(self.name) else word
+        """Return the invitation without spaces; it begins with the partner's name if that is a plain word."""
+        named = json.dumps([self.name, self.url], ensure_ascii=False).encode()
+        words = [self.name] if _PLAIN.fullmatch(self.name) else []
+        words.append(_word(MARK, self.founder + self.secret + named))
+        if self.is_pinned:
+            doors = [[door.url, door.keeper.hex()] for door in self.others]
+            words.append(_word(_DOORS_MARK, json.dumps(doors, separators=(",", ":")).encode()))
+        return ":".join(words)
 
     @staticmethod
     def from_text(text: str) -> Invitation:
@@ -67,23 +91,49 @@ class Invitation:
             NewerVersionError: a later release wrote it.
             InvalidValueError: it is incomplete, or no invitation.
         """
-        word = "".join(text.split()).rpartition(":")[2]
+        *before, word = "".join(text.split()).split(":")
+        doors = None
+        if before and before[-1].startswith(MARK) and word.startswith(_DOORS_MARK):
+            word, doors = before[-1], word
         if later := _LATER_MARK.match(word):
             raise NewerVersionError(f"the invitation {later[0]}… is of a later release; upgrade ledgerfed")
         try:
-            data = base64.b64decode(word.removeprefix(MARK) + "=" * (-len(word) % 4), b"-_", validate=True)
-            raw, check = data[:-_CHECK_BYTES], data[-_CHECK_BYTES:]
-            if keccak(raw)[:_CHECK_BYTES] != check:
-                raise ValueError
+            raw = _unworded(MARK, word)
             name, url = json.loads(raw[20 + SECRET_BYTES :].decode("utf-8"))
-            if not word.startswith(MARK) or not isinstance(url, str) or not isinstance(name, str):
+            if not isinstance(url, str) or not isinstance(name, str):
                 raise ValueError
-        except (binascii.Error, ValueError) as error:
+            rows = [] if doors is None else json.loads(_unworded(_DOORS_MARK, doors))
+            others = tuple(Door(str(place), bytes.fromhex(keeper)) for place, keeper in rows)
+        except (ValueError, TypeError) as error:
             shown = shown_url(text) if "://" in text else f"{word[:24]}…"
             raise InvalidValueError(
-                f"{shown} is no whole invitation; copy all of the line that the founder sent"
+                f"{shown} is no whole invitation; copy all of the line that you were sent"
             ) from error
-        return Invitation(name, url, raw[:20], raw[20 : 20 + SECRET_BYTES])
+        return Invitation(name, url, raw[:20], raw[20 : 20 + SECRET_BYTES], others)
+
+
+def require_name(name: str) -> None:
+    """Raise InvalidValueError unless a member can have this name."""
+    if not name or len(name) > 64 or not name.isprintable():
+        raise InvalidValueError(f"a member's name has 1 to 64 printable characters, got {name!r}")
+
+
+def token_of(secret: bytes) -> bytes:
+    """Return the `Invitation.token` of a secret."""
+    return hmac.digest(secret, b"ledgerfed token for other doors", "sha256")[:SECRET_BYTES]
+
+
+def _word(mark: str, raw: bytes) -> str:
+    return mark + base64.urlsafe_b64encode(raw + keccak(raw)[:_CHECK_BYTES]).decode("ascii").rstrip("=")
+
+
+def _unworded(mark: str, word: str) -> bytes:
+    """Return the bytes in a `_word`; ValueError: it is another text, or mistyped."""
+    data = base64.b64decode(word.removeprefix(mark) + "=" * (-len(word) % 4), b"-_", validate=True)
+    raw, check = data[:-_CHECK_BYTES], data[-_CHECK_BYTES:]
+    if not word.startswith(mark) or keccak(raw)[:_CHECK_BYTES] != check:
+        raise ValueError
+    return raw
 
 
 def fingerprint(address: bytes) -> str:
@@ -116,7 +166,7 @@ def read_question(data: bytes, secrets: Mapping[str, bytes]) -> tuple[str, dict[
         raise InvalidValueError("a question needs a name, a body and a proof")
     if name not in secrets or not hmac.compare_digest(proof.encode(), _proof(secrets[name], body).encode()):
         raise VerificationError(
-            f"there is no such invitation for {name!r} any more; ask the founder for another"
+            f"there is no such invitation for {name!r} any more; ask a member for another"
         )
     return name, body
 

@@ -1,4 +1,4 @@
-"""The founder's guest book: who was invited, the key with which each asked to join, and who was approved.
+"""A member's guest book: whom it has invited, the key with which each asked to join, and who was approved.
 
 It is one file in the node's directory. The commands `invite` and `approve` write it while the running node
 reads it, so every change is made under a lock and replaces the file atomically.
@@ -25,11 +25,18 @@ FILE: Final = "guests.json"
 
 @dataclass(frozen=True, slots=True)
 class Guest:
-    """An invited partner: the invitation's secret, and its node once it has asked to join."""
+    """An invited partner: the invitation's secret, and its node once it has asked to join.
+
+    It `replaces` the member's lost key of that address. It has `arrived` once its node was heard among the
+    members. If it is `passed_on`, another member has invited it, and the secret is the invitation's token.
+    """
 
     secret: bytes
     node: Peer | None = None
     approved: bool = False
+    replaces: bytes | None = None
+    arrived: bool = False
+    passed_on: bool = False
 
     @property
     def address(self) -> bytes | None:
@@ -41,7 +48,12 @@ class Guest:
         if self.approved and self.address != node.address:
             raise ConflictError(
                 f"this invitation was used with the key {to_hex(self.address or b'')}; start with that key's "
-                "directory, or ask the founder for another invitation"
+                "directory, or ask for another invitation"
+            )
+        if node.address == self.replaces:
+            raise ConflictError(
+                "this invitation is for a new key, and the directory has the old one; join in a new "
+                "directory (--dir), or go on with the old key by `ledgerfed up`"
             )
         return replace(self, node=node)
 
@@ -95,22 +107,48 @@ class GuestBook:
 
 def _row(guest: Guest) -> dict[str, Any]:
     node = None if guest.node is None else node_document(guest.node)
-    return {"secret": guest.secret.hex(), "node": node, "approved": guest.approved}
+    replaces = guest.replaces and guest.replaces.hex()
+    later = {"replaces": replaces, "arrived": guest.arrived, "passed_on": guest.passed_on}
+    row = {"secret": guest.secret.hex(), "node": node, "approved": guest.approved}
+    return row | {key: value for key, value in later.items() if value}
 
 
 def _guest(row: Mapping[str, Any]) -> Guest:
     node = None if row["node"] is None else read_node(row["node"])
-    return Guest(bytes.fromhex(row["secret"]), node, bool(row["approved"]))
+    replaces = bytes.fromhex(row["replaces"]) if "replaces" in row else None
+    flags = bool(row.get("arrived")), bool(row.get("passed_on"))
+    return Guest(bytes.fromhex(row["secret"]), node, bool(row["approved"]), replaces, *flags)
 
 
-def invited(book: GuestBook, name: str, url: str, founder: bytes, *, again: bool = False) -> Invitation:
-    """Return a partner's invitation: the one that it has, or a new one, which makes the earlier worthless."""
+def invited(
+    book: GuestBook,
+    name: str,
+    url: str,
+    founder: bytes,
+    *,
+    again: bool = False,
+    members: Mapping[str, Peer] | None = None,
+    new_key: bool = False,
+) -> Invitation:
+    """Return a partner's invitation: the one that it has, or a new one, which makes the earlier worthless.
+
+    `members` are the present ones by name, None before the founding. A member's invitation is good for its
+    present key alone, which may yet have to fetch the federation file; with `new_key`, for any other.
+    """
+    member = (members or {}).get(name)
 
     def keep_or_renew(known: Guest | None) -> Guest:
-        if known is not None and known.approved and again:
-            raise ConflictError(
-                f"{name} was let in with its key; invite it under another name for another key"
-            )
-        return known if known is not None and not again else Guest(os.urandom(SECRET_BYTES))
+        new = Guest(os.urandom(SECRET_BYTES))
+        if known is not None and (known.passed_on or (known.arrived and member is None)):
+            known = None  # the invitation is another member's, or the guest has left since
+        if member is not None and new_key:
+            is_open = known is not None and known.replaces == member.address and not again
+            return known if known is not None and is_open else replace(new, replaces=member.address)
+        if again and (member is not None or (known is not None and known.approved and members is None)):
+            remedy = "invite it under another name" if member is None else "invite it with --new-key"
+            raise ConflictError(f"{name} was let in with its key; {remedy} for another key")
+        if member is not None and (known is None or member.address not in (known.address, known.replaces)):
+            return replace(new, node=replace(member, name=None), approved=True)
+        return known if known is not None and not again else new
 
     return Invitation(name, url, founder, book.change(name, keep_or_renew).secret)

@@ -1,15 +1,15 @@
-"""The partner's side of an invitation: it asks the founder's node and accepts only signed answers."""
+"""The partner's side of an invitation: it asks at a member's door, and accepts only signed answers."""
 
 from __future__ import annotations
 
 import json
-import ssl
 from collections.abc import Mapping
-from dataclasses import dataclass
-from functools import cache
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
-import httpx
+import requests
+import urllib3
 
 from ledgerfed.errors import (
     ConflictError,
@@ -20,24 +20,34 @@ from ledgerfed.errors import (
 )
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import Invitation, read_answer, write_question
-from ledgerfed.membership.join_server import ANSWER_KEYS, NO_ANCHOR_CHAIN, NO_CHAIN, PATH
+from ledgerfed.membership.join_server import (
+    ANSWER_KEYS,
+    LISTS_HEADER,
+    NO_ANCHOR_CHAIN,
+    NO_CHAIN,
+    PATH,
+    TOKEN_HEADER,
+)
 from ledgerfed.membership.risk_settings import RiskDecisions, decisions_class
 from ledgerfed.membership.settings import Decisions
 from ledgerfed.network import MAX_MESSAGE_BYTES
+from ledgerfed.pins import session_for, split_pin
 from ledgerfed.protocol.canonical import fields
+from ledgerfed.protocol.hashing import to_hex
 
 ANSWER_SECONDS: Final = 10.0
 
 
 @dataclass(frozen=True, slots=True)
 class Welcome:
-    """The founder's answer: the state of the request, the decisions, the chain's URL (empty if the founder
-    names none), and the federation file once the partner is a member."""
+    """A door's answer: the state of the request, the decisions, the chain's URLs (empty if it names none),
+    and the federation file once the partner is a member. `keeper` is the address of who has answered."""
 
     state: str
     decisions: Decisions | RiskDecisions
     chain_url: str
     federation: FederationFile | None
+    keeper: bytes = b""
 
     @property
     def anchor_url(self) -> str:
@@ -46,55 +56,59 @@ class Welcome:
 
 
 def ask(invitation: Invitation, body: Mapping[str, Any] | None = None) -> Welcome:
-    """Return the founder's answer; with a `node_document` as `body`, it is a request to join.
+    """Return the inviter's answer, or another door's if it is away; a `node_document` as `body` asks to join.
 
-    WaitTimeoutError: the founder's node does not answer. NewerVersionError: it runs a later release.
+    WaitTimeoutError: no door answers. NewerVersionError: the inviter runs a later release.
     """
-    question = write_question(invitation, body or {})
     try:
-        status, answer = _post(invitation.url + PATH, question)
-    except httpx.HTTPError as error:
+        return _ask_at(invitation, body or {}, {})
+    except WaitTimeoutError:
+        for door in invitation.others:
+            there = replace(invitation, url=door.url, founder=door.keeper, secret=invitation.token)
+            with suppress(WaitTimeoutError, VerificationError):  # it may not have heard of the invitation
+                if there.is_pinned:
+                    return _ask_at(there, body or {}, {TOKEN_HEADER: to_hex(invitation.token)})
+        raise
+
+
+def _ask_at(invitation: Invitation, body: Mapping[str, Any], headers: Mapping[str, str]) -> Welcome:
+    question = write_question(invitation, body)
+    try:
+        status, answer = _post(invitation.url, question, headers)
+    except (requests.RequestException, urllib3.exceptions.HTTPError) as error:
+        remedy = "it must run `ledgerfed up`"
+        if not invitation.is_pinned or isinstance(error, requests.exceptions.SSLError):
+            remedy += ", and if it has changed `private` since, send you a new line"
         raise WaitTimeoutError(
-            f"the founder's node at {invitation.url} does not answer ({type(error).__name__}); it must run "
-            "`ledgerfed up`"
+            f"the inviter's node at {split_pin(invitation.url)[0]} does not answer ({type(error).__name__}); "
+            f"{remedy}"
         ) from error
-    if status != httpx.codes.OK:
+    if status != requests.codes.ok:
         kind = {403: VerificationError, 409: ConflictError}.get(status, InvalidValueError)
-        raise kind(f"the founder refuses: {answer.decode('utf-8', 'replace').strip()[:500]}")
+        raise kind(f"the inviter refuses: {answer.decode('utf-8', 'replace').strip()[:500]}")
     said = read_answer(answer, question, invitation.founder)
     decided = decisions_class(said.get("decisions"))
     if unknown := [*sorted(said.keys() - {*ANSWER_KEYS}), *decided.unknown_keys(said.get("decisions"))]:
         raise NewerVersionError(
-            f"the founder runs a later release, whose answer has {', '.join(unknown)}; upgrade ledgerfed"
+            f"the inviter runs a later release, whose answer has {', '.join(unknown)}; upgrade ledgerfed"
         )
     fields("the founder's answer", said, ANSWER_KEYS)
     chain = "" if said["chain"] == NO_CHAIN else str(said["chain"])
     file = None if said["federation"] is None else FederationFile.from_text(json.dumps(said["federation"]))
-    return Welcome(str(said["state"]), decided.from_document(said["decisions"]), chain, file)
+    decisions = decided.from_document(said["decisions"])
+    return Welcome(str(said["state"]), decisions, chain, file, invitation.founder)
 
 
-@cache
-def _authorities() -> ssl.SSLContext:
-    """Return the certificate authorities for a founder's https:// address; loading them takes 0.1 s."""
-    return httpx.create_ssl_context()
-
-
-def _post(url: str, question: bytes) -> tuple[int, bytes]:
+def _post(url: str, question: bytes, headers: Mapping[str, str]) -> tuple[int, bytes]:
     """Return status and body of the answer; not decompressed, as a short one could expand without end."""
-    answer = bytearray()
-    with httpx.stream(
-        "POST",
-        url,
-        content=question,
-        headers={"Accept-Encoding": "identity"},
-        timeout=ANSWER_SECONDS,
-        verify=_authorities(),
-        trust_env=False,
-    ) as response:
-        for part in response.iter_raw():
-            answer += part
-            if len(answer) > MAX_MESSAGE_BYTES:
-                raise InvalidValueError(
-                    f"{url} answers with more than {MAX_MESSAGE_BYTES} bytes; is it the founder's node?"
-                )
-        return response.status_code, bytes(answer)
+    place, sent = split_pin(url)[0], {"Accept-Encoding": "identity", LISTS_HEADER: "1", **headers}
+    with (
+        session_for(url) as session,
+        session.post(place + PATH, question, headers=sent, timeout=ANSWER_SECONDS, stream=True) as response,
+    ):
+        answer: bytes = response.raw.read(MAX_MESSAGE_BYTES + 1, decode_content=False)
+    if len(answer) > MAX_MESSAGE_BYTES:
+        raise InvalidValueError(
+            f"{place} answers with more than {MAX_MESSAGE_BYTES} bytes; is it the inviter's node?"
+        )
+    return response.status_code, answer

@@ -1,4 +1,4 @@
-"""The founder's side of an invitation: it answers partners that ask to join.
+"""The inviter's side of an invitation: it answers partners that ask to join.
 
 A partner repeats its question until the answer contains the federation file, so nothing is lost when either
 side restarts.
@@ -6,32 +6,38 @@ side restarts.
 
 from __future__ import annotations
 
+import ssl
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-import httpx
 from starlette.applications import Starlette
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
-from ledgerfed.errors import LedgerFedError, VerificationError
-from ledgerfed.ledger.endpoint import for_partners
+from ledgerfed.errors import LedgerFedError, VerificationError, WrongServerError
+from ledgerfed.ledger.endpoint import endpoints, for_partners
 from ledgerfed.ledger.keys import Signer
+from ledgerfed.membership.door_notices import DoorNotice
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.membership.invitation import read_node, read_question, write_answer
-from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.invitation import SECRET_BYTES, read_node, read_question, write_answer
+from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.settings import Decisions
 from ledgerfed.network.peer import twin_at
 from ledgerfed.network.web_server import listen, web_server
+from ledgerfed.pins import session_for, split_pin
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.hashing import from_hex, keccak
 
 PATH, NODE_PATH = "/v1/join", "/v1/node"
+LISTS_HEADER, TOKEN_HEADER = "Ledgerfed-Lists", "Ledgerfed-Token"
+"""With the first a partner says that it reads lists of endpoints, as released ones do not. The second has the
+token of another member's invitation."""
 CONNECT_SECONDS: Final = 3.0
 MAX_QUESTION_BYTES: Final = 1 << 14
 INVITED, ASKED, APPROVED, MEMBER = "invited", "asked", "approved", "member"
@@ -47,7 +53,7 @@ class Host:
 
     `chain_url` is the chain's URL for partners, empty for none; `federation` returns the present federation
     file, None before the federation is founded. The decisions' `anchor_chain` is the founder's own: partners
-    get `public_anchor_chain`, or what `for_partners` lets pass.
+    get `public_anchor_chain`, or what `for_partners` lets pass. `notices` returns the other members'.
     """
 
     signer: Signer
@@ -56,28 +62,35 @@ class Host:
     chain_url: str
     federation: Callable[[], FederationFile | None]
     public_anchor_chain: str | None = None
+    notices: Callable[[], Iterable[DoorNotice]] = tuple
 
     @property
     def anchor_url(self) -> str:
         """The URL of the anchors' chain for partners, empty for none."""
         return for_partners(self.decisions.anchor_chain, self.public_anchor_chain)
 
-    def answer(self, question: bytes) -> bytes:
-        """Return the signed answer to a partner's question; a question with a key is a request to join."""
-        guests = self.book.read()
+    def answer(self, question: bytes, token: bytes | None = None, *, lists: bool = False) -> bytes:
+        """Return the signed answer to a partner's question; a question with a key is a request to join.
+
+        `token` is that of another member's invitation. Without `lists`, one endpoint of each chain is named.
+        """
+        guests = self._expected(token)
         name, body = read_question(question, {name: guest.secret for name, guest in guests.items()})
         guest = guests[name]
         if body:
             node = read_node(body)
-            guest = self.book.change(name, lambda known: (known or guest).with_node(node))
+            guest = self.book.change(name, lambda known: _current(known, guest).with_node(node))
         file = self.federation()
-        seated = file is not None and guest.approved and guest.address in {p.address for p in file.members}
+        seated = file is not None and _is_seated(name, guest, file)
         state = MEMBER if seated else APPROVED if guest.approved else ASKED if guest.address else INVITED
-        anchors = (self.anchor_url or NO_ANCHOR_CHAIN) if self.decisions.anchor_every else ""
+        chain, anchors = (
+            ",".join(endpoints(urls)[: None if lists else 1]) for urls in (self.chain_url, self.anchor_url)
+        )
+        anchors = (anchors or NO_ANCHOR_CHAIN) if self.decisions.anchor_every else ""
         said: dict[str, Any] = {
             "state": state,
             "decisions": replace(self.decisions, anchor_chain=anchors).document(),
-            "chain": self.chain_url or NO_CHAIN,
+            "chain": chain or NO_CHAIN,
             "federation": file.document() if seated and file is not None else None,
         }
         return write_answer(self.signer, question, said)
@@ -87,6 +100,40 @@ class Host:
         file = self.federation()
         return b"" if file is None else file.federation.words() + self.signer.address
 
+    def _expected(self, token: bytes | None) -> dict[str, Guest]:
+        """Return who may ask: this member's guests, or with a token those of others who hold it."""
+        guests = self.book.read()
+        if token is None:
+            return {name: guest for name, guest in guests.items() if not guest.passed_on}
+        holders = {
+            name: Guest(token, replaces=one.replaces, passed_on=True)
+            for notice in self.notices()
+            for name, one in notice.expected.items()
+            if one.token_hash == keccak(token)
+        }
+        for name, known in guests.items():
+            if known.secret == token and (known.approved or name in holders):
+                holders[name] = known
+            elif not known.arrived and (known.approved or not known.passed_on):
+                holders.pop(name, None)  # this door waits for somebody else of that name
+        return holders
+
+
+def _current(known: Guest | None, asking: Guest) -> Guest:
+    """Return the book's entry of the guest who asks; a passed-on invitation takes an outdated one's place."""
+    if known is not None and known.secret == asking.secret:
+        return known
+    if known is not None and not asking.passed_on:
+        raise VerificationError("this invitation has just been replaced; ask for the new one")
+    return asking
+
+
+def _is_seated(name: str, guest: Guest, file: FederationFile) -> bool:
+    """Return whether a guest is a member: approved here, or admitted under its name by the others."""
+    return any(
+        peer.address == guest.address and (guest.approved or peer.name == name) for peer in file.members
+    )
+
 
 def require_silent(url: str, federation: Federation, address: bytes) -> None:
     """Raise ConflictError if the founder's node already runs at `url`.
@@ -94,20 +141,42 @@ def require_silent(url: str, federation: Federation, address: bytes) -> None:
     The answer is unsigned: this stops mistakes, not attackers. Once connected, the node also asks the
     members' network.
     """
+    from requests import RequestException
+
+    place = split_pin(url)[0].rstrip("/")
     try:
-        answer = httpx.get(url.rstrip("/") + NODE_PATH, timeout=CONNECT_SECONDS, trust_env=False)
-    except (httpx.HTTPError, httpx.InvalidURL):
+        with session_for(url) as session:
+            answer = session.get(place + NODE_PATH, timeout=CONNECT_SECONDS)
+    except (RequestException, WrongServerError):
         return
     if answer.content == federation.words() + address:
-        raise twin_at(url)
+        raise twin_at(place)
 
 
 @contextmanager
-def reception(host: Host, address: str, port: int) -> Iterator[None]:
-    """Serve partners' questions over HTTP while the `with` block lasts."""
+def reception(
+    host: Host | Callable[[], Host],
+    address: str,
+    port: int,
+    tls: ssl.SSLContext | None = None,
+    remedy: str = "change `address` in the founders' file",
+) -> Iterator[None]:
+    """Serve partners' questions while the `with` block lasts; a function gives the `host` for each anew.
+
+    Raises:
+        ConfigurationError: the port is taken; the message ends with the `remedy`.
+    """
+
+    def present() -> Host:
+        return host if isinstance(host, Host) else host()
+
+    def answer(question: bytes, request: Request) -> bytes:
+        shown = request.headers.get(TOKEN_HEADER)
+        token = None if shown is None else from_hex("the token", shown, SECRET_BYTES)
+        return present().answer(question, token, lists=LISTS_HEADER in request.headers)
 
     async def tell(_: Request) -> Response:
-        return Response(await run_in_threadpool(host.presence))
+        return Response(await run_in_threadpool(lambda: present().presence()))
 
     async def take(request: Request) -> Response:
         question = b""
@@ -116,14 +185,14 @@ def reception(host: Host, address: str, port: int) -> Iterator[None]:
             if len(question) > MAX_QUESTION_BYTES:
                 return Response("a question is shorter\n", 413, media_type="text/plain")
         try:
-            return Response(await run_in_threadpool(host.answer, question), media_type="application/json")
+            return Response(await run_in_threadpool(answer, question, request), media_type="application/json")
         except LedgerFedError as error:
             status = 403 if isinstance(error, VerificationError) else 409 if error.exit_code == 5 else 400
             return Response(f"{error}\n", status, media_type="text/plain; charset=utf-8")
 
     app = Starlette(routes=[Route(PATH, take, methods=["POST"]), Route(NODE_PATH, tell)])
-    server = web_server(app, log_config=None, lifespan="off")
-    with closing(listen(address, port, "change `address` in the founders' file")) as listener:
+    server = web_server(app, tls, log_config=None, lifespan="off")
+    with closing(listen(address, port, remedy)) as listener:
         thread = threading.Thread(target=server.run, args=([listener],), daemon=True)
         thread.start()  # who asks before it serves waits
         try:

@@ -114,7 +114,8 @@ class Founder:
     address, the addresses of further nodes to connect to (`peers`), and the model family of its node.
 
     `public_rpc` and `public_anchor_chain` are what partners are told (`ledger.endpoint.for_partners`).
-    `modalities` are the `[modalities.NAME]` tables; only a risk federation has a `plan`.
+    `modalities` are the `[modalities.NAME]` tables; only a risk federation has a `plan`. `private` is None
+    where the file leaves it to the directory (`runtime.closing`).
     """
 
     decisions: Decisions | RiskDecisions
@@ -128,6 +129,7 @@ class Founder:
     public_anchor_chain: str | None = None
     modalities: Mapping[str, ModalitySettings] = field(default_factory=dict)
     plan: RiskPlan | None = None
+    private: bool | None = None
 
     @property
     def places(self) -> Places:
@@ -141,7 +143,7 @@ class Founder:
 
     @property
     def url(self) -> str:
-        """The URL where partners ask to join."""
+        """The URL where partners ask to join, unless the directory is private."""
         return f"http://{self.at(0)}"
 
     def at(self, further: int) -> str:
@@ -173,7 +175,7 @@ def write_founder(
     if isinstance(founder.decisions, Decisions):
         text += _FAMILY.format(spelled(founder.family))
     optional = {name: getattr(source, name) for name in OPTIONS}
-    optional |= {name: getattr(founder, name) for name in _PUBLIC}
+    optional |= {name: getattr(founder, name) for name in (*_PUBLIC, "private")}
     text += "".join(f"{name} = {spelled(value)}\n" for name, value in optional.items() if value is not None)
     text += "".join(modality_text(encoding, founder.places[encoding.name]) for encoding in encodings)
     has_url = any("://" in place for place in (source.place, *founder.places.values()))
@@ -223,6 +225,8 @@ def read_founder(path: Path) -> Founder:
         document.pop("task", FORECAST),
     )
     try:
+        if "private" in document:
+            raise InvalidValueError("private concerns your own node; move it below [own]")
         modalities, plan = read_modalities(tables, path), None
         decisions: Decisions | RiskDecisions
         if require_task(task) == RISK:
@@ -235,13 +239,15 @@ def read_founder(path: Path) -> Founder:
         checked_source(source, of_risk=task == RISK)
         family = str(own.get("family", _AUTO))
         rpc, anchors = (public_url(name, own.get(name)) for name in _PUBLIC)
+        place = host, port, _peers(own)
         return Founder(
-            decisions, member, source, host, port, _peers(own), family, rpc, anchors, modalities, plan
+            decisions, member, source, *place, family, rpc, anchors, modalities, plan, _private(own)
         )
     except InvalidValueError as error:
         known = (
             (*field_names(RiskDecisions), *field_names(RiskPlan)) if task == RISK else field_names(Decisions)
         )
+        known = (*known, "private")
         raise ConfigurationError(f"{path}: {error}{_LATER if document.keys() - {*known} else ''}") from error
 
 
@@ -322,6 +328,13 @@ def _address(own: Mapping[str, Any]) -> tuple[str, int]:
     if not host or not port.isdecimal() or not 0 < int(port) < 65_534:
         raise InvalidValueError(f'address is a host and a port such as "north.example:9100", got {text!r}')
     return host.strip("[]"), int(port)
+
+
+def _private(own: Mapping[str, Any]) -> bool | None:
+    private = own.get("private")
+    if not isinstance(private, bool | None):
+        raise InvalidValueError(f"private is true or false, got {private!r}")
+    return private
 
 
 def _peers(own: Mapping[str, Any]) -> tuple[str, ...]:

@@ -15,7 +15,6 @@ TLS needs a curve that browsers use (RFC 8446, section 9.1), and the node key is
 from __future__ import annotations
 
 import base64
-import hashlib
 import re
 import secrets
 import ssl
@@ -40,6 +39,7 @@ from cryptography.hazmat.primitives.serialization import (
 
 from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.network.peer import PASS_BYTES, PUBLIC_BYTES, Signs, pass_digest
+from ledgerfed.pins import pin_of
 from ledgerfed.protocol.hashing import keccak
 
 _ORDER: Final = 0xFFFFFFFF00000000FFFFFFFFFFFFFFFFBCE6FAADA7179E84F3B9CAC2FC632551
@@ -115,7 +115,7 @@ class TlsKey:
 def pin_of_pass(vouched: bytes) -> str:
     """Return the `TlsKey.pin` of the node with this pass."""
     known = _public_key(vouched[:PUBLIC_BYTES]).public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
-    return "#sha256=" + hashlib.sha256(known).hexdigest()
+    return pin_of(known)
 
 
 def require_signed(public: bytes, data: bytes, signature: bytes) -> None:

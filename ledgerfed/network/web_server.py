@@ -12,6 +12,7 @@ from __future__ import annotations
 import asyncio
 import os
 import socket
+import ssl
 import time
 from typing import Any
 
@@ -70,9 +71,13 @@ class BoundedProtocol(H11Protocol):
             self._deadline = None
 
 
-def web_server(app: Any, **settings: Any) -> uvicorn.Server:
+def web_server(app: Any, tls: ssl.SSLContext | None = None, **settings: Any) -> uvicorn.Server:
     """Return a uvicorn server for an ASGI application, with these `settings` and the rules above."""
-    return uvicorn.Server(uvicorn.Config(app, http=BoundedProtocol, ws="none", access_log=False, **settings))
+    config = uvicorn.Config(app, http=BoundedProtocol, ws="none", access_log=False, **settings)
+    if tls is not None:
+        config.load()  # it would make a context from files
+        config.ssl = tls
+    return uvicorn.Server(config)
 
 
 def listen(host: str, port: int, remedy: str) -> socket.socket:
@@ -87,6 +92,8 @@ def listen(host: str, port: int, remedy: str) -> socket.socket:
     if os.name == "posix":  # on Windows the option lets two programs share a port
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
     try:
+        if host == "::":  # IPv4 too, whatever the system's default is
+            listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
         listener.bind((host, port))
         listener.listen(128)
     except (OSError, OverflowError) as error:

@@ -136,6 +136,11 @@ class ZenohTransport(InProcessTransport):
         self.inbox.arrived.clear()
         return arrived
 
+    @property
+    def peers(self) -> tuple[Peer, ...]:
+        """All members by registry index, with the URLs and passes that they have told."""
+        return self._peers.peers
+
     def sights(self) -> tuple[PeerStatus, ...]:
         """Return the status of the other members, by registry index."""
         return self._peers.sights(self._wire.neighbours())

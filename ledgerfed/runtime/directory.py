@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 from zlib import crc32
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
-from ledgerfed.files import write_whole
+from ledgerfed.files import sync_directory, write_whole
 from ledgerfed.network import Links
 from ledgerfed.network.peer import peer_url
 
@@ -49,6 +49,10 @@ BLOCK_SECONDS: Final = 1.0
 """Between two blocks of the chain inside a founder's node."""
 _LATER: Final = ("modalities", "manifests", "index", "freq", "agg", "timezone", "country", "sheet")
 """Fields that earlier releases refuse; these still open a directory that needs none of them."""
+_LOST: Final = (
+    "put the file back, `ledgerfed restore` a backup, or have another member run `ledgerfed invite NAME "
+    "--new-key` and join in a new directory"
+)
 _AUTO, _FORMER_DEFAULT, _NAMED = "auto", "ar", "family_is_named"
 """Earlier releases know no family "auto", so a record says it by having no `family`. They stored "ar" for a
 member that named none, so a record means the autoregression only with the field `_NAMED`."""
@@ -132,9 +136,11 @@ def held(home: Path) -> Iterator[None]:
 
 
 def own_signer(home: Path) -> Signer:
-    """Return the member's key; it is made the first time, and never leaves the directory.
+    """Return the member's key; only a new directory gets one, and it never leaves the directory.
 
     The key file is encrypted with a random password in a file beside it, which only its owner may read.
+    Raises:
+        NotFoundError: a node has used the directory, and its key or its password is not there.
     """
     from ledgerfed.ledger.keys import read_keystore, write_keystore
     from ledgerfed.store.lock import locked
@@ -142,12 +148,31 @@ def own_signer(home: Path) -> Signer:
     key, password = home / KEY, home / PASSWORD
     make_private(home)
     with locked(home / "key.lock"):  # `invite` and `up` may both be the first
+        require_key_kept(home)
         if not key.exists():
-            descriptor = os.open(password, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-            with os.fdopen(descriptor, "w", encoding="ascii") as file:
-                file.write(secrets.token_hex(32) + "\n")
-            write_keystore(key, os.urandom(32), password.read_text("utf-8").strip())
-    return read_keystore(key, password.read_text("utf-8").strip())
+            fresh, draft = secrets.token_hex(32), home / f".{PASSWORD}"
+            write_whole(draft, f"{fresh}\n".encode(), private=True)
+            write_keystore(key, os.urandom(32), fresh)
+        if not password.exists():  # only now: a password without its key tells that the key was lost
+            (home / f".{PASSWORD}").replace(password)
+            sync_directory(home)
+    return read_keystore(key, password.read_text("utf-8", "replace").strip())
+
+
+def require_key_kept(home: Path) -> None:
+    """Raise NotFoundError if a directory that has been used lacks its key, or the key's password."""
+    if (home / KEY).exists():
+        if not any((home / name).exists() for name in (PASSWORD, f".{PASSWORD}")):
+            raise NotFoundError(f"{home / PASSWORD} is missing, and {KEY} does not open without it; {_LOST}")
+    elif (home / SEED_FILE).exists():
+        raise NotFoundError(f"{home} is a demonstration and has no key; name a node's directory with --dir")
+    elif any((home / name).exists() for name in (PASSWORD, JOINED, "guests.json")):
+        raise NotFoundError(f"{home / KEY} is missing, and no new key is made in its place; {_LOST}")
+    elif any((home / name).exists() for name in ("founded.json", EARLIER, "ledgerfed.sqlite")):
+        raise NotFoundError(
+            f"{home} holds a federation but no {KEY}, and no new key is made there; start it with "
+            f"`ledgerfed node --keystore FILE` if that is where its key is, or {_LOST}"
+        )
 
 
 def founded(home: Path, rpc: str | None = None) -> FederationFile | None:
@@ -238,14 +263,26 @@ def remembered(home: Path) -> Startup | None:
 
 
 def bound(host: str) -> str:
-    """Return the local address to listen on for others who reach this machine as `host`."""
+    """Return the local address to listen on for others who reach this machine as `host`.
+
+    "::" stands for all addresses, those of IPv4 too.
+    """
     if host == "localhost":
         return "127.0.0.1"
     try:
         found = ip_address(host)
-    except ValueError:
-        return "0.0.0.0"
+    except ValueError:  # a name may stand for addresses of either kind
+        return "::" if _has_ipv6() else "0.0.0.0"
     return host if found.is_loopback else "::" if found.version == 6 else "0.0.0.0"
+
+
+def _has_ipv6() -> bool:
+    try:
+        with socket.socket(socket.AF_INET6) as probe:
+            probe.bind(("::", 0))
+    except OSError:
+        return False
+    return True
 
 
 def listening(address: str) -> str:
@@ -280,5 +317,6 @@ def require_home(home: Path) -> None:
     from ledgerfed.store.directory_version import require_known
 
     require_known(home)
+    require_key_kept(home)
     if not (home / KEY).exists():
         raise NotFoundError(f"no node has been started in {home}; name its directory with --dir")

@@ -1,24 +1,34 @@
-"""The door at which invited partners ask to join."""
+"""The door at which invited partners ask to join.
+
+The founder's is open whenever its node runs. A partner's is open while it expects somebody: an invitee of its
+own, or, in a private directory, one of another member (`membership.door_notices`).
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import shown_url
+from ledgerfed.ledger.endpoint import for_partners
+from ledgerfed.membership.door_note import DoorNote, write_door_note
 from ledgerfed.membership.invitation import fingerprint
 from ledgerfed.membership.invitees import GuestBook
-from ledgerfed.membership.join_server import Host, reception, require_silent
+from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, reception, require_silent
 from ledgerfed.membership.settings_file import Founder
 from ledgerfed.network import Peer
+from ledgerfed.network.tls import TlsKey
 from ledgerfed.runtime.control import Control, Pause
 from ledgerfed.runtime.directory import bound, founded, own_signer
+from ledgerfed.runtime.doorkeeper import Doorkeeper, host_of
+from ledgerfed.runtime.inviting import founders_url
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.running import Look, Running
+from ledgerfed.store.privacy import is_private
 
 LOOK_SECONDS: Final = 0.5
 
@@ -26,36 +36,37 @@ LOOK_SECONDS: Final = 0.5
 @contextmanager
 def founders_door(home: Path, founder: Founder, rpc: str, told: str, control: Control) -> Iterator[None]:
     """Answer invited partners; `rpc` is the founder's own endpoint, and `told` the one for them."""
-    host = Host(
-        own_signer(home),
-        GuestBook(home),
-        founder.decisions,
-        told,
-        partial(founded, home),
-        founder.public_anchor_chain,
-    )
-    _tell_withheld(host, rpc, control.tell)
-    with reception(host, bound(founder.host), founder.port):
+    signer, decisions = own_signer(home), founder.decisions
+    anchors = for_partners(decisions.anchor_chain, founder.public_anchor_chain)
+    if decisions.anchor_every:
+        decisions = replace(decisions, anchor_chain=anchors or NO_ANCHOR_CHAIN)
+    note = DoorNote(decisions, told, founder.at(0))
+    write_door_note(home, note)
+    _tell_withheld((rpc, told), (founder.decisions.anchor_chain, anchors), control.tell)
+    tls = TlsKey(signer).server_context() if is_private(home) else None
+    with reception(partial(host_of, home, signer, note), bound(founder.host), founder.port, tls):
         yield
 
 
 def require_only_founder(home: Path, founder: Founder) -> None:
     """Raise ConflictError if the founder's node already runs at its address."""
     if (file := founded(home)) is not None:
-        require_silent(founder.url, file.federation, own_signer(home).address)
+        signer = own_signer(home)
+        require_silent(founders_url(home, founder, signer), file.federation, signer.address)
 
 
 @contextmanager
-def door_duty(_running: Running) -> Iterator[Look]:
-    """Nothing yet."""
-    yield lambda: None
+def door_duty(running: Running) -> Iterator[Look]:
+    """Keep a running node's door, and what it knows of the others' doors."""
+    with closing(Doorkeeper(running)) as keeper:
+        yield keeper.look
 
 
-def _tell_withheld(host: Host, rpc: str, tell: Reporter) -> None:
-    """Say of which chains partners are told no URL, and what they need then."""
+def _tell_withheld(chain: tuple[str, str], anchors: tuple[str, str], tell: Reporter) -> None:
+    """Say of which chains partners are told no URL, and what they need then; each is (own, told)."""
     for own, told, flag, setting in (
-        (rpc, host.chain_url, "--rpc", "--public-rpc"),
-        (host.decisions.anchor_chain, host.anchor_url, "--anchor-chain", "`public_anchor_chain` in [own]"),
+        (*chain, "--rpc", "--public-rpc"),
+        (*anchors, "--anchor-chain", "`public_anchor_chain` in [own]"),
     ):
         if own and not told:
             tell(

@@ -13,6 +13,7 @@ from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership import join_client
+from ledgerfed.membership.door_note import DoorNote, read_door_note, write_door_note
 from ledgerfed.membership.federation_file import FOUNDED, write_federation_file
 from ledgerfed.membership.invitation import Invitation, fingerprint, node_document
 from ledgerfed.membership.join_client import Welcome
@@ -25,8 +26,10 @@ from ledgerfed.network import Links, Peer
 from ledgerfed.network.links import contact
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
+from ledgerfed.runtime.closing import tell_if_open
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.directory import (
+    JOINED,
     KEY,
     Startup,
     founded,
@@ -35,6 +38,7 @@ from ledgerfed.runtime.directory import (
     remember,
     remembered,
     require_founded,
+    require_key_kept,
     startup_of,
 )
 from ledgerfed.runtime.encoding_work import work_in
@@ -42,6 +46,7 @@ from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.inputs import require_table_spared
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.progress import Reporter, tell_table
+from ledgerfed.store.privacy import keep_private
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import require_magnitude
 from ledgerfed.training.reading import read_rows, usable
@@ -81,8 +86,11 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
     checked_source(partner.source)
     for url in filter(None, (partner.rpc, partner.anchor_chain)):
         require_endpoint(url)
+    if partner.listen is not None:
+        peer_url(partner.listen)
     require_table_spared(home, partner.source.place, *partner.modalities.values())
     with held(home):
+        require_key_kept(home)
         _require_partners(home, partner.invitation)
         startup = remembered(home) or _admitted(home, partner, control)
         contacts = tuple(map(contact, partner.peers)) or startup.links.contacts
@@ -99,11 +107,12 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
         )
         _require_modalities_fit(home, startup)
         remember(home, startup)
+        tell_if_open(home, control.tell)
         run_node(home, startup, run, control)
 
 
 def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
-    """Check the table, make a key, and ask until the founder has let it in; return what the node needs."""
+    """Check the table, make a key, and ask until it is let in; return what the node needs."""
     invitation, listen, tell = partner.invitation, partner.listen, control.tell
     welcome = _patiently(partial(join_client.ask, invitation), control)
     rpc, anchor_chain = _endpoints(welcome, partner.rpc, partner.anchor_chain)
@@ -115,8 +124,12 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     decisions = _patiently(ask_to_join, control).decisions
     shown = fingerprint(signer.address)
     tell("asked", f"asked to join {decisions.name!r} as {invitation.name!r}", name=invitation.name)
-    tell("key", f"tell the founder that your key is {shown}", key=shown)
-    _await_seat(ask_to_join, home, control)
+    tell("key", f"tell the member who invited you that your key is {shown}", key=shown)
+    welcome = _await_seat(ask_to_join, invitation.founder, home, control)
+    rpc, anchor_chain = _endpoints(welcome, partner.rpc, partner.anchor_chain)  # the chain may have moved
+    write_door_note(home, DoorNote(welcome.decisions, welcome.chain_url, inviter=invitation.founder))
+    if invitation.is_pinned:
+        keep_private(home)
     startup = startup_of(decisions, rpc, listen, partner.source, Links(decisions.topology, decisions.degree))
     return replace(startup, anchor_chain=anchor_chain)
 
@@ -127,9 +140,11 @@ def _require_partners(home: Path, invitation: Invitation) -> None:
         return
     address, file = own_signer(home).address, founded(home)
     names = {} if file is None else {peer.address: peer.name for peer in file.members}
+    note = read_door_note(home)
+    inviters = {*names, note and note.inviter}  # the inviter may have left since
     if address == invitation.founder:
-        whose = "the founder"
-    elif file is not None and (invitation.founder not in names or names.get(address) != invitation.name):
+        whose = "the inviter" if (home / JOINED).exists() else "the founder"
+    elif file is not None and (invitation.founder not in inviters or names.get(address) != invitation.name):
         whose = f"{names.get(address) or 'another member'!r} in {file.config.name!r}"
     else:
         return
@@ -146,14 +161,14 @@ def _endpoints(welcome: Welcome, rpc: str | None, anchor_chain: str | None) -> t
         lacking["the anchors' chain"] = "--anchor-chain URL"
     if lacking:
         raise ConfigurationError(
-            f"the founder names no endpoint of {' or '.join(lacking)}; give your own with "
+            f"the inviter names no endpoint of {' or '.join(lacking)}; give your own with "
             f"{' '.join(lacking.values())}, or ask the founder to name a public one"
         )
     return rpc, anchor_chain
 
 
 def _patiently(ask: Callable[[], Welcome], control: Control) -> Welcome:
-    """Return the founder's answer, however long its node is away."""
+    """Return a door's answer, however long it takes until one is open."""
     while True:
         try:
             return ask()
@@ -202,10 +217,14 @@ def _check_table(home: Path, partner: Partner, decisions: Decisions, tell: Repor
             raise InvalidValueError(f"{error} with --other-size") from error
 
 
-def _await_seat(ask: Callable[[], Welcome], home: Path, control: Control) -> None:
-    """Wait until the founder has approved the key and the chain lists it; keep the federation file."""
+def _await_seat(ask: Callable[[], Welcome], inviter: bytes, home: Path, control: Control) -> Welcome:
+    """Wait until the key is approved and the chain lists it; keep the federation file."""
     while (welcome := _patiently(ask, control)).federation is None:
-        waits = "others to join" if welcome.state == APPROVED else "the founder's approval"
+        waits = "others to join, or to vote" if welcome.state == APPROVED else "the inviter's approval"
+        if welcome.keeper != inviter and welcome.state != APPROVED:
+            keeper = fingerprint(welcome.keeper)
+            waits = f"the approval of the member with the key {keeper}, which answers for the absent inviter"
         control.tell.once("waiting", f"waiting for {waits}", state=welcome.state)
         control.pause(ASK_SECONDS)
     write_federation_file(home / FOUNDED, welcome.federation)
+    return welcome

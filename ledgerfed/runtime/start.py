@@ -8,11 +8,25 @@ from pathlib import Path
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.ledger.endpoint import require_endpoint
+from ledgerfed.membership.door_note import read_door_note
+from ledgerfed.membership.federation_file import FOUNDED
+from ledgerfed.membership.settings_file import Founder, read_founder
+from ledgerfed.network.peer import peer_url
+from ledgerfed.runtime.closing import settle_founders_privacy, tell_if_open
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.directory import held, is_risk, remember, remembered
+from ledgerfed.runtime.directory import (
+    CHAIN_PORT,
+    held,
+    is_risk,
+    remember,
+    remembered,
+    require_key_kept,
+)
 from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.inputs import require_table_spared
 from ledgerfed.runtime.node import run_node
+from ledgerfed.store.chain_place import OWN_CHAIN, read_place, remembered_chain
+from ledgerfed.store.privacy import keep_private
 
 
 def start_node(
@@ -26,10 +40,12 @@ def start_node(
     anchor_chain: str | None,
     keep_unusual: bool,
     family: str | None = None,
+    private: bool = False,
+    listen: str | None = None,
 ) -> None:
     """Hold the directory and run its node until its rounds are over; `file` has a founder's settings.
 
-    A partner's directory remembers `rpc`, `anchor_chain` and `family` for later starts.
+    The directory remembers `rpc` and `private`, and a partner's also `anchor_chain`, `family` and `listen`.
     Raises:
         ConfigurationError: the node runs already, or an argument is for the other kind of member.
         Stopped: `control.stop` ended it before its last round.
@@ -39,32 +55,84 @@ def start_node(
             require_endpoint(url)
     if family is not None:
         require_family(family)
+    if listen is not None:
+        peer_url(listen)
     with held(directory):
+        require_key_kept(directory)
         startup = remembered(directory)
         if startup is None:
-            from ledgerfed.runtime.founder import run_founder  # a partner needs no web server
-
-            if anchor_chain is not None:
-                raise ConfigurationError(f"--anchor-chain is for partners; set anchor_chain in {file}")
-            if family is not None:
-                raise ConfigurationError(
-                    f'--family is for partners; set family = "{family}" under [own] in {file}'
-                )
-            run_founder(directory, file, rpc, run, control, keep_unusual=keep_unusual, public_rpc=public_rpc)
+            _require_no_partners_options(file, anchor_chain, family, listen)
+            _start_founder(
+                directory, file, run, control, rpc, public_rpc, keep_unusual=keep_unusual, private=private
+            )
             return
         if public_rpc is not None:
             raise ConfigurationError(f"--public-rpc is for the founder, and {directory} is a partner's node")
         require_table_spared(directory, startup.source.place, *startup.modalities.values())
         if family is not None and is_risk(directory):
             raise ConfigurationError(f"the federation of {directory} predicts risks; leave out --family")
-        if rpc or anchor_chain or family:
+        if private:
+            keep_private(directory)
+        tell_if_open(directory, control.tell)
+        if rpc or anchor_chain or family or listen:
             startup = replace(
                 startup,
                 rpc=rpc or startup.rpc,
                 anchor_chain=anchor_chain or startup.anchor_chain,
                 family=family or startup.family,
+                address=listen or startup.address,
             )
             remember(directory, startup)
         if keep_unusual:
             startup = replace(startup, source=replace(startup.source, keep_unusual=True))
         run_node(directory, startup, run, control)
+
+
+def _require_no_partners_options(
+    file: Path, anchor_chain: str | None, family: str | None, listen: str | None
+) -> None:
+    if anchor_chain is not None:
+        raise ConfigurationError(f"--anchor-chain is for partners; set anchor_chain in {file}")
+    if family is not None:
+        raise ConfigurationError(f'--family is for partners; set family = "{family}" under [own] in {file}')
+    if listen is not None:
+        raise ConfigurationError(f"--listen is for partners; set address under [own] in {file}")
+
+
+def _start_founder(
+    home: Path,
+    file: Path,
+    run: Run,
+    control: Control,
+    rpc: str | None,
+    public_rpc: str | None,
+    *,
+    keep_unusual: bool,
+    private: bool,
+) -> None:
+    from ledgerfed.runtime.founder import run_founder  # it deploys contracts, which a partner never does
+
+    founder = read_founder(file)
+    if private and founder.private is False:
+        raise ConfigurationError(f"{file} says `private = false`; remove that line, or --private")
+    settle_founders_privacy(home, private or founder.private, file)
+    if founder.private is None:
+        tell_if_open(home, control.tell)
+    if rpc is None and (rpc := _founded_on(home, founder)) is not None and public_rpc is None:
+        public_rpc = _last_told(home, founder)
+    run_founder(home, file, rpc, run, control, keep_unusual=keep_unusual, public_rpc=public_rpc)
+
+
+def _founded_on(home: Path, founder: Founder) -> str | None:
+    """Return the endpoints that a founder used last; None before the founding or on the embedded chain."""
+    if (home / OWN_CHAIN).exists() or read_place(home) is not None or not (home / FOUNDED).exists():
+        return None
+    last = remembered_chain(home)
+    is_embedded = f"://127.0.0.1:{founder.port + CHAIN_PORT}" in (last or "")  # and its folder is lost
+    return None if is_embedded else last
+
+
+def _last_told(home: Path, founder: Founder) -> str | None:
+    """Return the endpoints that partners were told last, unless the settings name them."""
+    note = read_door_note(home)
+    return None if note is None or founder.public_rpc is not None else note.chain

@@ -39,7 +39,7 @@ def test_s2_the_directory_of_a_node_is_its_owners_only_though_it_was_open_before
     with held(home):
         assert rights(home) == 0o700
         assert {rights(home / name) for name in (PASSWORD, JOINED, DATABASE_FILE)} == {0o600}
-    own_signer(home)
+    own_signer(home := tmp_path / "new")
     assert (rights(home / KEY), rights(home / PASSWORD)) == (0o600, 0o600)
 
 
