@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.errors import StoreError
+from ledgerfed.files import disk_full
 from ledgerfed_api.problems import CursorError
 
 _TAG_BYTES = 16
@@ -79,7 +80,8 @@ def open_cursor_key(path: Path) -> CursorKey:
             _make_secret(path)
         secret = path.read_bytes()
     except OSError as error:
-        raise StoreError(f"the cursor key {path} cannot be used: {error.strerror}") from error
+        refused = StoreError(f"the cursor key {path} cannot be used: {error.strerror}")
+        raise disk_full(error, path) or refused from error
     if len(secret) != 32:
         raise StoreError(f"the cursor key {path} has {len(secret)} bytes, not 32; move it away")
     return CursorKey(secret)

@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 from math import ldexp
 from typing import Any
 
+from ledgerfed.audit.conduct import conduct_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
@@ -62,7 +63,9 @@ def round_detail(view: View, found: RoundRecord) -> schemas.Round:
     return schemas.Round(
         **_round_fields(view, found),
         admitted=[v.index for v in decided.verdicts if v.admitted],
-        rejected=[schemas.Rejection(node=v.index, reason=v.reason) for v in refused],
+        rejected=[
+            schemas.Rejection(node=v.index, reason=v.reason, standing=conduct_of(v.reason)) for v in refused
+        ],
         drift=None if decided.fit else schemas.Drift(**decided.drift.document()),
         stabilised=decided.stabilised,
         aggregation=None if decided.fit else schemas.Aggregation(**decided.aggregation.document()),
@@ -115,6 +118,7 @@ def update(evidence: RoundEvidence, verdict: Verdict) -> schemas.Update:
         opening=_opening(evidence, node),
         admitted=verdict.admitted,
         reason=verdict.reason,
+        standing=conduct_of(verdict.reason),
         score=verdict.score,
         heard=list(verdict.heard),
         weight=verdict.weight,
@@ -205,6 +209,11 @@ def trail_entry(view: View, record: TrailRecord) -> schemas.TrailEntry:
     )
 
 
+def is_idle(found: RoundRecord) -> bool:
+    """Return whether a round ended with nothing sealed: a pause, and no failed round."""
+    return found.aborted_in == Phase.OPEN
+
+
 def deadlines(start: Genesis, found: RoundRecord, *, due: bool) -> schemas.Deadlines:
     """Return what may happen next in a round (docs/protocol.md, "State machine on chain").
 
@@ -248,6 +257,7 @@ def _round_fields(view: View, found: RoundRecord) -> dict[str, Any]:
         "opened_at": to_hex(found.opened_at),
         "transcript": to_hex(found.transcript),
         "aborted_in": None if found.aborted_in is None else Phase(found.aborted_in).name,
+        "idle": is_idle(found),
         "blocks": schemas.Blocks(
             opened=found.opened_block,
             sealed=found.sealed_block,

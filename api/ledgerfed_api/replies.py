@@ -11,10 +11,12 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable
+from contextlib import suppress
 
 from fastapi.responses import Response
 from pydantic import BaseModel
 
+from ledgerfed.files import DiskFullError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.store.records import RoundRecord
 from ledgerfed.store.responses import find_response, keep_response
@@ -22,7 +24,7 @@ from ledgerfed_api.memory import IMMUTABLE
 from ledgerfed_api.view import View
 
 JSON = "application/json"
-REVISION = "4"
+REVISION = "5"
 """Goes up when a round is spelled differently, so that neither clients nor the store repeat old bytes."""
 _MOVING = ("head", "latest", "finalized")
 
@@ -43,9 +45,9 @@ def reply(
     key = f"{resource}.{REVISION}"
     stored = find_response(view.connection, view.id, found.transcript, key)
     if stored is None:
-        made = _bytes(build())
-        with view.store.database.write() as connection:
-            stored = keep_response(connection, view.id, found.transcript, key, made)
+        stored = _bytes(build())
+        with suppress(DiskFullError), view.store.database.write() as connection:  # it can be made again
+            stored = keep_response(connection, view.id, found.transcript, key, stored)
     return Response(stored, 200, headers, JSON)
 
 

@@ -9,6 +9,8 @@ from typing import Annotated, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from ledgerfed.audit.conduct import Conduct
+
 Hash = Annotated[str, Field(pattern="^0x[0-9a-f]{64}$", examples=["0x" + "5e" * 32])]
 Address = Annotated[str, Field(pattern="^0x[0-9a-f]{40}$", examples=["0x" + "5f" * 20])]
 Signature = Annotated[str, Field(pattern="^0x[0-9a-f]{130}$", examples=["0x" + "a1" * 64 + "1b"])]
@@ -16,6 +18,7 @@ Q16 = Annotated[int, Field(description="65536 is 1", examples=[49152])]
 Decimal = Annotated[str, Field(pattern="^-?[0-9]+$", description="An integer", examples=["-1099511627776"])]
 Sentinel = Literal["NOT_HELD", "GATED"]
 Phase = Literal["GENESIS", "OPEN", "SEALED", "SCORED", "CERTIFIED", "ABORTED", "DISPUTED"]
+_STANDING = "missing: no update came, as after a crash; refused: it failed a check; breach: a fault is proven"
 
 
 class Schema(BaseModel):
@@ -215,7 +218,7 @@ class Deadlines(Schema):
 
     seal_from: int | None = Field(description="First block in which the relayer may seal")
     seal_by_anyone_from: int | None = Field(description="First block in which any committee member may")
-    seal_until: int | None
+    seal_until: int | None = Field(description="End of the commit window; contract 3 takes a later seal, too")
     force_until: int | None
     scores_from: int | None
     scores_by_anyone_from: int | None
@@ -266,6 +269,7 @@ class RoundSummary(Schema):
     opened_at: Hash = Field(description="The transcript as the seal finds it")
     transcript: Hash = Field(description="The transcript after the round's last event")
     aborted_in: Phase | None
+    idle: bool = Field(description="It ended with nothing sealed: a pause, and no failed round")
     blocks: Blocks
     deadlines: Deadlines
     challenge: ChallengeWindow | None = Field(description="Null while there is no certificate")
@@ -286,6 +290,7 @@ class RoundList(Page):
 class Rejection(Schema):
     node: int
     reason: str = Field(examples=["V7:outlier"])
+    standing: Conduct = Field(description=_STANDING)
 
 
 class Drift(Schema):
@@ -367,6 +372,7 @@ class Update(Schema):
     opening: Opening | None = Field(description="Null when the opening never came")
     admitted: bool
     reason: str = Field(examples=["admitted"])
+    standing: Conduct = Field(description=_STANDING)
     score: Q16 | None = Field(description="Lower median of the scores heard, Q16")
     heard: list[int] = Field(description="The validators' scores that counted, Q16", examples=[[998, 1042]])
     weight: Q16 = Field(description="Factor on the node's information, Q16")

@@ -1,8 +1,42 @@
-# Alerts for Prometheus, which reads /metrics of `ledgerfed serve`. Choose days to suit how often you have new rows.
+# Alerts for Prometheus, which reads /metrics of a node's dashboard or of `ledgerfed serve`: see prometheus.yaml.
 groups:
+  # These fire within 30 s. The server has waited already, so they need no `for`.
+  - name: ledgerfed-now
+    interval: 2s
+    rules:
+      - alert: ServerAway
+        expr: up{job="ledgerfed"} == 0
+        for: 10s
+        annotations:
+          summary: The node or `ledgerfed serve` does not answer, so no other alert can fire. Start it again.
+      - alert: ChainAway
+        expr: >-
+          ledgerfed_chain_away == 1 or ledgerfed_index_stands_still == 1
+          or timestamp(ledgerfed_chain_last_look_timestamp_seconds)
+          - (ledgerfed_chain_last_look_timestamp_seconds > 0) > ledgerfed_chain_patience_seconds
+        annotations:
+          summary: The chain does not answer, makes no blocks, or took back what was final. See `ledgerfed status`.
+      - alert: NodeAway
+        expr: ledgerfed_node_stopped == 1
+        annotations:
+          summary: The node on this machine has stopped. Start `ledgerfed up` again; it goes on where it was.
+      - alert: QuorumMissing
+        expr: ledgerfed_quorum_missing == 1
+        annotations:
+          summary: Too few members are heard to certify a round. `ledgerfed status` names the others.
+      - alert: RulesMissing
+        expr: ledgerfed_rules_missing == 1
+        annotations:
+          summary: The node here cannot follow the rules in force. `ledgerfed status` says why.
+      - alert: ChangeWaits
+        expr: ledgerfed_change_waits == 1
+        labels:
+          severity: info
+        annotations:
+          summary: A change of members or rules lacks votes, or has not begun. `ledgerfed status` has the command.
   - name: ledgerfed
     rules:
-      - alert: NoNewModel
+      - alert: NoNewModel  # choose the days to suit how often you have new rows
         expr: time() - ledgerfed_last_model_timestamp_seconds > 3 * 86400
         annotations:
           summary: No shared model for three days. Members without new rows send nothing; ask them.
@@ -10,15 +44,11 @@ groups:
         expr: ledgerfed_rounds_given_up_in_a_row >= 3
         annotations:
           summary: Too few members take part in time. `ledgerfed peers` shows who is silent.
-      - alert: ChainAway
-        expr: ledgerfed_index_stands_still == 1 or ledgerfed_blocks_behind > 100
+      - alert: IndexBehind
+        expr: ledgerfed_blocks_behind > 100
         for: 15m
         annotations:
-          summary: The chain does not answer, or took back what was final. The first page says why.
-      - alert: NodeAway
-        expr: ledgerfed_node_silent_seconds > 300
-        annotations:
-          summary: The node on this machine has stopped. Start `ledgerfed up` again; it goes on where it was.
+          summary: The index does not keep up with the chain. Give it a faster endpoint.
       - alert: MembersSilent
         expr: ledgerfed_members_silent > 0
         for: 1h
@@ -29,14 +59,14 @@ groups:
         for: 1h
         annotations:
           summary: The node here sends no update. `ledgerfed peers` gives the reason and a remedy.
-      - alert: AccountNearlyEmpty  # a round costs some 150,000 gas, which the committee pays by turns
+      - alert: AccountNearlyEmpty  # the committee pays by turns; where gas is free, the metric is left out
         expr: ledgerfed_account_wei < 1e16
         annotations:
           summary: A member of the committee can soon pay no transactions any more.
       - alert: DiskNearlyFull
         expr: ledgerfed_disk_free_bytes < 2e9
         annotations:
-          summary: Less than 2 GB are free where the node keeps its index and documents.
+          summary: Less than 2 GB are free where the node keeps its index and documents. Make room elsewhere; it needs all its files.
       - alert: BreachProven
         expr: delta(ledgerfed_breaches[1d]) > 0
         annotations:

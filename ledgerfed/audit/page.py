@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
+from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.report import AuditReport
 from ledgerfed.audit.risk_sections import predicted, questions, risk_sections, templates
 from ledgerfed.measures.figures import NO_DEVICE
@@ -25,9 +26,13 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
     name, config = namer(names), report.config
     target = parse_canonical(config.basis).get("target") if config else None
     refusals: dict[tuple[int, Reason], list[int]] = {}
+    withheld: dict[int, list[int]] = {}
     counts: dict[int, tuple[int, int]] = {}
     for entry in report.rounds:
-        refused = [(index, Reason(reason)) for index, reason in entry.rejected if reason != Reason.ABSENT]
+        refused = [(index, Reason(reason)) for index, reason in entry.rejected if is_refusal(Reason(reason))]
+        for index, reason in entry.rejected:
+            if reason == Reason.WITHHELD:
+                withheld.setdefault(index, []).append(entry.number)
         counts[entry.number] = len(entry.admitted), len(refused)
         for refusal in refused:
             refusals.setdefault(refusal, []).append(entry.number)
@@ -37,6 +42,7 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         report=report,
         target=target if isinstance(target, dict) else {},
         refusals=refusals,
+        withheld=withheld,
         counts=counts,
         accuracy={said.index: said.answers["accuracy"] for said in last if said.answers.get("accuracy")},
         questions=questions(config),

@@ -65,6 +65,7 @@ class RoundSummary(Record):
     round's still can be, None if it cannot any more. `ended` is the time of its last block, in seconds since
     1970, None during the round. `drift` is the drift that members reported, `stabilised` the Q16 factor by
     which the model's roots were contracted; None if there was none. `fit` is that of a risk federation.
+    `idle`: it was aborted with nothing sealed, which is how contracts 1 and 2 end a pause; it is no failure.
     """
 
     number: int
@@ -82,6 +83,7 @@ class RoundSummary(Record):
     stabilised: int | None = None
     ended: int | None = None
     fit: Fit | None = None
+    idle: bool = False
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object of a round; `model_hash` is the model in force after it."""
@@ -161,8 +163,8 @@ class EpochSummary(Record):
 class MemberSummary(Record):
     """A member's results in the certified rounds.
 
-    `address` is that of its last key. `took_part` and `refused` count rounds. `reputation` is the last one,
-    in Q16.
+    `address` is that of its last key. `took_part` and `refused` count rounds, and `withheld` those in which
+    it committed and sent no update, as a node does that crashes. `reputation` is the last one, in Q16.
     """
 
     index: int
@@ -171,6 +173,7 @@ class MemberSummary(Record):
     took_part: int
     refused: int
     reputation: int
+    withheld: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -302,7 +305,8 @@ class AuditReport:
 
 def _round_line(summary: RoundSummary) -> str:
     rejected = ", ".join(f"{node} {reason}" for node, reason in summary.rejected)
-    parts = [f"round {summary.number}: {summary.phase}, model {to_hex(summary.model_hash)[:18]}"]
+    phase = "idle pause" if summary.idle else summary.phase
+    parts = [f"round {summary.number}: {phase}, model {to_hex(summary.model_hash)[:18]}"]
     if summary.manifest_hash is not None:
         parts.append(f"admitted {_listed(summary.admitted)}")
     if rejected:

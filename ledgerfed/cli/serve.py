@@ -7,7 +7,7 @@ import signal
 import socket
 import threading
 import webbrowser
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import lru_cache, partial
 from pathlib import Path
@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from ledgerfed_api import Settings
     from uvicorn import Server
 
-    from ledgerfed.ledger.transactions import ObservedTransaction
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.runtime.indexing import Indexing
     from ledgerfed.store import Store
@@ -173,7 +172,10 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
     """
     from ledgerfed_api import create_app
 
+    from ledgerfed.ledger.rpc import JsonRpc
+    from ledgerfed.ledger.transactions import observe_transaction
     from ledgerfed.network.web_server import web_server
+    from ledgerfed.runtime.balances import Balances
 
     file = require_founded(settings.workspace)
     with ExitStack() as stack:
@@ -182,8 +184,12 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
         store = stack.enter_context(desk.store)  # the application closes it only if it has run
         indexing = _indexing(stack, store, file, rpc, finality, waits=of_node)
         desk.chain, desk.pending = indexing.watch.sight, indexing.pending
-        app.state.balances = lambda accounts: _balances(indexing.url, accounts)
-        app.state.observe = lru_cache(maxsize=KEPT_TRANSACTIONS)(lambda tx: _observed(indexing.url, tx))
+
+        def asked() -> JsonRpc:
+            return JsonRpc(indexing.url, attempts=1, timeout=ASK_SECONDS)
+
+        app.state.balances = Balances(asked)
+        app.state.observe = lru_cache(maxsize=KEPT_TRANSACTIONS)(lambda tx: observe_transaction(asked(), tx))
         app.state.report = lambda ending: report_for_page(indexing.url, store, file, ending)
         stack.enter_context(indexing.running(FOLLOW_SECONDS, app.state.bell.ring))
         indexing.await_first_look(FIRST_SECONDS)
@@ -232,19 +238,3 @@ def _indexing(
         if not waits:
             found.connect()
     return found
-
-
-def _balances(url: str, accounts: Sequence[bytes]) -> Sequence[int]:
-    """Return what the accounts own, in wei; nothing where gas is free."""
-    from ledgerfed.ledger.funding import balances
-    from ledgerfed.ledger.rpc import JsonRpc, quantity
-
-    chain = JsonRpc(url, attempts=1, timeout=ASK_SECONDS)
-    return balances(chain, accounts) if quantity(chain.call("eth_gasPrice")) else ()
-
-
-def _observed(url: str, transaction: bytes) -> ObservedTransaction:
-    from ledgerfed.ledger.rpc import JsonRpc
-    from ledgerfed.ledger.transactions import observe_transaction
-
-    return observe_transaction(JsonRpc(url, attempts=1, timeout=ASK_SECONDS), transaction)

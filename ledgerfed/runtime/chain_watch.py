@@ -2,7 +2,7 @@
 
 Rules:
 - whoever reads the chain anyway tells the watch what it saw. The watch asks the chain itself only when a
-  block is overdue, so it costs nothing while the chain works, and a busy reader is not taken for a dead chain;
+  block is overdue, so it costs nothing while the chain works, and takes no busy reader for a dead chain;
 - the chain is away if it has never answered and a look has failed, if all looks have failed for
   GRACE_SECONDS, or if no new block has come within its patience;
 - the patience is STILL_SECONDS, or two and a half block times of a slower chain, which may skip a slot.

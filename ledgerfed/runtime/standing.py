@@ -47,7 +47,7 @@ class Standing:
             return None
         return cls(
             state.contract.version,
-            state.contract.version >= 3,
+            state.contract.quorum_governs,
             state.epoch.number,
             state.round,
             state.phase.name.lower(),

@@ -2,6 +2,7 @@
 
 import os
 import socket
+from pathlib import Path
 
 import pytest
 from ledgerfed_api import accounts
@@ -29,3 +30,15 @@ def test_the_system_names_the_account_behind_a_real_connection(monkeypatch: pyte
             monkeypatch.setattr(accounts, "ROOT", -1)
             monkeypatch.setattr(os, "getuid", lambda: -2)
             assert is_somebody_else(own, port)
+
+
+def test_a_closed_or_unlisted_connection_does_not_pass_for_the_members(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    head, server, client = TABLE.splitlines(keepends=True)
+    closed = client.replace("0100007F:C350", "0200007F:C350").replace(" 1001 ", "    0 ")
+    monkeypatch.setattr(accounts, "TABLES", (tmp_path / "tcp",))
+    monkeypatch.setattr(os, "getuid", lambda: 1000)
+    for lines in ((head, server, closed, client), (head, server)):
+        (tmp_path / "tcp").write_text("".join(lines))
+        assert is_somebody_else(50_000, 8080)

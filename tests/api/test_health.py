@@ -5,13 +5,18 @@ from __future__ import annotations
 import json
 import re
 import time
+from dataclasses import asdict
 from pathlib import Path
 
 import pytest
 from sqlalchemy import text
 
-from ledgerfed.errors import ConflictError
+from ledgerfed.errors import ChainAwayError, ConflictError
 from ledgerfed.network.peers_note import FILE
+from ledgerfed.protocol.manifest import Reason
+from ledgerfed.runtime.chain_watch import ChainWatch
+from ledgerfed.runtime.standing import Standing
+from ledgerfed.store.privacy import keep_private
 
 
 def test_a_server_that_has_caught_up_is_ready(served) -> None:
@@ -62,6 +67,7 @@ def test_a_monitor_learns_what_should_wake_somebody(serve) -> None:
     served = serve()
     peers = [{"silent": 3.0}, {"silent": None}, {"silent": 45.0}]
     (served.workspace / FILE).write_text(json.dumps({"at": int(time.time()), "url": None, "peers": peers}))
+    served.client.app.state.desk.chain = ChainWatch(None).sight
     served.client.app.state.balances = lambda accounts: range(len(accounts))
     answer = served.client.get("/metrics")
     assert answer.headers["content-type"].startswith("text/plain")
@@ -73,3 +79,64 @@ def test_a_monitor_learns_what_should_wake_somebody(serve) -> None:
     assert told["ledgerfed_members_silent"] == 1
     alerts = (Path(__file__).parents[2] / "docs" / "deployment" / "alerts.yaml").read_text("utf-8")
     assert set(re.findall(r"ledgerfed_\w+", alerts)) <= told.keys()
+
+
+def test_a_chain_that_is_away_fails_readiness_health_and_metrics(serve) -> None:
+    served, watch = serve(), ChainWatch(None)
+    served.client.app.state.desk.chain = watch.sight
+    watch.failed(ChainAwayError("nobody answers"))
+    for path in ("/readyz", "/v1/node/health"):
+        answer = served.client.get(path)
+        assert (answer.status_code, answer.json()["checks"][-1]["name"]) == (503, "chain-away")
+    assert "ledgerfed_chain_away 1.0" in served.client.get("/metrics").text
+    watch.saw(9)
+    assert served.client.get("/v1/node/health").status_code == 200
+    assert "ledgerfed_chain_away 0.0" in served.client.get("/metrics").text
+
+
+def test_a_missing_quorum_fails_health_and_a_change_that_waits_is_listed(serve) -> None:
+    served = serve(hosts="testserver")
+    standing = Standing(3, True, 0, 5, "open", 4, (0, 1, 2, 3), (0, 1, 2, 3), 3, 3, None, announced=True)
+
+    def health(*away: int) -> tuple[int, dict[str, str]]:
+        note = {"at": int(time.time()), "url": None, "peers": [], "standing": asdict(standing), "away": away}
+        (served.workspace / FILE).write_text(json.dumps(note))
+        answer = served.client.get("/v1/node/health")
+        return answer.status_code, {check["name"]: check["detail"] for check in answer.json()["checks"][2:]}
+
+    status, checks = health(3)
+    assert (status, list(checks)) == (200, ["change-waits"])
+    status, checks = health(2, 3)
+    assert (status, "member 2, member 3" in checks["quorum-missing"]) == (503, True)
+    assert served.client.get("/readyz").status_code == 200
+    assert "ledgerfed_quorum_missing 1.0" in served.client.get("/metrics").text
+    keep_private(served.workspace)
+    assert "member 2" not in health(2, 3)[1]["quorum-missing"]
+
+
+def test_what_may_not_be_indexed_yet_is_not_called_unknown(serve) -> None:
+    served = serve()
+    assert served.get("/rounds/99").status_code == 404
+    served.client.app.state.desk.pending = lambda: "the chain is being indexed"
+    answer = served.get("/rounds/99")
+    assert (answer.status_code, answer.json()["code"], answer.headers["retry-after"]) == (
+        503,
+        "indexing",
+        "2",
+    )
+    assert served.get("/rounds/1").status_code == 200
+    assert served.client.get("/v1/node/health").status_code == 206
+
+
+def test_a_pause_is_no_round_given_up_and_a_crash_no_refusal(serve) -> None:
+    served = serve(empty=True)
+    served.chain.run_round(refused={1: Reason.OUTLIER}, withheld=[0])
+    served.chain.abort()
+    served.chain.seal()
+    served.chain.abort()
+    served.observer.advance()
+    assert [found["idle"] for found in served.get("/rounds").json()["items"]] == [False, False, True, False]
+    assert re.search(r"rounds_given_up_in_a_row\S* 1.0", served.client.get("/metrics").text)
+    for verdict, node in (("missing", 0), ("refused", 1)):
+        (found,) = served.get(f"/rounds/1/updates?verdict={verdict}").json()["items"]
+        assert (found["node"], found["standing"]) == (node, verdict)

@@ -60,7 +60,10 @@ def test_rounds_are_filtered_by_phase(served) -> None:
 def test_a_round_tells_its_verdicts_with_reasons(served) -> None:
     found = served.get("/rounds/2").json()["round"]
     assert found["admitted"] == [0, 3]
-    assert found["rejected"] == [{"node": 1, "reason": "V6:copy"}, {"node": 2, "reason": "absent"}]
+    assert found["rejected"] == [
+        {"node": 1, "reason": "V6:copy", "standing": "refused"},
+        {"node": 2, "reason": "absent", "standing": "missing"},
+    ]
     assert (found["leaves"], found["forced"], found["aborted_in"]) == (2, 1, None)
     assert served.get("/rounds/3").json()["round"]["aborted_in"] == "OPEN"
 
@@ -311,7 +314,7 @@ def test_payloads_are_not_served(served) -> None:
     values = {"federation": served.path.rsplit("/", 1)[1], "round_id": "1", "node": "0", "epoch_id": "0"}
     values |= {"update_id": "0", "model_hash": digest, "code": "store", "ending": "csv"}
     paths = served.client.get("/openapi.json").json()["paths"]
-    assert len(paths) == 38
+    assert len(paths) == 39
     for path in paths:
         if path.endswith("/events"):
             continue  # it never ends; what it tells is the audit trail

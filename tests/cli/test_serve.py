@@ -177,16 +177,18 @@ def test_a_page_opened_while_the_chain_is_away_says_so_and_is_shown_when_it_is_b
     workspace = tmp_path / "workspace"
     shutil.copytree(demonstration[0], workspace, ignore=shutil.ignore_patterns("ledgerfed.sqlite*"))
     port = reserved_port()
-    with serve.page_of_node(workspace, f"http://127.0.0.1:{port}", Teller(as_json=True), browser=False):
-        with httpx.Client(base_url=json.loads(capsys.readouterr().out)["url"], timeout=30) as page:
-            until(lambda: page.get("/v1/node/health").status_code == 503)
-            assert page.get("/readyz").json()["checks"][-1]["name"] == "chain-away"
-            assert "ledgerfed_chain_away 1.0" in page.get("/metrics").text
-            asked = page.get(f"/v1/federations/{demonstration[1]['contract']}/rounds/1")
-            assert (asked.status_code, asked.json()["code"]) == (503, "indexing")
-            with DevnetServer(workspace / "devnet", port=port):
-                until(lambda: page.get("/v1/node/health").status_code == 200)
-                assert "It works:" in page.get("/").text
+    with (
+        serve.page_of_node(workspace, f"http://127.0.0.1:{port}", Teller(as_json=True), browser=False),
+        httpx.Client(base_url=json.loads(capsys.readouterr().out)["url"], timeout=30) as page,
+    ):
+        until(lambda: page.get("/v1/node/health").status_code == 503)
+        assert page.get("/readyz").json()["checks"][-1]["name"] == "chain-away"
+        assert "ledgerfed_chain_away 1.0" in page.get("/metrics").text
+        asked = page.get(f"/v1/federations/{demonstration[1]['contract']}/rounds/1")
+        assert (asked.status_code, asked.json()["code"]) == (503, "indexing")
+        with DevnetServer(workspace / "devnet", port=port):
+            until(lambda: page.get("/v1/node/health").status_code == 200)
+            assert "It works:" in page.get("/").text
 
 
 def test_a_node_ends_although_its_page_waits_for_a_chain_that_does_not_answer(

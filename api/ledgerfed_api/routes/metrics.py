@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from shutil import disk_usage
@@ -15,16 +14,16 @@ from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.metrics_core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.network.peers_note import read_note, silence, sitting_out
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.runtime.concerns import CHAIN_AWAY, TITLES, Concern
+from ledgerfed.runtime.concerns import TITLES, Concern
 from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.reading import count_rounds, read_rounds
 from ledgerfed_api.access import may_read
 from ledgerfed_api.condition import concerns_of
+from ledgerfed_api.present import is_idle
 from ledgerfed_api.routes.parameters import DeskOf
 from ledgerfed_api.view import Desk, View
 
@@ -39,7 +38,7 @@ def get_metrics(request: Request, desk: DeskOf) -> Response:
     """How each federation stands; docs/deployment/alerts.yaml says when that should wake somebody."""
     registry = CollectorRegistry(auto_describe=False)
     concerns = concerns_of(desk)
-    balances = None if any(one.kind == CHAIN_AWAY for one in concerns) else request.app.state.balances
+    balances = request.app.state.balances
     registry.register(_Federations(desk, balances, is_told=may_read(request, desk.settings.workspace)))
     registry.register(_Concerns(desk, concerns))
     registry.register(_Machine(desk.settings.workspace))
@@ -114,14 +113,13 @@ class _Machine(Collector):
 
 
 def _accounts(view: View, balances: Balances | None) -> Iterator[tuple[str, str, dict[str, str], float]]:
-    """Yield what members of the committee can pay transactions with, if the chain answers and gas costs."""
+    """Yield what members of the committee can pay transactions with, unless gas is free."""
     if balances is None or view.reached is None or view.reached.trouble:
         return
     seated = view.state.committee
-    with suppress(ChainUnreachableError):
-        for node, wei in zip(seated, balances([view.state.members[n] for n in seated]), strict=False):
-            labels = {"member": view.name(node) or str(node)}
-            yield "account_wei", "What a member of the committee can pay transactions with", labels, wei
+    for node, wei in zip(seated, balances([view.state.members[n] for n in seated]), strict=False):
+        labels = {"member": view.name(node) or str(node)}
+        yield "account_wei", "What a member of the committee can pay transactions with", labels, wei
 
 
 def _values(view: View) -> Iterator[tuple[str, str, dict[str, str], float]]:
@@ -134,6 +132,7 @@ def _values(view: View) -> Iterator[tuple[str, str, dict[str, str], float]]:
     yield "rounds", "Rounds so far, with the one under way", {}, count_rounds(view.connection, view.id)[2]
     yield "breaches", "Proven breaches of the protocol", {}, len(view.state.disputes)
     ended = [r for r in read_rounds(view.connection, view.id, after=None, limit=50) if r.ended_block]
+    ended = [found for found in ended if not is_idle(found)]
     given_up = next((at for at, r in enumerate(ended) if r.phase == Phase.CERTIFIED), len(ended))
     yield "rounds_given_up_in_a_row", "Rounds given up since the last shared model", {}, given_up
     if given_up == len(ended):

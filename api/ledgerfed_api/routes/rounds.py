@@ -7,6 +7,7 @@ from typing import Annotated, Literal
 from fastapi import APIRouter, Path, Query
 from fastapi.responses import Response
 
+from ledgerfed.audit.conduct import conduct_of, is_refusal
 from ledgerfed.errors import NotFoundError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
@@ -36,11 +37,13 @@ PhaseFilter = Annotated[
     Literal["OPEN", "SEALED", "SCORED", "CERTIFIED", "ABORTED"] | None, Query(description="Only this phase")
 ]
 VerdictFilter = Annotated[
-    Literal["admitted", "refused", "absent"] | None, Query(description="Only what became of them")
+    Literal["admitted", "refused", "missing", "absent"] | None,
+    Query(description="Only what became of them; missing are the absent ones and those that never arrived"),
 ]
 _REASONS = {
     "admitted": frozenset({Reason.ADMITTED}),
-    "refused": frozenset(Reason) - {Reason.ADMITTED, Reason.ABSENT},
+    "refused": frozenset(filter(is_refusal, Reason)),
+    "missing": frozenset(reason for reason in Reason if conduct_of(reason) == "missing"),
     "absent": frozenset({Reason.ABSENT}),
 }
 UpdateId = Annotated[

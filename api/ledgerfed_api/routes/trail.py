@@ -30,6 +30,7 @@ Kind = Literal[
     "Certified",
     "Aborted",
     "Disputed",
+    "QuorumSigned",
     "EpochProposed",
     "EpochOpened",
     "OwnershipProposed",
