@@ -35,7 +35,7 @@ def genesis_block(config: ChainConfig, state_root: bytes) -> Block:
         timestamp=config.genesis_time,
         extra_data=b"" if config.authority is None else config.authority.genesis_extra(),
         mix_hash=ZERO_HASH,
-        base_fee=INITIAL_BASE_FEE,
+        base_fee=0 if config.free else INITIAL_BASE_FEE,
     )
     return seal(header)
 

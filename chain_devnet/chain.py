@@ -11,7 +11,7 @@ from chain_devnet.accounts import FUNDS, DevAccount, dev_accounts
 from chain_devnet.admission import BlockRules
 from chain_devnet.assembly import assemble, genesis_block, next_environment, nothing_on
 from chain_devnet.backend import Environment, Execution, ExecutionBackend, environment_of
-from chain_devnet.block import Block, Header
+from chain_devnet.block import Block, Header, encode_block
 from chain_devnet.calls import StateView
 from chain_devnet.config import ChainConfig
 from chain_devnet.errors import InvalidBlockError, TransactionRejectedError
@@ -49,7 +49,10 @@ class Chain:
 
     Every public method takes `lock`; a caller that needs several of them to agree holds it around them.
     Without a clock, time is logical: one second a block, so equal inputs give equal hashes. With one,
-    a block's time is the clock's, but never at or before its parent's.
+    a block's time is the clock's, but never before its parent's, and equal to it only where gas is free: such
+    a chain may make several blocks a second.
+
+    `admits` says whether an address may send transactions.
     """
 
     def __init__(
@@ -72,7 +75,9 @@ class Chain:
         )
         self.store = store
         self.backend = backend
-        self.accounts: Mapping[bytes, DevAccount] = {account.address: account for account in dev_accounts()}
+        unlocked = () if self.config.free else dev_accounts()
+        self.accounts: Mapping[bytes, DevAccount] = {account.address: account for account in unlocked}
+        self.admits: Callable[[bytes], bool] = lambda _: True
         self.automine = True
         self._clock = clock
         self._executed: tuple[object, Execution] | None = None
@@ -87,7 +92,7 @@ class Chain:
         self._mempool = Mempool(store, self._head_root, limits)
 
     def _create(self) -> Block:
-        balances = {account.address: FUNDS for account in dev_accounts()} | dict(self.config.fund)
+        balances = dict.fromkeys(self.accounts, FUNDS) | dict(self.config.fund)
         state = self.backend.genesis(balances)
         genesis = genesis_block(self.config, state.state_root)
         self.store.append([genesis], state.nodes, {"config": self.config.to_json()})
@@ -111,6 +116,12 @@ class Chain:
         """Whether a block is part of this chain."""
         with self.lock:
             return self.store.block_by_hash(block_hash) is not None
+
+    def raw_block(self, number: int) -> bytes:
+        """The RLP of a whole block, as `extend` takes it."""
+        with self.lock:
+            mined = [stored.transaction for stored in self.store.transactions(number)]
+            return encode_block(self._stored_block(number).header, mined)
 
     def waiting_transaction(self, tx_hash: bytes) -> Transaction | None:
         """The accepted transaction with `tx_hash` if it is in no block yet."""
@@ -236,6 +247,13 @@ class Chain:
             if count > 0:
                 self._mine_empty(count, interval)
 
+    def free_gas(self) -> None:
+        """Let gas cost nothing from now on; the first block without a base fee is an empty one."""
+        with self.lock:
+            if self._head.header.base_fee:
+                environment = replace(self._environment_after(self._head), base_fee=0)
+                self._commit([assemble(self._head, environment, nothing_on(self._head_root))], {})
+
     def extend(self, raws: Sequence[bytes]) -> None:
         """Take RLP blocks that this chain made once and has lost; each is made again and must come out equal.
 
@@ -246,7 +264,7 @@ class Chain:
         for header, transactions in map(decode_block, raws):
             with self.lock:
                 now = self._now(header.number) + AHEAD_SECONDS
-                if not self._head.header.timestamp < header.timestamp <= now:
+                if not self._after(self._head.header) < header.timestamp <= now:
                     raise InvalidBlockError(
                         f"block {header.number} has time {header.timestamp}, which cannot be"
                     )
@@ -335,6 +353,10 @@ class Chain:
     def _take(self, tx: Transaction | LedgerFedError, taken: list[Taken]) -> bytes | LedgerFedError:
         if isinstance(tx, LedgerFedError):
             return tx
+        if not self.admits(tx.sender):
+            return TransactionRejectedError(
+                f"0x{tx.sender.hex()} may not send on this chain; only members may"
+            )
         rules = BlockRules(self.config.chain_id, self.config.gas_limit, next_base_fee(self._head.header))
         try:
             impersonated = self._settings.impersonates(tx.sender)
@@ -369,6 +391,8 @@ class Chain:
     def _make_again(self, header: Header, transactions: Sequence[Transaction]) -> None:
         """Make the next block from the time and the transactions of a lost one, if it comes out equal."""
         environment = self._environment_after(self._head, header.timestamp)
+        if not header.base_fee:
+            environment = replace(environment, base_fee=0)
         execution = self._execute(environment, transactions) if transactions else nothing_on(self._head_root)
         block = assemble(self._head, environment, execution)
         if block.hash != header.hash:
@@ -441,7 +465,12 @@ class Chain:
         return self._clock() if self._clock is not None else self.config.genesis_time + number
 
     def _next_timestamp(self, parent: Header) -> int:
-        return self._timeline.timestamp(parent.timestamp, self._now(parent.number + 1))
+        return self._timeline.timestamp(self._after(parent), self._now(parent.number + 1))
+
+    @staticmethod
+    def _after(parent: Header) -> int:
+        """The time after which the child of `parent` must come."""
+        return parent.timestamp if parent.base_fee else parent.timestamp - 1
 
     def _set_timeline(self, timeline: Timeline) -> None:
         self.store.set_meta(timeline.to_meta())

@@ -53,7 +53,8 @@ def run(
 ) -> int:
     """Serve a chain on wall-clock time until SIGINT or SIGTERM (`DevnetServer` has the parameters).
 
-    It prints where it serves and whom it funds, as text or as one line of JSON.
+    It prints where it serves and whom it funds, as text or as one line of JSON. A chain with signers is
+    shared with others, so it is guarded and durable.
 
     Raises:
         LedgerFedError: the port, the directory or a parameter cannot be used; nothing was started.
@@ -66,6 +67,8 @@ def run(
         block_time=block_time,
         clock=lambda: int(time.time()),
         sealing=sealing,
+        guarded=sealing is not None,
+        durable=sealing is not None,
     )
     with server, _signalled() as ended:
         lines = [_document(server, chain_id)] if as_json else _lines(server, chain_id, directory)

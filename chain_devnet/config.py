@@ -20,6 +20,7 @@ class ChainConfig:
     """Parameters of genesis. `fund` maps 20-byte addresses to wei, beside the public dev accounts.
 
     With an `authority`, several nodes seal the blocks in turn; without, the one that holds the chain does.
+    A `free` chain has no dev accounts, and its gas costs nothing.
     """
 
     chain_id: int = CHAIN_ID
@@ -27,6 +28,7 @@ class ChainConfig:
     gas_limit: int = GAS_LIMIT
     fund: Mapping[bytes, int] = field(default_factory=dict)
     authority: Authority | None = None
+    free: bool = False
 
     def __post_init__(self) -> None:
         if not 0 < self.chain_id <= MAX_UINT64 // 2 - 36:
@@ -79,6 +81,8 @@ class ChainConfig:
         if self.authority is not None:
             fields["signers"] = [f"0x{signer.hex()}" for signer in self.authority.signers]
             fields["period"] = self.authority.period
+        if self.free:
+            fields["free"] = True
         return json.dumps(fields, sort_keys=True)
 
 

@@ -35,14 +35,19 @@ def checked_block_time(seconds: float | None) -> float | None:
 class IntervalProducer:
     """A thread that mines one block every `seconds`; transactions wait for it.
 
-    With `idle_seconds`, blocks come that far apart once IDLE_BLOCKS in a row were empty. The next
-    transaction ends the pause, and blocks come at their usual pace again.
+    With `idle_seconds`, blocks come that far apart once `idle_blocks` in a row were empty (IDLE_BLOCKS by
+    default). The next transaction, or `stay_awake`, ends the pause at once, and blocks come at their usual
+    pace again.
     """
 
-    def __init__(self, chain: Chain, seconds: float, idle_seconds: float | None = None) -> None:
+    def __init__(
+        self, chain: Chain, seconds: float, idle_seconds: float | None = None, idle_blocks: int | None = None
+    ) -> None:
         self._chain = chain
         self._seconds = seconds
         self._rest = 0.0 if idle_seconds is None else max(0.0, idle_seconds - seconds)
+        self._idle_blocks = IDLE_BLOCKS if idle_blocks is None else idle_blocks
+        self._awake_until = chain.head.header.number + self._idle_blocks
         self._stopped = Event()
         self._woken = Event()
         self._thread = Thread(target=self._run, name="chain-producer", daemon=True)
@@ -61,10 +66,15 @@ class IntervalProducer:
         if self._thread.is_alive():
             self._thread.join()
 
+    def stay_awake(self, blocks: int) -> None:
+        """Make at least the next so many blocks at the usual pace: somebody counts them."""
+        with self._chain.lock:
+            self._awake_until = max(self._awake_until, self._chain.head.header.number + blocks)
+        self._woken.set()
+
     def _run(self) -> None:
-        empty = 0
         while not self._stopped.wait(self._seconds):
-            if self._rest and empty >= IDLE_BLOCKS:
+            if self._rest and self._chain.head.header.number >= self._awake_until:
                 self._woken.wait(self._rest)
                 if self._stopped.is_set():
                     return
@@ -73,7 +83,8 @@ class IntervalProducer:
                 self._chain.mine()
             except LedgerFedError as error:
                 _log.error("no block was mined: %s; trying again in %s s", error, self._seconds)
-            empty = 0 if self._chain.head.header.gas_used else empty + 1
+            if self._chain.head.header.gas_used:
+                self.stay_awake(self._idle_blocks)
 
     def _wake(self) -> None:
         if self._chain.pool_content().pending:

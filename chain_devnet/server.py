@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import os
 import socket
+import ssl
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack
 from pathlib import Path
 from threading import Thread
 from types import TracebackType
@@ -50,6 +52,14 @@ class DevnetServer:
         sealing: Sealing | None = None,
         guarded: bool = False,
         durable: bool = False,
+        *,
+        closed: bool = False,
+        read_only: bool = False,
+        free: bool = False,
+        admits: Callable[[bytes], bool] | None = None,
+        idle_blocks: int | None = None,
+        tls: ssl.SSLContext | None = None,
+        label: str = "",
     ) -> None:
         """Describe the devnet; nothing is opened yet.
 
@@ -67,6 +77,13 @@ class DevnetServer:
             sealing: who seals the blocks in turn, and this node's part in it; None for a single producer.
             guarded: let only programs of this machine do more than read and send signed transactions.
             durable: keep every block through a power cut, too; each waits for the disk.
+            closed: let nobody do more than read and send signed transactions, and unlock no account.
+            read_only: as `closed`, and take no transaction either.
+            free: let gas cost nothing from now on; a chain that begins so has no dev accounts.
+            admits: says whether an address may send transactions; None lets all.
+            idle_blocks: after how many empty blocks `idle_time` holds.
+            tls: serve HTTPS with this context.
+            label: the last part of the answer to `web3_clientVersion`.
 
         Raises:
             InvalidValueError: a parameter is out of range.
@@ -80,16 +97,20 @@ class DevnetServer:
         self._idle_time = checked_block_time(idle_time)
         if sealing is not None and block_time is not None:
             raise InvalidValueError("a chain with signers has a period of its own; leave the block time away")
+        if sealing is not None and free:
+            raise InvalidValueError("a chain with signers has fees; do not ask for free gas")
         self._sealing = sealing
         self._config = ChainConfig(
             chain_id=chain_id,
             genesis_time=genesis_time,
             fund={_address(name): amount for name, amount in (fund or {}).items()},
             authority=None if sealing is None else sealing.authority,
+            free=free,
         )
         self._clock = clock
         self._slow_client_seconds = slow_client_seconds
-        self._guarded = guarded
+        self._guarded, self._closed, self._read_only = guarded, closed or read_only, read_only
+        self._admits, self._idle_blocks, self._tls, self._label = admits, idle_blocks, tls, label
         self._durable = durable
         self._running: _Running | None = None
 
@@ -106,7 +127,7 @@ class DevnetServer:
     @property
     def accounts(self) -> tuple[DevAccount, ...]:
         """The funded accounts with their public keys."""
-        return dev_accounts()
+        return () if self._closed or self._config.free else dev_accounts()
 
     def start(self) -> None:
         """Open the chain and answer requests.
@@ -117,24 +138,40 @@ class DevnetServer:
         """
         if self._running is not None:
             raise ConfigurationError("the devnet is running already; stop it first")
-        listener = _listen(self._host, self._port)
-        try:
+        with ExitStack() as opened:
+            listener = opened.enter_context(_listen(self._host, self._port))
             key = None if self._sealing is None else self._sealing.key
             chain = open_chain(
                 self._directory, self._config, PyEvmBackend(), self._clock, key=key, durable=self._durable
             )
-        except BaseException:
-            listener.close()
-            raise
-        app = build_app(chain, self._slow_client_seconds, guarded=self._guarded)
-        self._running = _Running(chain, app, listener, self._host, self._producer(chain))
+            opened.callback(chain.close)
+            if self._config.free:
+                chain.free_gas()
+            opened.pop_all()
+        chain.accounts = {} if self._closed else chain.accounts
+        chain.admits = self._admits or chain.admits
+        app = build_app(
+            chain,
+            self._slow_client_seconds,
+            guarded=self._guarded,
+            closed=self._closed,
+            read_only=self._read_only,
+            label=self._label,
+        )
+        self._running = _Running(chain, app, listener, self._host, self._producer(chain), self._tls)
+
+    def stay_awake(self, blocks: int) -> None:
+        """Make at least the next so many blocks without an idle time between them."""
+        producer = self._live().producer
+        if isinstance(producer, IntervalProducer):
+            producer.stay_awake(blocks)
 
     def _producer(self, chain: Chain) -> IntervalProducer | SealingProducer | None:
         if isinstance(chain, SealedChain):
             return SealingProducer(chain, () if self._sealing is None else self._sealing.peers)
-        return (
-            None if self._block_time is None else IntervalProducer(chain, self._block_time, self._idle_time)
-        )
+        if self._block_time is None:
+            return None
+        return IntervalProducer(chain, self._block_time, self._idle_time, self._idle_blocks)
 
     def stop(self) -> None:
         """Finish the requests in hand and release port and directory. Stopping twice is fine."""
@@ -167,11 +204,13 @@ class _Running:
         listener: socket.socket,
         host: str,
         producer: IntervalProducer | SealingProducer | None,
+        tls: ssl.SSLContext | None,
     ) -> None:
         self.chain = chain
-        self.url = f"http://{f'[{host}]' if ':' in host else host}:{listener.getsockname()[1]}"
+        scheme = "http" if tls is None else "https"
+        self.url = f"{scheme}://{f'[{host}]' if ':' in host else host}:{listener.getsockname()[1]}"
         self._listener = listener
-        self._producer = producer
+        self.producer = producer
         config = uvicorn.Config(
             app,
             lifespan="off",
@@ -183,17 +222,20 @@ class _Running:
             timeout_keep_alive=60,
             timeout_graceful_shutdown=DRAIN_SECONDS,
         )
+        if tls is not None:
+            config.load()
+            config.ssl = tls
         self._server = uvicorn.Server(config)
         self._thread = Thread(target=self._server.run, args=([listener],), name="chain-http", daemon=True)
         self._thread.start()
         self._await_start()
-        if self._producer is not None:
-            self._producer.start()
+        if self.producer is not None:
+            self.producer.start()
 
     def close(self) -> None:
         """Stop producing, then serving, then the store."""
-        if self._producer is not None:
-            self._producer.stop()
+        if self.producer is not None:
+            self.producer.stop()
         self._server.should_exit = True
         self._thread.join()
         self._listener.close()
@@ -215,6 +257,8 @@ def _listen(host: str, port: int) -> socket.socket:
     try:
         if os.name == "posix":  # on Windows the option lets two programs share a port
             listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        if host == "::":
+            listener.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 0)
         if hasattr(socket, "TCP_USER_TIMEOUT"):
             # A peer that takes nothing any more is dropped by the kernel, with what was written for it.
             listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, DEAD_PEER_MILLISECONDS)

@@ -1,7 +1,8 @@
 """JSON-RPC over HTTP POST and over websockets, with CORS so that a wallet in a browser may talk to it.
 
 A guarded chain holds something that others must not move: whoever is not a program on its own machine may
-only read and send signed transactions, and no web page may ask it.
+only read and send signed transactions, and no web page may ask it. A closed chain treats the programs of its
+own machine so too, and a read-only one takes no transaction either.
 """
 
 from __future__ import annotations
@@ -19,12 +20,14 @@ from starlette.routing import Route, WebSocketRoute
 
 from chain_devnet.chain import Chain
 from chain_devnet.rpc.dispatch import (
+    FOR_READERS,
     FOR_STRANGERS,
     INVALID_REQUEST,
     METHODS,
     NO_SESSION,
     answer,
     error_json,
+    labelled,
 )
 from chain_devnet.websocket import SEND_SECONDS, Conversations
 
@@ -33,14 +36,28 @@ _PASSED_ON = frozenset({"origin", "forwarded", "x-forwarded-for", "via"})
 """What browsers and proxies add to a request."""
 
 
-def build_app(chain: Chain, send_seconds: float = SEND_SECONDS, *, guarded: bool = False) -> Starlette:
-    """The ASGI application that answers for `chain`; `send_seconds` bound how slowly a client may read."""
+def build_app(
+    chain: Chain,
+    send_seconds: float = SEND_SECONDS,
+    *,
+    guarded: bool = False,
+    closed: bool = False,
+    read_only: bool = False,
+    label: str = "",
+) -> Starlette:
+    """The ASGI application that answers for `chain`; `send_seconds` bound how slowly a client may read.
+
+    `label` ends the answer to `web3_clientVersion`.
+    """
+    public = labelled(FOR_READERS if read_only else FOR_STRANGERS, label)
+    own = public if closed or read_only else labelled(METHODS, label)
+    guarded = guarded or closed or read_only
 
     async def post(request: Request) -> Response:
         body = await _read_body(request)
         if body is None:
             return _too_large()
-        methods = FOR_STRANGERS if guarded and _is_stranger(request) else METHODS
+        methods = public if guarded and _is_stranger(request) else own
         reply = await run_in_threadpool(answer, chain, body, NO_SESSION, methods)
         if reply is None:
             return Response(status_code=204)
@@ -58,12 +75,10 @@ def build_app(chain: Chain, send_seconds: float = SEND_SECONDS, *, guarded: bool
 
 def _is_stranger(request: Request) -> bool:
     """Whether a request comes from another machine, through a proxy or not, or from a web page."""
-    client = request.client
-    return (
-        client is None
-        or not ip_address(client.host).is_loopback
-        or not _PASSED_ON.isdisjoint(request.headers)
-    )
+    if request.client is None or not _PASSED_ON.isdisjoint(request.headers):
+        return True
+    address = ip_address(request.client.host)
+    return not (getattr(address, "ipv4_mapped", None) or address).is_loopback
 
 
 async def _read_body(request: Request) -> bytes | None:

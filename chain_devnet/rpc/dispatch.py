@@ -64,6 +64,10 @@ FOR_STRANGERS: Mapping[str, Method] = {
 }
 """What changes the chain only as a signed transaction does, and signs with nobody's key. Partners copy the
 blocks, so that they can give them back."""
+FOR_READERS: Mapping[str, Method] = {
+    name: method for name, method in FOR_STRANGERS.items() if name != "eth_sendRawTransaction"
+}
+"""What changes nothing."""
 SESSION_METHODS = ("eth_subscribe", "eth_unsubscribe")
 RAW_SEND = "eth_sendRawTransaction"
 NO_SESSION: Mapping[str, SessionMethod] = {}
@@ -99,6 +103,15 @@ def answer(
     return b"[%b]" % b",".join(encoded) if encoded else None
 
 
+def labelled(methods: Mapping[str, Method], label: str) -> Mapping[str, Method]:
+    """`methods`, with `label` as the last part of the client's version."""
+
+    def version(chain: Chain, params: Sequence[object]) -> str:
+        return f"{control.web3_client_version(chain, params)}/{label}"
+
+    return {**methods, "web3_clientVersion": version} if label else methods
+
+
 def error_json(request_id: object, code: int, message: str, data: object = None) -> Response:
     """An error response."""
     error: Response = {"code": code, "message": message}
@@ -114,7 +127,7 @@ def _answer_batch(
     methods: Mapping[str, Method],
 ) -> Iterable[Response | None]:
     for together, run in groupby(requests, lambda request: _method_of(request) == RAW_SEND):
-        if together:
+        if together and RAW_SEND in methods:
             yield from _send_together(chain, list(run))
         else:
             yield from (_answer_one(chain, request, session, methods) for request in run)
@@ -154,11 +167,7 @@ def _call(
     if name in SESSION_METHODS:
         raise _UnknownMethodError(f"{name} needs a connection that lasts; use ws:// on the same port")
     if name not in methods:
-        why = (
-            "is only for the machine that runs the chain"
-            if name in METHODS
-            else "does not exist on this chain"
-        )
+        why = "is switched off for this caller" if name in METHODS else "does not exist on this chain"
         raise _UnknownMethodError(f"method {name[:80]} {why}")
     with chain.lock:
         return methods[name](chain, params)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from chain_devnet.block import Block, block_size
 from chain_devnet.chain import Chain
 from chain_devnet.errors import LimitExceededError
-from chain_devnet.fees import SUGGESTED_TIP, next_base_fee
+from chain_devnet.fees import next_base_fee, suggested_tip
 from chain_devnet.rpc import params as read
 from chain_devnet.rpc import views
 from chain_devnet.store import StoredTransaction
@@ -140,7 +140,7 @@ def eth_get_uncle(_chain: Chain, params: Sequence[object]) -> None:
 def eth_gas_price(chain: Chain, params: Sequence[object]) -> str:
     """A price per gas, in wei, that the next block takes."""
     read.arguments(params, 0, 0)
-    return hex(next_base_fee(chain.head.header) + SUGGESTED_TIP)
+    return hex(next_base_fee(chain.head.header) + suggested_tip(chain.head.header))
 
 
 def eth_base_fee(chain: Chain, params: Sequence[object]) -> str:
@@ -164,10 +164,10 @@ def eth_get_header_by_hash(chain: Chain, params: Sequence[object]) -> views.Json
     return None if block is None else views.header_json(block)
 
 
-def eth_max_priority_fee_per_gas(_chain: Chain, params: Sequence[object]) -> str:
+def eth_max_priority_fee_per_gas(chain: Chain, params: Sequence[object]) -> str:
     """The tip per gas, in wei, to offer."""
     read.arguments(params, 0, 0)
-    return hex(SUGGESTED_TIP)
+    return hex(suggested_tip(chain.head.header))
 
 
 def eth_blob_base_fee(_chain: Chain, params: Sequence[object]) -> str:

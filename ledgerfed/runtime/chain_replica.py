@@ -1,15 +1,15 @@
-"""Every member's copy of the chain inside the founder's node, so that the founder can lose its disk.
+"""Every member's copy of the embedded chain, so that its host can lose its disk, or be replaced.
 
 Rules for a member:
 - a node copies the blocks that are new on its endpoint after each look at the chain, so before it calls a
   round certified. It executes nothing;
-- it gives up copied blocks only for a longer chain with others in their place;
+- it gives up copied blocks only for a longer chain with others in their place, or after a move;
 - a `blocks` request holds the number of a block, 8 bytes; the answer (`Part`) says how far the copy reaches,
   and has the blocks from that number on: PART_BLOCKS of them, or fewer that have PART_BYTES, or all.
 
-Rules for a founder whose chain lacks blocks. They are not signed, and a member may lie. Every block is
-executed again, so nobody can forge a transaction or what it did; but a liar could leave some out, or tell
-another time:
+Rules for a founder whose chain lacks blocks, and for a new host. They are not signed, and a member may lie.
+Every block is executed again, so nobody can forge a transaction or what it did; but a liar could leave some
+out, or tell another time:
 - the founder makes no block before all other validators have answered; the last f only have PATIENCE_SECONDS;
 - each history that they tell is tried on a copy of the chain. The one with the most certified rounds holds,
   since a quorum has signed each: so one honest member is enough to bring every certified round back;
@@ -18,16 +18,20 @@ another time:
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import accumulate
+from pathlib import Path
 from typing import Final, Protocol, TypeVar
 
 import rlp
 from rlp.sedes import BigEndianInt, Binary, CountableList, List, binary
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError, StoreError
+from ledgerfed.files import write_whole
+from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.rpc import METHOD_NOT_FOUND, JsonRpc, RpcError, data
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import EMPTY, keccak
@@ -75,12 +79,39 @@ def question(first: int) -> bytes:
     return first.to_bytes(_COUNTED, "big")
 
 
+def after_move(number: int) -> str:
+    """Return the name of the request that only nodes answer which have left all chains before a move."""
+    return f"{BLOCKS} {number}"
+
+
+class Blocks(Protocol):
+    """Raw blocks from number 0 on: a copy, or the chain itself."""
+
+    def __len__(self) -> int: ...
+    def read(self, first: int, count: int) -> list[bytes]: ...
+
+
+def hand_out(blocks: Blocks, _sender: int, asked: bytes) -> bytes:
+    """Answer a member's request for blocks."""
+    first, count = int.from_bytes(asked[:_COUNTED], "big"), len(blocks)
+    kept = blocks.read(first, min(PART_BLOCKS, count - first)) if first < count else []
+    before = accumulate(map(len, kept), initial=0)
+    found = [raw for raw, size in zip(kept, before, strict=False) if size < PART_BYTES]
+    newest = blocks.read(count - 1, 1) if count else []
+    return Part(count, _hash(newest[0]) if newest else EMPTY, tuple(found)).to_bytes()
+
+
+def shared_blocks(copy: Blocks, count: int, block: Callable[[int], bytes]) -> int:
+    """Return how many blocks a copy shares with a chain of `count` blocks, which `block` reads by number."""
+    return bisect_left(range(min(count, len(copy))), True, key=lambda n: [block(n)] != copy.read(n, 1))
+
+
 class ChainCopy:
     """Keeps up one member's copy, and hands it out."""
 
     def __init__(self, rpc: JsonRpc, blocks: BlockCopy) -> None:
         self._rpc, self._blocks = rpc, blocks
-        self._newest = _hash(blocks.read(len(blocks) - 1, 1)[0]) if len(blocks) else EMPTY
+        self._note_newest()
         self._refused = False
 
     def follow(self, head: int) -> None:
@@ -97,18 +128,35 @@ class ChainCopy:
         if all(told):
             self._take([data(raw) for raw in told])
 
+    def align(self, aside: Path) -> int:
+        """Give up the blocks that the endpoint's chain lacks; return how many of them have transactions.
+
+        Those are written to the file `aside` first, one after the other.
+        """
+
+        def block(number: int) -> bytes:
+            return data(self._rpc.call("debug_getRawBlock", hex(number)))
+
+        shared = shared_blocks(self._blocks, block_number(self._rpc) + 1, block)
+        starts = range(shared, len(self._blocks), PART_BLOCKS)
+        full = [raw for at in starts for raw in self._blocks.read(at, PART_BLOCKS) if rlp.decode(raw)[1]]
+        if full:
+            write_whole(aside, b"".join(full))
+        self._blocks.cut(shared)
+        self._note_newest()
+        return len(full)
+
     def answer(self, _sender: int, asked: bytes) -> bytes:
-        first, count = int.from_bytes(asked[:_COUNTED], "big"), len(self._blocks)
-        kept = self._blocks.read(first, PART_BLOCKS) if first < count else []
-        before = accumulate(map(len, kept), initial=0)
-        found = [raw for raw, size in zip(kept, before, strict=False) if size < PART_BYTES]
-        return Part(count, self._newest, tuple(found)).to_bytes()
+        return hand_out(self._blocks, _sender, asked)
 
     def _take(self, blocks: Sequence[bytes]) -> None:
         if self._newest not in (EMPTY, rlp.decode(blocks[0])[0][0]):  # another parent
             self._blocks.cut(max(0, len(self._blocks) - AT_ONCE))
         else:
             self._blocks.append(blocks)
+        self._note_newest()
+
+    def _note_newest(self) -> None:
         kept = self._blocks.read(len(self._blocks) - 1, 1)
         self._newest = _hash(kept[0]) if kept else EMPTY
 
@@ -136,10 +184,16 @@ Ask = Callable[[int, int], Part]
 T = TypeVar("T", bound=Trial)
 
 
-def still_missing(answered: Collection[int], config: FederationConfig, own: int, quiet: float) -> int:
+def still_missing(
+    answered: Collection[int],
+    config: FederationConfig,
+    own: int,
+    quiet: float,
+    patience: float = PATIENCE_SECONDS,
+) -> int:
     """Return how many validators the founder still waits for, `quiet` seconds after the newest answer."""
     silent = len({*config.committee} - {own, *answered})
-    return max(0, silent - config.faults) if quiet >= PATIENCE_SECONDS else silent
+    return max(0, silent - config.faults) if quiet >= patience else silent
 
 
 def best_history(

@@ -11,9 +11,11 @@ from threading import Lock
 from typing import Final
 
 from ledgerfed.errors import NewerStoreError, StoreError
+from ledgerfed.files import disk_full
 
 FOLDER: Final = "founders-chain"
 """Where a node's directory has it."""
+FILE: Final = "blocks.sqlite"
 VERSION: Final = 0
 """The file's `user_version`; whoever changes its table, or how blocks are packed, raises it."""
 
@@ -32,7 +34,7 @@ class BlockCopy:
         self._directory, self._lock = directory, Lock()
         with self._using():
             directory.mkdir(parents=True, exist_ok=True)
-            self._sql = sqlite3.connect(directory / "blocks.sqlite", check_same_thread=False)
+            self._sql = sqlite3.connect(directory / FILE, check_same_thread=False)
             self._require_known()
             self._sql.execute("PRAGMA journal_mode = WAL")
             self._sql.execute("PRAGMA synchronous = NORMAL")
@@ -96,6 +98,8 @@ class BlockCopy:
             try:
                 yield
             except (OSError, sqlite3.Error, zlib.error) as error:
+                if (full := disk_full(error, self._directory / FILE)) is not None:
+                    raise full from error
                 # It may be the only copy of the newest blocks, if the founder has lost them.
                 raise StoreError(
                     f"{self._directory} cannot be used: {error}; look at its rights and the free space; "

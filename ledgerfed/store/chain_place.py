@@ -29,7 +29,7 @@ class ChainPlace:
     """Where a federation's embedded chain is after the move `number`; 0: with the founder.
 
     `host` is the address of the member that runs it, and `url` its endpoint, empty until the host has told
-    it. `signatures` are the votes for the move. `built`: this directory holds the chain as of that move.
+    it. `signatures` are the votes for the move. `built`: this directory's chain, or copy, is that move's.
     """
 
     number: int

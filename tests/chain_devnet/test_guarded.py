@@ -43,7 +43,7 @@ def test_nobody_but_its_own_machine_moves_a_guarded_chain(running, method, param
     ]
     for client, headers in strangers:
         refused = ask(client, method, params, **headers)["error"]
-        assert refused["message"] == f"method {method} is only for the machine that runs the chain"
+        assert refused["message"] == f"method {method} is switched off for this caller"
         assert "result" in ask(client, "eth_blockNumber", [], **headers)
     known = ask(at_home, method, params)
-    assert "only for the machine" not in known.get("error", {}).get("message", "")
+    assert "switched off" not in known.get("error", {}).get("message", "")

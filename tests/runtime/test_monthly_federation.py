@@ -32,9 +32,6 @@ def test_four_nodes_forecast_the_next_months_and_a_new_month_starts_a_round(
     start, stop, tmp_path, monkeypatch, capsys
 ):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(
-        "ledgerfed.runtime.chain_access.IDLE_SECONDS", 1.0
-    )  # tables are read every ten blocks
     write_tables(60)
     lf.init("north.csv")
     nodes = {"north": start(lf.up, directory="north", poll=0.2)}

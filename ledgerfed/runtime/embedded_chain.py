@@ -1,0 +1,74 @@
+"""How to tell a federation's embedded chain from others, and its two kinds.
+
+A new one has the chain id EMBEDDED_ID, free gas and no dev accounts. Earlier releases embedded a development
+chain, whose windows are counted in blocks of a second.
+"""
+
+from __future__ import annotations
+
+import re
+from contextlib import closing
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ChainUnreachableError, WrongServerError
+from ledgerfed.ledger.endpoint import for_partners
+from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.protocol.hashing import keccak
+from ledgerfed.store.block_copy import FOLDER, BlockCopy
+from ledgerfed.store.chain_place import ChainPlace, read_place
+
+EMBEDDED_ID: Final = int.from_bytes(b"LFED", "big")
+EARLIER_ID: Final = 31337
+EARLIER_GENESIS: Final = bytes.fromhex("782132ecb044898f3ec958993ba05ef32f35c2643f4cd34f44fcea49e9ef9caa")
+"""The keccak-256 of the whole first block of the earlier kind."""
+BLOCK_SECONDS: Final = {EMBEDDED_ID: 0.25, EARLIER_ID: 1.0}
+COPY: Final = "federation-copy"
+"""The label of a member's copy that is served for reading."""
+ANSWER_SECONDS: Final = 5.0
+_LABEL: Final = re.compile(r"chain_devnet/.*/federation-(?:move-(\d{1,16})|copy)")
+
+
+def label(number: int) -> str:
+    """Return what ends the client version of the chain after a move."""
+    return f"federation-move-{number}"
+
+
+def move_at(url: str) -> int | None:
+    """Return after which move the chain at a URL is: -1 for a copy, None if it does not say.
+
+    ChainUnreachableError: it does not answer.
+    """
+    try:
+        told = JsonRpc(url, attempts=1, timeout=ANSWER_SECONDS).call("web3_clientVersion")
+    except RpcError:
+        return None
+    found = _LABEL.fullmatch(str(told))
+    return None if found is None else int(found[1] or -1)
+
+
+def is_current(url: str, place: ChainPlace) -> bool:
+    """Return whether a chain answers at a URL that is neither a former host's nor a copy."""
+    try:
+        return (move_at(url) or 0) >= place.number
+    except (ChainUnreachableError, WrongServerError):
+        return False
+
+
+def first_place(file: FederationFile, url: str = "") -> ChainPlace:
+    """Return the place of a chain that has never moved; `url` is this member's endpoint of it."""
+    return ChainPlace(0, file.members[0].address, url and for_partners(url, None), built=True)
+
+
+def known_place(home: Path, file: FederationFile, url: str = "") -> ChainPlace | None:
+    """Return where the chain is, from a directory's files alone; None unless they show an embedded one."""
+    if (place := read_place(home)) is not None:
+        return place
+    if file.federation.chain_id == EMBEDDED_ID:
+        return first_place(file, url)
+    if not (home / FOLDER).exists():
+        return None
+    with closing(BlockCopy(home / FOLDER)) as copy:
+        is_embedded = keccak(b"".join(copy.read(0, 1))) == EARLIER_GENESIS
+    return first_place(file, url) if is_embedded else None
