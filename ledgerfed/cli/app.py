@@ -16,6 +16,7 @@ from typer.main import get_command
 from ledgerfed.cli import options
 from ledgerfed.cli.audit import audit_app
 from ledgerfed.cli.backup import backup, restore
+from ledgerfed.cli.chain import chain_app
 from ledgerfed.cli.config import config_app, owner_app
 from ledgerfed.cli.demo import demo
 from ledgerfed.cli.evaluate import evaluate
@@ -36,10 +37,12 @@ from ledgerfed.cli.relay import relay
 from ledgerfed.cli.serve import serve
 from ledgerfed.cli.simulate import compare, simulate
 from ledgerfed.cli.statement import statement_app
+from ledgerfed.cli.status import status
 from ledgerfed.cli.up import up
 from ledgerfed.cli.upgrade import upgrade
 from ledgerfed.compat.commands import add_released_spellings
 from ledgerfed.errors import ConfigurationError, LedgerFedError, without_secrets
+from ledgerfed.files import disk_full
 
 EPILOG = (
     "Exit codes: 0 ok, 1 unexpected, 2 usage or configuration, 3 verification failed, 4 not found, "
@@ -58,13 +61,14 @@ app = typer.Typer(
     rich_markup_mode=None,  # with frames and colours, help takes twice as long
 )
 app.add_typer(audit_app, name="audit")
+app.add_typer(chain_app, name="chain")
 app.add_typer(key_app, name="key")
 app.add_typer(config_app, name="config")
 app.add_typer(owner_app, name="owner")
 app.add_typer(statement_app, name="statement")
 for command in (
     *(init, up, invite, join, approve, remove),
-    *(peers, relay, backup, restore, upgrade),
+    *(status, peers, relay, backup, restore, upgrade),
     *(forecast, accuracy, models, predict, model, pretrained, serve),
     *(simulate, compare, evaluate, demo),
 ):
@@ -136,6 +140,8 @@ def run(arguments: Sequence[str] | None = None) -> int:
     except (KeyboardInterrupt, typer.Abort):
         code = INTERRUPTED
     except OSError as error:
+        if (full := disk_full(error)) is not None:
+            return _fail(str(full), full.exit_code)
         what = f"cannot use {error.filename}: {error.strerror}; make it accessible, or choose another place"
         return _fail(str(error) if error.filename is None else what, ConfigurationError.exit_code)
     if code == INTERRUPTED:  # typer makes this code of a Ctrl-C, and says nothing

@@ -1,8 +1,9 @@
 """The member's own rows in its node, with a fitted model for each series.
 
 Rules:
-- the rows are read when a round opens, and while it stays open whenever their file has changed and every
-  quarter of the commit window, since new rows are what a node waits for (`node.round_trigger`);
+- the rows are read when a round opens, and while it stays open whenever their file has changed, every
+  quarter of the commit window, and every minute on a chain that rests: new rows are what a node waits for
+  (`node.round_trigger`);
 - an error in the rows stops the node at its start; later it is reported, and the node goes on with the rows
   that it read before;
 - a series that the member's named family does not fit gets the selected one, which is reported;
@@ -36,7 +37,7 @@ Newest = dict[str, int]
 
 @runtime_checkable
 class WatchedRows(Protocol):
-    """A reader of rows that can tell, without reading them, that they have changed since."""
+    """A reader of rows that can tell, without reading them, that they may have changed since."""
 
     def has_changed(self) -> bool: ...
 

@@ -40,11 +40,13 @@ class Looks:
         self._pace, self._hurried = Pace(poll), hurried_pause(agent.node.chain.config, poll)
         self._heard: list[int] = []
         self._heard_at = self._looked = clock()
+        self._has_left_news = False
 
     def looked(self) -> None:
         """Note that the agent has taken a step."""
         self._looked, heard = self._clock(), self._agent.heard()
         self._pace.saw(self._agent.view.block, self._looked)
+        self._has_left_news = self._has_news()  # such as a node whose last round is over
         if heard != self._heard:
             self._heard, self._heard_at = heard, self._looked
 
@@ -52,6 +54,8 @@ class Looks:
         """Return the seconds until the next step is due, 0 if it is."""
         now, view = self._clock(), self._agent.view
         gathers = bool(self._heard) and now - self._heard_at < GATHERING_SECONDS
-        if gathers or view.phase is not Phase.OPEN or view.next_epoch is not None or self._has_news():
+        if gathers or view.phase is not Phase.OPEN or view.next_epoch is not None:
             return max(0.0, self._looked + self._hurried - now)
+        if not self._has_left_news and self._has_news():
+            return 0.0
         return self._pace.pause(now)

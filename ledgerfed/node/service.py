@@ -34,7 +34,7 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.replay.rounds import CertifiedRound
 
-MAX_PAUSE = 5.0
+MAX_PAUSE = 2.0
 TICK_SECONDS = 0.2
 STALL_SECONDS = 60.0
 _FATAL = (VerificationError, StoreError)

@@ -8,14 +8,14 @@ from pathlib import Path
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.ledger.endpoint import for_partners
-from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.fitness import require_fit
+from ledgerfed.ledger.rpc import JsonRpc, pausing_by
 from ledgerfed.membership.invitees import GuestBook
 from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.settings_file import Founder, public_url, read_founder
-from ledgerfed.runtime.chain_access import ChainAccess, await_chain
+from ledgerfed.runtime.chain_access import ChainAccess, await_chain, block_seconds_in
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.directory import (
-    BLOCK_SECONDS,
     NODE_PORT,
     founded,
     startup_of,
@@ -23,7 +23,7 @@ from ledgerfed.runtime.directory import (
 from ledgerfed.runtime.door import await_partners, founders_door, require_only_founder
 from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.forecast_founding import told_founder
-from ledgerfed.runtime.founding import block_seconds, found
+from ledgerfed.runtime.founding import block_seconds, found, trial_payload
 from ledgerfed.runtime.inputs import require_table_spared
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.progress import Reporter
@@ -54,14 +54,16 @@ def run_founder(
     )
     decisions = founder.decisions
     require_only_founder(home, founder)  # before a copy of the chain runs beside the chain
-    with control.running(control.stop), ChainAccess(home, control) as chain:
+    with control.running(control.stop), pausing_by(pause), ChainAccess(home, control) as chain:
         rpc, reached = chain.host(founder) if by_url is None else (by_url, by_url)
         told = for_partners(reached, public) if by_url is not None or public is not None else reached
         with founders_door(home, founder, rpc, told, control):
             if founded(home) is None:
                 await_chain(rpc, tell, pause=pause)
+                if by_url is not None:  # before anybody is approved for it
+                    require_fit(JsonRpc(rpc), trial_payload(decisions.members))
                 guests = await_partners(GuestBook(home), decisions.members - 1, tell, pause)
-                pace = BLOCK_SECONDS if by_url is None else block_seconds(JsonRpc(rpc), pause)
+                pace = block_seconds_in(home) if by_url is None else block_seconds(JsonRpc(rpc), pause)
                 found(home, founder, rpc, pace, guests, tell, pause)
             startup = startup_of(decisions, rpc, founder.at(NODE_PORT), founder.source, founder.links)
             startup = replace(startup, family=founder.family, modalities=founder.places)

@@ -9,13 +9,15 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import WaitTimeoutError
+from ledgerfed.exchange import Basis
 from ledgerfed.ledger.anchors import found_anchors
 from ledgerfed.ledger.chain import block_number, read_header
-from ledgerfed.ledger.deployment import deploy
+from ledgerfed.ledger.deployment import creation_payload, deploy
 from ledgerfed.ledger.funding import fund, is_development, unpaid
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.federation_file import (
     FOUNDED,
     FederationFile,
@@ -27,6 +29,7 @@ from ledgerfed.network import Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.anchor import AnchorPlace
+from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.runtime.control import Pause
 from ledgerfed.runtime.directory import (
@@ -72,6 +75,13 @@ def found(
     contract = f"0x{made.federation.contract.hex()}"
     said = f"founded {config.name!r} with {len(members)} members: contract {contract}"
     tell("founded", said, contract=contract, gas=made.transaction.gas_used)
+
+
+def trial_payload(members: int) -> bytes:
+    """Return what would deploy a federation of so many members; its rules hardly change the gas."""
+    config = configuration("trial", Basis("y", "", 86_400, (1,)), members)
+    addresses = tuple(keccak(word(index))[12:] for index in range(members))
+    return creation_payload(config, addresses, keccak(b"model"), keccak(b"reputations"), addresses[0])
 
 
 def _found_anchors(

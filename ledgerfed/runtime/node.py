@@ -13,6 +13,7 @@ from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFe
 from ledgerfed.ledger.anchors import AnchorChain
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import require_key_fits_chain
+from ledgerfed.ledger.rpc import pausing_by
 from ledgerfed.membership.federation_file import (
     FOUNDED,
     FederationFile,
@@ -65,8 +66,11 @@ def run_node(
     require_key_fits_chain(own.signer, own.file.federation.chain_id)
     with ExitStack() as stack:
         stack.enter_context(control.running(control.stop))
+        stack.enter_context(pausing_by(control.pause))
         access = chain or stack.enter_context(ChainAccess(home, control))
         condition = stack.enter_context(Condition(home, own, control))
+        if own.data is not None:
+            stack.enter_context(control.dashboard(home, own.rpc))
         while True:
             with suppress(Again):
                 _run(home, own, run, control, access, condition, duties)
@@ -133,7 +137,6 @@ def _run(
         _tell_start(running)
         if renewing is not None:
             service.on_certified = renewing.after_round
-            stack.enter_context(control.dashboard(home, own.rpc))
         service.run(run.rounds)
         transport.require_sound()
         if stop.is_set():

@@ -25,6 +25,8 @@ SETTLED_SECONDS: Final = 3.0
 """A file may change again without a new stamp for so long: some file systems count in steps of 2 seconds."""
 WRITTEN_SECONDS: Final = 0.25
 """A file that has not changed for so long counts as written."""
+UNWATCHED_SECONDS: Final = 60.0
+"""A database, or a modality, may have changed after so long."""
 FRESH_SECONDS: Final = 300.0
 
 
@@ -40,17 +42,18 @@ class OwnTable:
     _clock: Callable[[], float] = time.time
     _last: tuple[tuple[int, int], float, Reading] | None = None
     _read: tuple[int, int] | None = None
+    _read_at: float = 0.0
 
     def has_changed(self) -> bool:
-        """Return whether the table is a file that has been written since it was last read."""
+        """Return whether the table's file has been written since it was last read, or that is long ago."""
         stamp = file_stamp(Path(self._source.place))
         if stamp is None or stamp == self._read:
-            return False
+            return not 0 <= self._clock() - self._read_at < UNWATCHED_SECONDS
         return abs(self._clock() - stamp[0] / 1e9) >= WRITTEN_SECONDS
 
     def __call__(self) -> Reading:
-        self._read = file_stamp(Path(self._source.place))
-        now, stamp = self._clock(), None if self._places else self._read
+        self._read, self._read_at = file_stamp(Path(self._source.place)), self._clock()
+        now, stamp = self._read_at, None if self._places else self._read
         if self._last is not None and self._last[0] == stamp and 0 <= now - self._last[1] < FRESH_SECONDS:
             return self._last[2]
         basis = Basis.from_bytes(self._basis)

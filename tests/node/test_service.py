@@ -94,7 +94,7 @@ def test_an_endpoint_that_fails_is_waited_for(new_world: Callable, devnet) -> No
         nonlocal looks
         looks += method == "eth_blockNumber"
         if method == "eth_blockNumber" and looks == 2:  # the first look is for whoever started the node
-            return {"error": {"code": -32005, "message": "limit exceeded"}}
+            return {"error": {"code": -32000, "message": "internal error"}}
         return forward()
 
     world.run(2, asleep={3})
@@ -104,7 +104,7 @@ def test_an_endpoint_that_fails_is_waited_for(new_world: Callable, devnet) -> No
         told: list[Progress] = []
         _service(world, 3, told).run(last_round=2)
     assert [p.step for p in told] == ["trouble", "certified", "certified"]
-    assert "limit exceeded" in told[0].detail
+    assert "internal error" in told[0].detail
 
 
 def test_what_makes_an_endpoint_untrustworthy_ends_the_node(new_world: Callable, devnet) -> None:

@@ -1,0 +1,109 @@
+"""`ledgerfed chain`: set up a chain that the members run together, and test an endpoint."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from ledgerfed.cli import options
+from ledgerfed.cli.output import emit
+from ledgerfed.errors import ConfigurationError
+
+chain_app = typer.Typer(no_args_is_help=True, help="Set up, test or move the federation's chain.")
+Folder = Annotated[Path, typer.Option("--output", "-o", help="The validator's folder.", file_okay=False)]
+DEFAULT_FOLDER = Path("besu")
+
+
+@chain_app.command()
+def key(
+    address: Annotated[str, typer.Argument(help="IP or IP:PORT at which others reach your validator.")],
+    output: Folder = DEFAULT_FOLDER,
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    as_json: options.AsJson = False,
+) -> None:
+    """Make your Besu validator's key, and print its line.
+
+    The line holds no secret; every member needs all lines for `ledgerfed chain init`.
+
+    Example: ledgerfed chain key 192.0.2.7
+    """
+    from ledgerfed.membership.besu import Place
+    from ledgerfed.runtime.directory import own_signer
+    from ledgerfed.runtime.validator_files import own_validator
+
+    place = Place.from_text(address)
+    line = own_validator(output, own_signer(directory).address, place).to_text()
+    emit({"line": line}, as_json=as_json, lines=[line])
+
+
+@chain_app.command()
+def init(
+    lines: Annotated[list[str], typer.Argument(help="Each validator's line, from `ledgerfed chain key`.")],
+    later: Annotated[
+        list[str] | None, typer.Option(help="The line of a member that joins a running chain; once each.")
+    ] = None,
+    output: Folder = DEFAULT_FOLDER,
+    chain_id: Annotated[
+        int | None, typer.Option(min=1, max=(1 << 52), help="Default: ten digits that follow from the keys.")
+    ] = None,
+    block_time: Annotated[int, typer.Option(min=1, max=60, help="Seconds between blocks.")] = 2,
+    as_json: options.AsJson = False,
+) -> None:
+    """Write the files of a Besu QBFT chain.
+
+    They are the genesis, the allowlists, Besu's settings and a compose file. The same lines give every member
+    the same files.
+
+    Example: ledgerfed chain init $(cat lines)
+    """
+    from ledgerfed.membership import besu
+    from ledgerfed.protocol.hashing import keccak
+    from ledgerfed.runtime.validator_files import write_chain_files
+
+    validators, others = ([*map(besu.Validator.from_text, texts)] for texts in (lines, later or ()))
+    chain_id = chain_id or besu.own_chain_id(validators)
+    files = besu.chain_files(validators, others, chain_id, block_time)
+    write_chain_files(output, files)
+    spare, digest = (len(validators) - 1) // 3, keccak(files[besu.GENESIS].encode()).hex()[:16]
+    said = [
+        f"wrote {', '.join(files)} into {output}",
+        f"chain id {chain_id}, {len(validators)} validators of which {spare} may fail",
+        f"every member must see this hash of the genesis file: {digest}",
+        f"start it with `docker compose up -d` in {output}, then `ledgerfed chain check {besu.RPC_URL}`",
+    ]
+    about = {"chain_id": chain_id, "validators": len(validators), "genesis": digest}
+    emit(about | {"files": [str(output / name) for name in files]}, as_json=as_json, lines=said)
+
+
+@chain_app.command()
+def check(
+    url: Annotated[str, typer.Argument(help="The endpoint; several are separated by commas.")],
+    members: Annotated[int, typer.Option(min=4, max=1000, help="How many members will found.")] = 4,
+    as_json: options.AsJson = False,
+) -> None:
+    """Test an endpoint before anything is paid.
+
+    It sends no transaction. The exit code is 2 if no federation could run there.
+
+    Example: ledgerfed chain check http://127.0.0.1:8545
+    """
+    from ledgerfed.ledger.endpoint import endpoints, require_endpoint
+    from ledgerfed.ledger.fitness import Grade, findings
+    from ledgerfed.ledger.rpc import JsonRpc
+    from ledgerfed.runtime.founding import trial_payload
+
+    chains, payload = [*map(JsonRpc, endpoints(require_endpoint(url)))], trial_payload(members)
+    found = [(chain.shown, one) for chain in chains for one in findings(chain, payload)]
+    failed = [f"{one.check} at {shown}" for shown, one in found if one.grade is Grade.FAILS]
+    if len({one.detail.partition(",")[0] for _, one in found if one.check == "chain"}) > 1:
+        failed.append("the endpoints have different chain ids")
+    lines = []
+    for shown, one in found:
+        lines += [shown] * (one.check == "chain") + [f"  {one.grade:<8} {one.check:<14} {one.detail}"]
+    document = {"fit": not failed, "checks": [{"endpoint": shown, **asdict(one)} for shown, one in found]}
+    emit(document, as_json=as_json, lines=lines)
+    if failed:
+        raise ConfigurationError(f"no federation can run there: {', '.join(failed)}; the checks say why")
