@@ -9,7 +9,7 @@ from typing import Final
 from ledgerfed.errors import ConfigurationError, WaitTimeoutError
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.keys import DEMO_CHAIN_IDS
-from ledgerfed.ledger.rpc import JsonRpc, quantity
+from ledgerfed.ledger.rpc import JsonRpc, RpcError, quantity
 from ledgerfed.protocol.hashing import to_hex
 
 GRANT: Final = 10**19
@@ -28,13 +28,31 @@ def grant(rpc: JsonRpc, addresses: Sequence[bytes]) -> None:
     Raises:
         ConfigurationError: the chain has no unlocked account.
     """
-    accounts = rpc.call("eth_accounts")
+    accounts = _unlocked(rpc)
     if not accounts:
         raise ConfigurationError(f"{rpc.shown} has no unlocked account to pay from; use a development chain")
     for address in addresses:
         nonce = rpc.call("eth_getTransactionCount", accounts[0], "pending")
         transfer = {"from": accounts[0], "to": to_hex(address), "value": hex(GRANT), "nonce": nonce}
         rpc.call("eth_sendTransaction", transfer)
+
+
+def fund_unpaid(rpc: JsonRpc, addresses: Sequence[bytes]) -> None:
+    """Fund the addresses that need money, if this is a development chain that offers an unlocked account.
+
+    Besu has none, also under a development chain's id. Raises as `fund`.
+    """
+    if is_development(rpc) and (poor := unpaid(rpc, addresses)) and _unlocked(rpc):
+        fund(rpc, poor)
+
+
+def _unlocked(rpc: JsonRpc) -> list[str]:
+    try:
+        return list(rpc.call("eth_accounts") or ())
+    except RpcError as error:
+        if error.unavailable:
+            return []
+        raise
 
 
 def unpaid(rpc: JsonRpc, addresses: Sequence[bytes]) -> list[bytes]:

@@ -1,7 +1,7 @@
 """Keys that sign for a node: raw, from an encrypted file, or derived for a demonstration.
 
 libsecp256k1 signs everything (RFC 6979 nonces, low s). The Web3 Secret Storage file (keystore v3, the format
-of geth) is written by eth-account, imported when first used, and read by `ledger.keystore`.
+of geth) is written and read by eth-account, which is imported when first used.
 """
 
 from __future__ import annotations
@@ -13,6 +13,8 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from ledgerfed.errors import ConfigurationError, NotFoundError, VerificationError
+from ledgerfed.ledger.keystore import private_key_of
+from ledgerfed.ledger.libraries import imported
 from ledgerfed.ledger.raw_transaction import write_signed
 from ledgerfed.protocol.hashing import keccak, require_range, word
 from ledgerfed.protocol.signature import address_of, sign_digest
@@ -136,10 +138,9 @@ def write_keystore(path: Path, private_key: bytes, password: str, work: int = SC
     Raises:
         ConfigurationError: the file exists or cannot be made; a key is never overwritten.
     """
-    from eth_account import Account
-
     address = address_of(private_key)
-    document = json.dumps(Account.encrypt(private_key, password, kdf="scrypt", iterations=work))
+    account = imported("eth_account").Account
+    document = json.dumps(account.encrypt(private_key, password, kdf="scrypt", iterations=work))
     try:
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     except FileExistsError as error:
@@ -161,8 +162,6 @@ def read_keystore(path: Path, password: str) -> LocalSigner:
         ConfigurationError: the file is no keystore, or other users may read it.
         VerificationError: the password is wrong.
     """
-    from ledgerfed.ledger.keystore import private_key_of
-
     document = _keystore_document(path)
     try:
         return signer_of(private_key_of(document, password))

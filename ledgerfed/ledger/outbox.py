@@ -43,18 +43,19 @@ from ledgerfed.ledger.raw_transaction import read_signed
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.transactions import (
     MinedTransaction,
+    NotIndexedError,
     Receipt,
     estimate_gas,
     is_known,
+    mined_among,
     next_nonce,
-    receipt_of,
     sign,
     transmit,
     why_reverted,
 )
 from ledgerfed.outbox import OutboxEntry, OutboxState, OutboxStore
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.hashing import keccak, to_hex
 
 RECEIPT_TIMEOUT = 60.0
 POLL_INTERVAL = 0.05
@@ -144,7 +145,10 @@ class Outbox:
 
     def _settle_in_flight(self, sender: bytes, signer: Signer | None = None) -> None:
         for entry in self._store.in_flight(self._federation.chain_id, sender):
-            settled = self._settle(entry)
+            try:
+                settled = self._settle(entry)
+            except NotIndexedError:  # its nonce is used, so it holds up no other transaction
+                continue
             if settled.state in (OutboxState.SIGNED, OutboxState.SENT):
                 settled = self._send_again(settled)
             if settled.state == OutboxState.SENT and signer is not None:
@@ -154,10 +158,8 @@ class Outbox:
         """Record the receipt if one of the versions was mined, or that another transaction used the nonce."""
         # The nonce first: a receipt that appears between the two questions is then still found.
         used = next_nonce(self._rpc, entry.sender, "latest") > _known(entry.nonce)
-        for version in _versions(entry):
-            receipt = receipt_of(self._rpc, version)
-            if receipt is not None:
-                return self._record(entry, version, receipt)
+        if mined := mined_among(self._rpc, _versions(entry), expected=used):
+            return self._record(entry, *mined)
         if used:
             reason = f"{_named(entry)}: another transaction of 0x{entry.sender.hex()} has nonce {entry.nonce}"
             return self._move(entry, replace(entry, state=OutboxState.SUPERSEDED, reason=reason))
@@ -254,8 +256,9 @@ class Outbox:
         return entry
 
     def _recheck_mined(self, entry: OutboxEntry) -> OutboxEntry:
-        receipt = receipt_of(self._rpc, _known(entry.tx_hash))
-        if receipt is not None and receipt.block_hash == entry.block_hash:
+        # By its block, since an endpoint may have dropped an old transaction from its index.
+        block = self._rpc.call("eth_getBlockByNumber", hex(_known(entry.block_number)), False)
+        if block is not None and block["hash"] == to_hex(_known(entry.block_hash)):
             return entry
         # A reorganisation dropped the block: the same bytes go out again, if they still mean the same.
         newest = keccak(_known(entry.raw))
@@ -285,14 +288,14 @@ class Outbox:
         return self._move(entry, replace(entry, state=OutboxState.SENT))
 
     def _follow(self, signer: Signer, entry: OutboxEntry) -> MinedTransaction:
-        deadline = self._clock() + self._receipt_timeout
+        begun = self._clock()
         while (entry := self._look(signer, entry)).state == OutboxState.SENT:
-            if self._clock() >= deadline:
+            if (waited := self._clock() - begun) >= self._receipt_timeout:
                 raise WaitTimeoutError(
                     f"{_named(entry)} is not mined after {self._receipt_timeout:g} s (transaction "
                     f"0x{_known(entry.tx_hash).hex()}); call again to go on waiting"
                 )
-            self._sleep(self._poll_interval)
+            self._sleep(poll_pause(waited, self._poll_interval))
         for version in _versions(entry):
             self._waiting_since.pop(version, None)
         return _outcome(entry)
@@ -304,7 +307,10 @@ class Outbox:
             found = self._store.latest(*key)
             if found is None:
                 raise StoreError(f"{_named(entry)} vanished from the outbox; was the database replaced?")
-            settled = self._settle(found) if found.state == OutboxState.SENT else found
+            try:
+                settled = self._settle(found) if found.state == OutboxState.SENT else found
+            except NotIndexedError:
+                return found
             return self._tend(signer, settled) if settled.state == OutboxState.SENT else settled
 
     def _record(self, entry: OutboxEntry, version: bytes, receipt: Receipt) -> OutboxEntry:
@@ -330,6 +336,11 @@ class Outbox:
         if after != before:
             self._store.update(after, before.state)
         return after
+
+
+def poll_pause(waited: float, shortest: float = POLL_INTERVAL) -> float:
+    """Return the pause between two requests for a receipt; it grows, since providers count every call."""
+    return max(shortest, min(waited / 10, 1.0))
 
 
 def _outcome(entry: OutboxEntry) -> MinedTransaction:

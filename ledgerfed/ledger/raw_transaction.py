@@ -1,4 +1,8 @@
-"""Encodes and decodes signed transactions: EIP-1559, or EIP-155 where there is a gas price."""
+"""Encodes and decodes signed transactions with eth-account: EIP-1559, or EIP-155 where there is a gas price.
+
+`Account.sign_transaction` needs the private key and signs in pure Python, not in constant time. So the
+functions below it are used, and the `Signer` signs the digest.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +12,7 @@ from typing import Any
 
 from ledgerfed.errors import StoreError
 from ledgerfed.ledger.fees import DYNAMIC_FEE, Fees
-from ledgerfed.protocol.hashing import keccak
+from ledgerfed.ledger.libraries import imported
 
 _TYPE = bytes([DYNAMIC_FEE])
 
@@ -24,17 +28,12 @@ class SignedCall:
 
 def write_signed(fields: Mapping[str, Any], sign: Callable[[bytes], bytes]) -> bytes:
     """Return the raw bytes of a transaction (see `Signer`); `sign` returns r ‖ s ‖ v for a digest."""
-    import rlp
-
-    chain_id, nonce = fields["chainId"], fields["nonce"]
-    call = [fields["gas"], fields.get("to", b""), fields["value"], fields.get("data", b"")]
-    if "gasPrice" in fields:
-        body = [nonce, fields["gasPrice"], *call]
-        r, s, v = _numbers(sign(keccak(rlp.encode([*body, chain_id, 0, 0]))))
-        return bytes(rlp.encode([*body, v + 8 + 2 * chain_id, r, s]))
-    body = [chain_id, nonce, fields["maxPriorityFeePerGas"], fields["maxFeePerGas"], *call, []]
-    r, s, v = _numbers(sign(keccak(_TYPE + rlp.encode(body))))
-    return bytes(_TYPE + rlp.encode([*body, v - 27, r, s]))
+    encoding = imported("eth_account._utils.legacy_transactions")
+    unsigned = encoding.serializable_unsigned_transaction_from_dict(dict(fields))
+    r, s, v = _numbers(sign(unsigned.hash()))
+    parity = v - 27
+    v = parity + 35 + 2 * fields["chainId"] if "gasPrice" in fields else parity
+    return bytes(encoding.encode_transaction(unsigned, (v, r, s)))
 
 
 def read_signed(raw: bytes) -> SignedCall:
@@ -43,19 +42,21 @@ def read_signed(raw: bytes) -> SignedCall:
     Raises:
         StoreError: the bytes are no transaction that this program signs.
     """
-    import rlp
+    from hexbytes import HexBytes
+    from rlp.exceptions import RLPException
 
-    dynamic = raw[:1] == _TYPE
+    encoding = imported("eth_account._utils.legacy_transactions")
     try:
-        fields = rlp.decode(raw[1:] if dynamic else raw)
-        most, gas, data = fields[3], fields[4], fields[7]
-        tip: int | None = int.from_bytes(fields[2], "big")
-        if not dynamic:
-            most, gas, data, tip = fields[1], fields[2], fields[5], None
-        return SignedCall(Fees(int.from_bytes(most, "big"), tip), int.from_bytes(gas, "big"), bytes(data))
-    except (rlp.DecodingError, IndexError, TypeError) as error:
+        if raw[:1] == _TYPE:
+            fields = encoding.TypedTransaction.from_bytes(HexBytes(raw)).as_dict()
+            fees = Fees(fields["maxFeePerGas"], fields["maxPriorityFeePerGas"])
+        else:
+            fields = encoding.Transaction.from_bytes(raw).as_dict()
+            fees = Fees(fields["gasPrice"])
+        return SignedCall(fees, fields["gas"], bytes(fields["data"]))
+    except (RLPException, TypeError, ValueError) as error:
         raise StoreError(
-            f"a transaction in the outbox cannot be read ({error}); was the database edited?"
+            f"a transaction in the outbox cannot be read ({type(error).__name__}); was the database edited?"
         ) from error
 
 

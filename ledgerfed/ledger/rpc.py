@@ -15,6 +15,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ledgerfed.errors import PIN, LedgerFedError, TransactionRevertedError, shown_url
+from ledgerfed.ledger.abi import decode
 from ledgerfed.ledger.endpoint import endpoints, require_endpoint
 from ledgerfed.ledger.libraries import imported
 from ledgerfed.ledger.rpc_errors import METHOD_NOT_FOUND as METHOD_NOT_FOUND
@@ -150,12 +151,10 @@ def revert_reason(data: object) -> str | None:
         return None
     try:
         raw = bytes.fromhex(data[data.index("0x") + 2 :])
+        (reason,) = decode(("bytes",), raw[4:]) if raw[:4] == _ERROR_SELECTOR else (None,)
     except ValueError:
         return None
-    if raw[:4] != _ERROR_SELECTOR or len(raw) < 68:
-        return None
-    size = int.from_bytes(raw[36:68], "big")
-    return raw[68 : 68 + size].decode("utf-8", "replace")
+    return None if reason is None else str(reason, "utf-8", "replace")
 
 
 def quantity(value: str) -> int:

@@ -2,17 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from ledgerfed.errors import ConfigurationError, ConflictError, LedgerFedError, NotFoundError
+from ledgerfed.errors import ChainAwayError, ConfigurationError, ConflictError, LedgerFedError, NotFoundError
 from ledgerfed.ledger.calls import TransactionKind, kind_of
 from ledgerfed.ledger.fees import Fees
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity, reverted
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.replay.certificates import signatures_of
+
+TRANSACTION_GAS_CAP = 1 << 24
+"""The highest gas limit of a transaction since Osaka (EIP-7825)."""
+_FITS_ANY_BLOCK = 1_000_000
+_CANNOT_PAY = ("insufficient funds", "upfront cost exceeds", "insufficientfunds")  # geth, Besu, Nethermind
+
+
+class NotIndexedError(ChainAwayError):
+    """The endpoint cannot tell yet whether a transaction is mined."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +64,7 @@ class ObservedTransaction:
 def estimate_gas(
     rpc: JsonRpc, what: str, sender: bytes, to: bytes | None, payload: bytes, block: str = "pending"
 ) -> int:
-    """Return the gas limit for a call: the estimate and a quarter.
+    """Return the gas limit for a call: the estimate and a quarter, as far as the chain allows that.
 
     The estimate is for the pending block, because windows are block numbers: a call may be valid in the next
     block and not in this one. For a transaction that already waits use the latest block, since the pending
@@ -67,7 +77,17 @@ def estimate_gas(
         gas = quantity(rpc.call("eth_estimateGas", request, block))
     except RpcError as error:
         raise _refusal(error, what, sender) from error
-    return gas + gas // 4
+    wanted = gas + gas // 4
+    if wanted <= _FITS_ANY_BLOCK:
+        return wanted
+    limit = block_gas_limit(rpc)
+    limit -= limit // 1024  # the next block's may be so much lower
+    return max(gas, min(wanted, limit, TRANSACTION_GAS_CAP if gas <= TRANSACTION_GAS_CAP else wanted))
+
+
+def block_gas_limit(rpc: JsonRpc) -> int:
+    """Return the gas limit of the newest block."""
+    return quantity(rpc.call("eth_getBlockByNumber", "latest", False)["gasLimit"])
 
 
 def sign(
@@ -91,19 +111,57 @@ def transmit(rpc: JsonRpc, what: str, sender: bytes, raw: bytes) -> None:
         rpc.call("eth_sendRawTransaction", to_hex(raw))
     except RpcError as error:
         # Some nodes answer a repetition, or a transaction that failed in its block, with an error.
-        if "already known" in error.message.lower() or is_known(rpc, keccak(raw)):
+        said = error.message.lower()
+        if "already known" in said or said.startswith("known transaction") or is_known(rpc, keccak(raw)):
             return
         raise _refusal(error, what, sender) from error
 
 
 def is_known(rpc: JsonRpc, tx_hash: bytes) -> bool:
-    """Return whether the chain has the transaction, waiting or mined."""
-    return rpc.call("eth_getTransactionByHash", to_hex(tx_hash)) is not None
+    """Return whether the chain has the transaction, waiting or mined, as far as it can tell yet."""
+    with suppress(NotIndexedError):
+        return _looked_up(rpc, "eth_getTransactionByHash", tx_hash) is not None
+    return False
 
 
 def receipt_of(rpc: JsonRpc, tx_hash: bytes) -> Receipt | None:
-    """Return the receipt of a mined transaction, or None."""
-    answer = rpc.call("eth_getTransactionReceipt", to_hex(tx_hash))
+    """Return the receipt of a mined transaction; None if there is none, or none yet."""
+    with suppress(NotIndexedError):
+        return _receipt(rpc, tx_hash)
+    return None
+
+
+def mined_among(rpc: JsonRpc, hashes: Sequence[bytes], *, expected: bool) -> tuple[bytes, Receipt] | None:
+    """Return the first of these transactions that is mined, with its receipt.
+
+    If one is `expected`, because their nonce is used, the chain is asked several times: behind a load
+    balancer, a node that lags may answer.
+    Raises:
+        NotIndexedError: one is expected, and the endpoint cannot tell yet.
+    """
+    unsure = None
+    for tx_hash in list(hashes) * (3 if expected else 1):
+        try:
+            if receipt := _receipt(rpc, tx_hash):
+                return tx_hash, receipt
+        except NotIndexedError as error:
+            unsure = error
+    if expected and unsure:
+        raise unsure
+    return None
+
+
+def _looked_up(rpc: JsonRpc, method: str, tx_hash: bytes) -> Any:
+    try:
+        return rpc.call(method, to_hex(tx_hash))
+    except RpcError as error:
+        if error.indexing:
+            raise NotIndexedError(f"{rpc.shown} still indexes transactions; try again later") from error
+        raise
+
+
+def _receipt(rpc: JsonRpc, tx_hash: bytes) -> Receipt | None:
+    answer = _looked_up(rpc, "eth_getTransactionReceipt", tx_hash)
     if answer is None:
         return None
     created = answer.get("contractAddress")
@@ -142,7 +200,7 @@ def observe_transaction(rpc: JsonRpc, tx_hash: bytes) -> ObservedTransaction:
     Raises:
         NotFoundError: the chain does not know it (any more).
     """
-    found = rpc.call("eth_getTransactionByHash", to_hex(tx_hash))
+    found = _looked_up(rpc, "eth_getTransactionByHash", tx_hash)
     receipt = receipt_of(rpc, tx_hash)
     if found is None or receipt is None:
         raise NotFoundError(f"the chain has no transaction {to_hex(tx_hash)}")
@@ -168,11 +226,11 @@ def _kind(to: str | None, calldata: bytes) -> TransactionKind | None:
 
 def _refusal(error: RpcError, what: str, sender: bytes) -> LedgerFedError:
     message = error.message.lower()
-    if "insufficient funds" in message:
+    if any(words in message for words in _CANNOT_PAY):
         return ConfigurationError(
             f"0x{sender.hex()} cannot pay for {what}: {error.message}; fund the account"
         )
-    if "nonce" in message or "underpriced" in message:
+    if "revert" not in message and ("nonce" in message or "underpriced" in message):
         return ConflictError(
             f"{what} by 0x{sender.hex()}: {error.message}; does another program use the key?"
         )

@@ -1,8 +1,6 @@
 import json
 import os
 import stat
-import subprocess
-import sys
 
 import pytest
 from eth_account import Account
@@ -158,11 +156,12 @@ def test_a_key_file_of_another_program_is_opened(tmp_path, kdf, work):
         read_keystore(path, "muede Pferde")
 
 
-def test_a_node_opens_its_key_without_a_library_that_takes_long_to_import(tmp_path):
+@pytest.mark.parametrize(("field", "value"), [("cipher", "aes-128-cbc"), ("kdf", "argon2"), ("mac", "xy")])
+def test_a_key_file_with_an_unknown_method_is_refused(tmp_path, field, value):
     path = tmp_path / "node.json"
     write_keystore(path, KEY, "one")
-    program = (
-        "import sys; from pathlib import Path; from ledgerfed.ledger.keys import read_keystore; "
-        "read_keystore(Path(sys.argv[1]), 'one'); sys.exit('eth_account' in sys.modules)"
-    )
-    assert subprocess.run([sys.executable, "-c", program, str(path)], check=False).returncode == 0
+    document = json.loads(path.read_text())
+    document["crypto"][field] = value
+    path.write_text(json.dumps(document))
+    with pytest.raises(ConfigurationError, match="no keystore of version 3"):
+        read_keystore(path, "one")
