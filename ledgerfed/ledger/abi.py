@@ -44,13 +44,13 @@ def _codec() -> ABICodec:
     from eth_abi.registry import BaseEquals, registry
 
     class RawAddress(AddressDecoder):
-        decoder_fn = staticmethod(bytes)
+        decoder_fn: Any = staticmethod(bytes)
 
     class ExactBytes(BytesEncoder):
         """eth-abi would pad a hash that is too short."""
 
         def validate_value(self, value: Any) -> None:
-            super().validate_value(value)
+            super().validate_value(value)  # type: ignore[no-untyped-call]  # eth-abi has no types here
             if len(value) * 8 != self.value_bit_size:
                 self.invalidate_value(value, msg="it is too short")
 

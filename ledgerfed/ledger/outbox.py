@@ -59,7 +59,7 @@ from ledgerfed.protocol.hashing import keccak, to_hex
 
 RECEIPT_TIMEOUT = 60.0
 POLL_INTERVAL = 0.05
-_OF_EPOCHS = (TransactionKind.PROPOSE, TransactionKind.OPEN_EPOCH)
+_OF_EPOCHS = (TransactionKind.PROPOSE, TransactionKind.PROPOSE_BY_QUORUM, TransactionKind.OPEN_EPOCH)
 _OF_A_HISTORY = (
     TransactionKind.SEAL,
     TransactionKind.SEAL_LEAVES,
