@@ -12,7 +12,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Protocol
 
-from ledgerfed.errors import ConfigurationError, NotFoundError, VerificationError
+from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError, VerificationError
+from ledgerfed.files import disk_full
 from ledgerfed.ledger.keystore import private_key_of
 from ledgerfed.ledger.libraries import imported
 from ledgerfed.ledger.raw_transaction import write_signed
@@ -137,6 +138,7 @@ def write_keystore(path: Path, private_key: bytes, password: str, work: int = SC
 
     Raises:
         ConfigurationError: the file exists or cannot be made; a key is never overwritten.
+        DiskFullError: there is no room; no file is left.
     """
     address = address_of(private_key)
     account = imported("eth_account").Account
@@ -146,12 +148,20 @@ def write_keystore(path: Path, private_key: bytes, password: str, work: int = SC
     except FileExistsError as error:
         raise ConfigurationError(f"{path} exists; a key file is never overwritten, choose another") from error
     except OSError as error:
-        raise ConfigurationError(f"cannot write the key file {path}: {error.strerror}") from error
-    with os.fdopen(descriptor, "w", encoding="utf-8") as file:
-        file.write(document)
-        file.flush()
-        os.fsync(file.fileno())
+        raise _unwritten(path, error) from error
+    try:
+        with os.fdopen(descriptor, "w", encoding="utf-8") as file:
+            file.write(document)
+            file.flush()
+            os.fsync(file.fileno())
+    except OSError as error:
+        path.unlink()  # half a key file would stand in the way of the next try
+        raise _unwritten(path, error) from error
     return address
+
+
+def _unwritten(path: Path, error: OSError) -> LedgerFedError:
+    return disk_full(error, path) or ConfigurationError(f"cannot write the key file {path}: {error.strerror}")
 
 
 def read_keystore(path: Path, password: str) -> LocalSigner:

@@ -203,8 +203,8 @@ class Outbox:
         """Send a version with higher fees: the same call, or with `why_cancel` a transfer of nothing."""
         old = read_signed(_known(entry.raw))
         fees = raised(old.fees, present_fees(self._rpc, entry.sender))
-        if fees == old.fees:  # gas is free here, so it does not wait for a higher fee
-            return entry
+        if fees == old.fees:  # gas is free, so no higher fee helps; but an endpoint may have lost it
+            return self._send_again(entry)
         cancels = why_cancel is not None or _cancels(entry)
         to, data, gas = (entry.contract, entry.data, old.gas)
         if cancels:

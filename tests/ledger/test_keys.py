@@ -1,3 +1,4 @@
+import errno
 import json
 import os
 import stat
@@ -7,6 +8,7 @@ from eth_account import Account
 
 from chain_devnet.accounts import dev_accounts
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, VerificationError
+from ledgerfed.files import DiskFullError
 from ledgerfed.ledger.keys import (
     DemoSigner,
     LocalSigner,
@@ -115,6 +117,16 @@ def test_a_key_file_is_never_overwritten(tmp_path):
     assert path.read_bytes() == before
     with pytest.raises(ConfigurationError, match="cannot write the key file"):
         write_keystore(tmp_path / "missing" / "node.json", KEY, "one")
+
+
+def test_a_full_disk_leaves_no_half_key_file(tmp_path, monkeypatch):
+    def full(_descriptor):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    monkeypatch.setattr(os, "fsync", full)
+    with pytest.raises(DiskFullError):
+        write_keystore(tmp_path / "node.json", KEY, "one")
+    assert not list(tmp_path.iterdir())
 
 
 def test_a_key_file_that_others_may_read_is_refused(tmp_path):

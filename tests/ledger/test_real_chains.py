@@ -13,8 +13,10 @@ from support.rewriting_proxy import rewritten
 
 from ledgerfed.errors import ConfigurationError, WaitTimeoutError
 from ledgerfed.ledger import deployment
+from ledgerfed.ledger.calls import TransactionKind, functions
 from ledgerfed.ledger.funding import GRANT, balances, fund_unpaid
 from ledgerfed.ledger.keys import demo_key
+from ledgerfed.ledger.outbox import Outbox
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.transactions import estimate_gas, next_nonce, transmit
 from ledgerfed.protocol.hashing import keccak
@@ -97,6 +99,30 @@ def test_a_call_is_sent_once_however_old_its_transaction_is(url, new_scene, habi
         sealed = gateway.seal(*call)
         rpc.call("anvil_mine", hex(20))
         assert gateway.seal(*call) == sealed
+
+
+def test_a_free_transaction_that_its_endpoint_took_with_it_goes_to_the_next(new_scene):
+    lost = []
+
+    def swallow(method, params, forward):
+        if method == "eth_sendRawTransaction":
+            lost.append(params[0])
+            return {"result": "0x" + keccak(bytes.fromhex(params[0][2:])).hex()}
+        return {} if lost else forward()
+
+    with anvil("--base-fee", "0") as free, rewritten(free, swallow) as first:
+        scene, rpc = new_scene(free), JsonRpc(free)
+        rpc.batch([("anvil_setBalance", (f"0x{node.address.hex()}", "0x0")) for node in scene.nodes])
+        outbox = Outbox(
+            JsonRpc(f"{first},{free}"),
+            scene.outbox(),
+            scene.deployment.federation,
+            receipt_timeout=20,
+            sleep=lambda _: rpc.call("evm_mine"),
+        )
+        calldata = functions()["transcript"].encode()  # any call that the contract accepts in every block
+        mined = outbox.send(scene.nodes[0], TransactionKind.ANCHOR, 1, calldata)
+    assert [keccak(bytes.fromhex(raw[2:])) for raw in lost] == [mined.hash]
 
 
 def test_the_margin_of_gas_is_cut_at_the_block_limit(new_federation):
