@@ -331,3 +331,14 @@ def test_each_member_has_its_own_name_in_the_table_of_events_and_on_the_page(rep
         (name, f"{name} was let in.") for name in ("'=1+1", "1+1", r"\x1b[31mred")
     ]
     assert sections(report_page(report, names))["Members"][::4] == ["=1+1", "1+1", r"\x1b[31mred", "東京駅"]
+
+
+def test_a_crash_is_not_listed_under_cheating_and_a_pause_is_no_failure(report):
+    first, second, *later = report.rounds
+    crashed = replace(first, rejected=((1, "V3:withheld"),))
+    changed = replace(report, rounds=(crashed, replace(second, idle=True), *later))
+    before, after = report_page(changed, ("north", "south", "east")).split("Updates that did not arrive")
+    assert "south, in round 1" in after
+    assert "south, in round 1" not in before
+    assert ("Pauses, in which" in after, "Ended without a new model" in after) == (True, False)
+    assert any(line.startswith("round 2: idle pause") for line in changed.lines())
