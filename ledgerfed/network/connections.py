@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import os
 import socket
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -20,6 +21,8 @@ from urllib.parse import urlsplit
 
 Address = tuple[str, int]
 _DESCRIPTORS: Final = Path("/dev/fd")
+_BYTES_ACKED: Final = slice(120, 128)
+"""`tcpi_bytes_acked` in Linux's `struct tcp_info`."""
 _AS_IT_IS: Final = socket.SOCK_STREAM | getattr(socket, "SOCK_NONBLOCK", 0)
 """With this type, Python does not apply its default time-out to a descriptor that it wraps."""
 
@@ -47,11 +50,32 @@ class Connection:
 
 def shut_down(is_unwanted: Callable[[Connection], bool]) -> None:
     """End this process's connections for which `is_unwanted` holds."""
+    for descriptor, found in descriptors(is_unwanted).items():
+        with suppress(OSError):  # it has ended meanwhile
+            _shut_down(descriptor, found)
+
+
+def descriptors(is_wanted: Callable[[Connection], bool]) -> dict[int, Connection]:
+    """Return this process's connections for which `is_wanted` holds, by descriptor."""
+    wanted = {}
     for entry in _DESCRIPTORS.iterdir() if _DESCRIPTORS.is_dir() else ():
         with suppress(OSError):  # it is no connected socket, or not any more
             found = _connection(int(entry.name))
-            if found is not None and is_unwanted(found):
-                _shut_down(int(entry.name), found)
+            if found is not None and is_wanted(found):
+                wanted[int(entry.name)] = found
+    return wanted
+
+
+def acknowledged(descriptor: int) -> int | None:
+    """Return how many bytes the other end has acknowledged; None if Linux does not tell, or it has ended."""
+    if sys.platform != "linux":
+        return None
+    try:
+        with _borrowed(descriptor) as own:
+            info = own.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _BYTES_ACKED.stop)
+    except OSError:
+        return None
+    return int.from_bytes(info[_BYTES_ACKED], sys.byteorder) if len(info) == _BYTES_ACKED.stop else None
 
 
 def _shut_down(descriptor: int, expected: Connection) -> None:

@@ -1,7 +1,8 @@
 """One node's links, made by zenoh: it forwards messages, finds routes around absent nodes, and reconnects.
 
 Rules:
-- a neighbour that accepts no data for STUCK_SECONDS loses its link, so that it delays nobody else;
+- a neighbour that accepts no data for STUCK_SECONDS loses its link, so that it delays nobody else (`stalls`).
+  One that is only slow keeps it, unless a message waits for it for SLOW_SECONDS;
 - changed links need another zenoh session, since zenoh reads its settings once: the old one is closed, a new
   one is opened, and messages on their way may be lost;
 - zenoh 1.10 can lose a node's subscriptions for good at some other nodes, if they arrive while it computes
@@ -18,12 +19,14 @@ from __future__ import annotations
 
 import json
 import logging
+import socket
 import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from itertools import count
 from math import inf
 from typing import Any, Final
@@ -34,9 +37,12 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.network.connections import Connection, shut_down
 from ledgerfed.network.envelope import EVERYONE
 from ledgerfed.network.in_process import MAX_MESSAGE_BYTES
+from ledgerfed.network.stalls import StallWatch
 
 _log = logging.getLogger(__name__)
 STUCK_SECONDS: Final = 0.5
+SLOW_SECONDS: Final = 5.0
+"""zenoh's default; a link of 10 Mbit/s carries 6 MB in it."""
 LEASE_SECONDS: Final = 4.0
 """A neighbour that has sent nothing for so long counts as gone."""
 RECONNECT_SECONDS, LONGEST_RECONNECT_SECONDS = 30.0, 960.0
@@ -52,7 +58,7 @@ _SETTINGS: Final = {
     "transport/shared_memory/enabled": False,
     "transport/link/rx/max_message_size": MAX_MESSAGE_BYTES + (1 << 16),
     "transport/link/tx/lease": int(1000 * LEASE_SECONDS),
-    "transport/link/tx/queue/congestion_control/block/wait_before_close": int(1_000_000 * STUCK_SECONDS),
+    "transport/link/tx/queue/congestion_control/block/wait_before_close": int(1_000_000 * SLOW_SECONDS),
 }
 
 
@@ -67,7 +73,7 @@ class Plan:
     def configuration(self) -> zenoh.Config:
         found = zenoh.Config()
         links = {
-            "listen/endpoints": [] if self.listen is None else [_endpoint(self.listen)],
+            "listen/endpoints": [] if self.listen is None else _listeners(self.listen),
             "connect/endpoints": [_endpoint(url) for url in self.dial],
         }
         tls = {} if self.tls is None else {"transport/link/tls": self.tls}
@@ -99,6 +105,7 @@ class Wire:
         self._poisoned: zenoh.Session | None = None
         self._declared: deque[tuple[Any, Any]] = deque()
         self._heard, self._patience = time.monotonic(), inf  # there may be nobody yet
+        self._stalls: StallWatch | None = None
 
     def follow(self, plan: Plan) -> None:
         """Set up exactly these links; if they exist and work, repeat this node's subscriptions."""
@@ -117,7 +124,7 @@ class Wire:
             self._close()
 
     def put(self, data: bytes, credentials: bytes) -> None:
-        """Publish data to all nodes; waits up to STUCK_SECONDS for a slow neighbour."""
+        """Publish data to all nodes; waits up to SLOW_SECONDS for a slow neighbour."""
         with self._lock, self._surviving(self._session):
             if self._session is not None:
                 block = zenoh.CongestionControl.BLOCK
@@ -161,8 +168,14 @@ class Wire:
                 f"cannot listen on {plan.listen} ({str(error)[:200]}); give another address with --listen"
             ) from error
         self._plan, self._heard = plan, time.monotonic()
+        stalls = self._stalls = StallWatch(partial(self._connections, session), STUCK_SECONDS)
+
+        def on_link(_: object) -> None:
+            stalls.links_changed()
+            self._on_link()
+
         with self._surviving(session):
-            session.info.declare_transport_events_listener(lambda _: self._on_link(), history=True)
+            session.info.declare_transport_events_listener(on_link, history=True)
             self._declare(session)
 
     def _renew(self) -> bool:
@@ -178,6 +191,8 @@ class Wire:
         session, listen = self._session, self._plan and self._plan.listen
         if session is None:
             return
+        if self._stalls is not None:
+            self._stalls.close()
         linked = self._connections(session)
         with self._surviving(session):
             if listen and not session.is_closed():
@@ -226,6 +241,15 @@ class Wire:
             if session is self._session and session is not self._poisoned:
                 self._poisoned = session
                 _log.warning("the links to members failed; connecting again: %s", error)
+
+
+def _listeners(url: str) -> list[str]:
+    """Return zenoh's endpoints for listening at a URL; "::" means IPv4 too, which some systems keep apart."""
+    if "://[::]:" in url:
+        with suppress(OSError), socket.socket(socket.AF_INET6) as probe:  # zenoh says why it cannot listen
+            if probe.getsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY):
+                return [_endpoint(url), _endpoint(url.replace("[::]", "0.0.0.0"))]
+    return [_endpoint(url)]
 
 
 def _endpoint(url: str) -> str:

@@ -1,0 +1,91 @@
+"""A slow neighbour keeps its link, a stuck one loses it, and a named host is reached by IPv4 and by IPv6."""
+
+from __future__ import annotations
+
+import socket
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
+from types import SimpleNamespace
+
+import pytest
+from support.ports import reserved_port
+from support.waiting import PATIENCE, until
+
+from ledgerfed.network import wire
+from ledgerfed.network.web_server import listen
+from ledgerfed.network.wire import Plan, Wire
+from ledgerfed.runtime.directory import bound, listening
+
+pytestmark = pytest.mark.integration
+ROOT = "ledgerfed/1/aa"
+
+
+@contextmanager
+def _narrow(port: int, line: SimpleNamespace) -> Iterator[int]:
+    """Yield a port that leads to `port` once; the way there rests `line.rest` seconds after each 16 kB."""
+
+    def carry(source: socket.socket, target: socket.socket, is_narrow: bool) -> None:
+        with suppress(OSError):
+            while data := source.recv(1 << 14):
+                target.sendall(data)
+                if is_narrow:
+                    line.ended.wait(line.rest)
+
+    def serve() -> None:
+        with server.accept()[0] as near, socket.create_connection(("127.0.0.1", port)) as far:
+            threading.Thread(target=carry, args=(far, near, False), daemon=True).start()
+            carry(near, far, True)
+
+    with socket.socket() as server:
+        server.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 15)
+        server.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)
+        server.bind(("127.0.0.1", 0))
+        server.listen()
+        threading.Thread(target=serve, daemon=True).start()
+        try:
+            yield server.getsockname()[1]
+        finally:
+            line.ended.set()
+
+
+@pytest.fixture
+def link(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
+    """A `sender` linked to a node that has `heard` the sizes of messages; no lease ends the link."""
+    monkeypatch.setitem(wire._SETTINGS, "transport/link/tx/lease", int(2000 * PATIENCE))
+    line, port = SimpleNamespace(rest=0.0, ended=threading.Event(), heard=[]), reserved_port()
+    with ExitStack() as stack:
+        far = stack.enter_context(closing(Wire(ROOT, 0, lambda one: line.heard.append(len(one.payload)))))
+        far.follow(Plan(f"tcp://127.0.0.1:{port}"))
+        line.sender = stack.enter_context(closing(Wire(ROOT, 1)))
+        line.sender.follow(Plan(None, (f"tcp://127.0.0.1:{stack.enter_context(_narrow(port, line))}",)))
+        until(lambda: line.sender.put(b"", b"") or time.sleep(0.05) or line.heard)
+        yield line
+
+
+def test_a_burst_of_large_messages_crosses_a_slow_link(link: SimpleNamespace) -> None:
+    link.rest, size = 0.01, 2_000_000  # 13 Mbit/s: each message takes more than twice STUCK_SECONDS
+    for _ in range(3):
+        link.sender.put(bytes(size), b"")
+    until(lambda: link.heard.count(size) >= 3)
+
+
+def test_a_neighbour_that_takes_nothing_loses_its_link(
+    link: SimpleNamespace, caplog: pytest.LogCaptureFixture
+) -> None:
+    link.rest = 2 * PATIENCE
+    link.sender.put(bytes(8_000_000), b"")
+    until(lambda: not link.sender.neighbours())
+    assert "takes no data" in caplog.text
+
+
+@pytest.mark.parametrize("local", ["127.0.0.1", "[::1]"])
+def test_a_node_and_a_door_with_a_host_name_listen_on_both_families(local: str) -> None:
+    port = reserved_port()
+    with closing(Wire()) as named, closing(Wire()) as dialling:
+        named.follow(Plan(f"tcp://{listening(f'south.example:{port}')}"))
+        dialling.follow(Plan(None, (f"tcp://{local}:{port}",)))
+        until(lambda: dialling.neighbours() == {named.identity})
+    with closing(listen(bound("south.example"), 0, "")) as door:
+        socket.create_connection((local.strip("[]"), door.getsockname()[1]), PATIENCE).close()
