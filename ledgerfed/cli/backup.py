@@ -9,10 +9,17 @@ from typing import Annotated
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.output import emit
+from ledgerfed.cli.output import emit, say
+from ledgerfed.cli.passphrase import VARIABLE, WAYS, passphrase_for
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared, write_whole
 from ledgerfed.runtime.directory import JOINED, founded, own_signer, require_home
 from ledgerfed.runtime.inputs import node_inputs
+
+PassphraseFile = Annotated[
+    Path | None,
+    typer.Option(help=f"A file with the passphrase; default: {VARIABLE}, else it is asked for."),
+]
 
 
 def backup(
@@ -20,25 +27,38 @@ def backup(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     file: options.Decided = options.DEFAULT_FILE,
     as_json: options.AsJson = False,
+    passphrase_file: PassphraseFile = None,
+    no_passphrase: Annotated[
+        bool, typer.Option("--no-passphrase", help="Do not encrypt: the file goes to encrypted storage.")
+    ] = False,
 ) -> None:
-    """Back up a node's key, federation file and journal.
+    """Back up a node's key, federation file and journal, under a passphrase.
 
-    The node may run meanwhile. Whoever reads the file can sign as this member.
+    The node may run meanwhile. Whoever opens the file can sign as this member.
 
     Example: ledgerfed backup north.backup
     """
     from ledgerfed.runtime.backup import kinds, write_backup
 
     require_spared(node_inputs(directory, file), [output])
+    require_spared([passphrase_file], [output])
+    if no_passphrase and passphrase_file is not None:
+        raise ConfigurationError("--no-passphrase and --passphrase-file contradict each other; give one")
     require_home(directory)
     address = "0x" + own_signer(directory).address.hex()
-    names = write_backup(output, directory, address, file)
+    passphrase = None if no_passphrase else passphrase_for(output, passphrase_file, is_new=True)
+    names = write_backup(output, directory, address, file, passphrase)
+    if passphrase is None and not no_passphrase:
+        say(f"warning: {output} is not encrypted, as there is no terminal to ask for a passphrase; {WAYS}")
     lines = [
         f"wrote {output}, {output.stat().st_size:,} bytes: {', '.join(kinds(names))}",
-        "whoever reads this file can sign as this member; keep it where only you can",
+        "whoever reads this file can sign as this member; keep it where only you can"
+        if passphrase is None
+        else "it is encrypted; keep the passphrase apart from it, as nothing else opens it",
         f"bring it back with: ledgerfed restore {output} --dir NEW",
     ]
-    emit({"file": str(output), "address": address, "files": names}, as_json=as_json, lines=lines)
+    document = {"file": str(output), "address": address, "files": names, "encrypted": passphrase is not None}
+    emit(document, as_json=as_json, lines=lines)
 
 
 def restore(
@@ -53,6 +73,7 @@ def restore(
     ] = None,
     as_json: options.AsJson = False,
     modality: options.Modalities = None,
+    passphrase_file: PassphraseFile = None,
 ) -> None:
     """Bring a node back from its backup, into a new directory.
 
@@ -63,7 +84,13 @@ def restore(
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.runtime.backup import DECISIONS, unpack_backup
 
-    address, names = unpack_backup(backup, directory, data, listen, named_places(modality))
+    def passphrase() -> str:
+        found = passphrase_for(backup, passphrase_file, is_new=False)
+        if found is None:
+            raise ConfigurationError(f"{backup} is encrypted; {WAYS}")
+        return found
+
+    address, names = unpack_backup(backup, directory, data, listen, named_places(modality), passphrase)
     decisions = _decisions_beside(directory, DECISIONS) if DECISIONS in names else None
     file = founded(directory)
     document = {

@@ -1,7 +1,8 @@
 """The file from which a member's node goes on elsewhere: how it is written, and unpacked again.
 
 It is a zip of the node's directory, without what a new node gets from the others: the documents of past
-rounds. Databases are copied as they stand at one moment, so the node may run meanwhile.
+rounds. Databases are copied as they stand at one moment, so the node may run meanwhile. With a
+passphrase it is encrypted as it is written (`backup_cipher`).
 
 The old node may have signed more after the backup was made, and whoever signs two different statements is
 expelled. So the journal is marked when it is unpacked, and the node signs nothing new in a round in which
@@ -17,22 +18,25 @@ import sqlite3
 import tempfile
 import zipfile
 import zlib
-from collections.abc import Iterator
-from contextlib import closing, suppress
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
-from typing import Final
+from typing import IO, Final, cast
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError, NotFoundError
+from ledgerfed.files import disk_full
 from ledgerfed.membership.modality_tables import Places, resolved_places
 from ledgerfed.network.peers_note import FILE as PEERS
 from ledgerfed.protocol.versions import BACKUP
+from ledgerfed.runtime.backup_cipher import ENCRYPTED_BACKUP, ENTRY, Encrypting, decrypt
 from ledgerfed.runtime.directory import ENCODINGS, JOINED, KEY, remember, remembered
 from ledgerfed.runtime.member import remembered as member_data
 from ledgerfed.store import open_store
 from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
-from ledgerfed.store.chain_place import BEHIND, OWN_CHAIN
+from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
 from ledgerfed.store.directory_version import MARKER, require_known, version_in
+from ledgerfed.store.last_backup import note_backup
 
 FORMAT: Final = BACKUP.name
 FIRST_RELEASED: Final = 2
@@ -49,35 +53,53 @@ class NewerBackupError(NewerVersionError, InvalidValueError):
     """A later release wrote the backup; nothing was unpacked."""
 
 
-def write_backup(output: Path, home: Path, address: str, decisions: Path) -> list[str]:
+def write_backup(
+    output: Path, home: Path, address: str, decisions: Path, passphrase: str | None = None
+) -> list[str]:
     """Write the backup of a node's directory, whose key has this address; return the names of its files.
 
-    Only its owner may read it. An older one is replaced when all of the new one is on disk.
+    Only its owner may read it. An older one is replaced when all of the new one is on disk. With a
+    `passphrase`, nothing readable is written outside the node's directory.
     """
     require_known(home)
-    with tempfile.TemporaryDirectory(prefix=".", dir=output.parent) as scratch:
-        draft = Path(scratch, "backup")
+    with (
+        _room_for(output),
+        tempfile.TemporaryDirectory(prefix=".", dir=output.parent) as beside,
+        tempfile.TemporaryDirectory(prefix=".", dir=beside if passphrase is None else home) as scratch,
+    ):
+        draft = Path(beside, "backup")
         draft.touch(mode=0o600)
-        with zipfile.ZipFile(draft, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
-            archive.writestr(ABOUT, json.dumps({"format": FORMAT, "address": address}, indent=1))
-            for name, path in _files(home, Path(scratch)):
-                if not (output.exists() and path.samefile(output)):
-                    archive.write(path, HOME + name)
-            if not (home / JOINED).exists() and decisions.exists():
-                archive.write(decisions, HOME + DECISIONS)
         with draft.open("rb+") as file:
+            with (
+                nullcontext(file) if passphrase is None else _encrypting(file, passphrase) as stream,
+                zipfile.ZipFile(stream, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive,
+            ):
+                archive.writestr(ABOUT, json.dumps({"format": FORMAT, "address": address}, indent=1))
+                for name, path in _files(home, Path(scratch)):
+                    if not (output.exists() and path.samefile(output)):
+                        archive.write(path, HOME + name)
+                if not (home / JOINED).exists() and decisions.exists():
+                    archive.write(decisions, HOME + DECISIONS)
+            file.flush()
             os.fsync(file.fileno())
         draft.replace(output)
+    if os.access(home, os.W_OK):  # a directory may be backed up from a read-only mount
+        note_backup(home)
     return [name.removeprefix(HOME) for name in archive.namelist()[1:]]
 
 
 def unpack_backup(
-    backup: Path, home: Path, data: str | None, listen: str | None, modalities: Places | None = None
+    backup: Path,
+    home: Path,
+    data: str | None,
+    listen: str | None,
+    modalities: Places | None = None,
+    passphrase: Callable[[], str] | None = None,
 ) -> tuple[str, list[str]]:
     """Make a node's directory from a backup; return the address of its key, and the names of its files.
 
     `data` and `listen` are where a partner's table and its node are now, None if they are where they were.
-    `modalities` are those of its files that have moved.
+    `modalities` are those of its files that have moved. `passphrase` is called if the backup is encrypted.
     """
     if (home / KEY).exists():
         raise ConfigurationError(f"{home} holds a key, which is never overwritten; choose another with --dir")
@@ -86,7 +108,7 @@ def unpack_backup(
     if not backup.exists():
         raise NotFoundError(f"there is no backup {backup}")
     try:
-        with zipfile.ZipFile(backup) as archive:
+        with _room_for(home), _opened(backup, home, passphrase) as archive:
             address = _address(archive, backup)
             home.parent.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(prefix=".", dir=home.resolve().parent) as scratch:
@@ -94,10 +116,11 @@ def unpack_backup(
                 draft.mkdir(mode=0o700)
                 names = _unpacked(archive, draft)
                 _settle(draft, data, listen, resolved_places(modalities))
+                note_backup(draft)
                 if home.exists():
                     home.rmdir()
                 draft.rename(home)
-    except (zipfile.BadZipFile, zlib.error) as error:
+    except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError) as error:
         raise InvalidValueError(f"{backup} is damaged, or no backup: {error}") from error
     return address, names
 
@@ -118,9 +141,54 @@ def kinds(names: list[str]) -> Iterator[str]:
         yield f"the forecasts of {forecasts} rounds"
 
 
+@contextmanager
+def _room_for(path: Path) -> Iterator[None]:
+    try:
+        yield
+    except (OSError, sqlite3.Error) as error:
+        if (full := disk_full(error, path)) is None:
+            raise
+        raise full from error
+
+
+@contextmanager
+def _encrypting(file: IO[bytes], passphrase: str) -> Iterator[IO[bytes]]:
+    """Yield a stream whose bytes become the encrypted entry of a zip in `file`."""
+    with zipfile.ZipFile(file, "w") as outer:
+        outer.writestr(ABOUT, json.dumps({"format": ENCRYPTED_BACKUP.name}))
+        with outer.open(ENTRY, "w", force_zip64=True) as entry:
+            stream = Encrypting(entry, passphrase)
+            yield cast("IO[bytes]", stream)
+            stream.finish()
+
+
+@contextmanager
+def _opened(backup: Path, home: Path, passphrase: Callable[[], str] | None) -> Iterator[zipfile.ZipFile]:
+    """Yield the plain backup; an encrypted one goes into a nameless file on the disk of `home`."""
+    with zipfile.ZipFile(backup) as outer:
+        if ENTRY not in outer.namelist():
+            yield outer
+            return
+        try:
+            ENCRYPTED_BACKUP.read(json.loads(outer.read(ABOUT))["format"], backup)
+            entry = outer.open(ENTRY)
+        except NewerVersionError as error:
+            raise NewerBackupError(str(error)) from error
+        except (KeyError, TypeError, ValueError, RuntimeError) as error:
+            raise zipfile.BadZipFile(error) from error
+        near = next(folder for folder in home.resolve().parents if folder.is_dir())
+        with entry, tempfile.TemporaryFile(dir=near) as plain:
+            if passphrase is None:
+                raise ConfigurationError(f"{backup} is encrypted; give its passphrase")
+            decrypt(entry, plain, passphrase(), backup)
+            with zipfile.ZipFile(plain) as inner:
+                yield inner
+
+
 def _files(home: Path, scratch: Path) -> Iterator[tuple[str, Path]]:
     """Yield the name of each file to keep, relative to the node's directory, and where to read it."""
-    kept = (top for top in sorted(home.iterdir()) if top.name not in _LEFT_OUT and top.name[0] != ".")
+    tops = (top for top in sorted(home.iterdir()) if top.name not in _LEFT_OUT)
+    kept = (top for top in tops if not top.name.startswith((".", FORMER_CHAIN)))
     for path in (file for top in kept for file in (sorted(top.rglob("*")) if top.is_dir() else (top,))):
         passing = path.suffix == ".lock" or path.name.startswith((".", DATABASE))
         if path.is_file() and not passing:
@@ -200,7 +268,7 @@ def _unpacked(archive: zipfile.ZipFile, place: Path) -> list[str]:
     for name in names:
         parts = PurePosixPath(name).parts
         if not parts or ".." in parts or name.startswith("/"):
-            raise InvalidValueError(f"{archive.filename} names a file outside the directory: {name!r}")
+            raise InvalidValueError(f"the backup names a file outside the directory: {name!r}")
         path = place.joinpath(*parts)
         path.parent.mkdir(parents=True, exist_ok=True)
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)

@@ -7,7 +7,7 @@ from pathlib import Path
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.invitees import GuestBook
-from ledgerfed.runtime.directory import EARLIER, SEED_FILE
+from ledgerfed.runtime.directory import EARLIER, KEY, SEED_FILE
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.store.privacy import FILE, is_private, keep_private
 
@@ -33,8 +33,8 @@ def settle_founders_privacy(home: Path, setting: bool | None, file: Path) -> Non
 
 def tell_if_open(home: Path, tell: Reporter) -> None:
     """Say in one line what a directory that is not private exposes, and what closes it."""
-    if not is_private(home) and not (home / SEED_FILE).exists():
-        tell(
+    if not is_private(home) and (home / KEY).exists():  # else `up` does not start it
+        tell.once(
             "open",
             f"{home} is not private: other accounts of this machine can read all members' updates, and "
             "joining and the embedded chain use plain HTTP; `ledgerfed up --private` closes it for good",

@@ -22,6 +22,7 @@ from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, reception, require
 from ledgerfed.membership.settings_file import Founder
 from ledgerfed.network import Peer
 from ledgerfed.network.tls import TlsKey
+from ledgerfed.runtime.closing import tell_if_open
 from ledgerfed.runtime.control import Control, Pause
 from ledgerfed.runtime.directory import bound, founded, own_signer
 from ledgerfed.runtime.doorkeeper import Doorkeeper, host_of
@@ -45,6 +46,7 @@ def founders_door(home: Path, founder: Founder, rpc: str, told: str, control: Co
     _tell_withheld((rpc, told), (founder.decisions.anchor_chain, anchors), control.tell)
     tls = TlsKey(signer).server_context() if is_private(home) else None
     with reception(partial(host_of, home, signer, note), bound(founder.host), founder.port, tls):
+        tell_if_open(home, control.tell)
         yield
 
 
@@ -58,6 +60,7 @@ def require_only_founder(home: Path, founder: Founder) -> None:
 @contextmanager
 def door_duty(running: Running) -> Iterator[Look]:
     """Keep a running node's door, and what it knows of the others' doors."""
+    tell_if_open(running.home, running.control.tell)
     with closing(Doorkeeper(running)) as keeper:
         yield keeper.look
 

@@ -26,7 +26,6 @@ from ledgerfed.network import Links, Peer
 from ledgerfed.network.links import contact
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
-from ledgerfed.runtime.closing import tell_if_open
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.directory import (
     JOINED,
@@ -107,7 +106,6 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
         )
         _require_modalities_fit(home, startup)
         remember(home, startup)
-        tell_if_open(home, control.tell)
         run_node(home, startup, run, control)
 
 

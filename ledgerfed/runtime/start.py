@@ -12,7 +12,7 @@ from ledgerfed.membership.door_note import read_door_note
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.settings_file import Founder, read_founder
 from ledgerfed.network.peer import peer_url
-from ledgerfed.runtime.closing import settle_founders_privacy, tell_if_open
+from ledgerfed.runtime.closing import settle_founders_privacy
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.directory import (
     CHAIN_PORT,
@@ -73,7 +73,6 @@ def start_node(
             raise ConfigurationError(f"the federation of {directory} predicts risks; leave out --family")
         if private:
             keep_private(directory)
-        tell_if_open(directory, control.tell)
         if rpc or anchor_chain or family or listen:
             startup = replace(
                 startup,
@@ -116,8 +115,6 @@ def _start_founder(
     if private and founder.private is False:
         raise ConfigurationError(f"{file} says `private = false`; remove that line, or --private")
     settle_founders_privacy(home, private or founder.private, file)
-    if founder.private is None:
-        tell_if_open(home, control.tell)
     if rpc is None and (rpc := _founded_on(home, founder)) is not None and public_rpc is None:
         public_rpc = _last_told(home, founder)
     run_founder(home, file, rpc, run, control, keep_unusual=keep_unusual, public_rpc=public_rpc)

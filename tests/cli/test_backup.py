@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import io
 import json
+import os
 import shutil
+import unicodedata
 import zipfile
 from collections.abc import Iterator
 from dataclasses import replace
@@ -14,15 +17,19 @@ from support.command_line import Ended
 from support.node_processes import called
 
 from chain_devnet import DevnetServer
+from ledgerfed.cli.passphrase import VARIABLE
 from ledgerfed.ledger.chain import block_number, read_header
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.network import Links
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.runtime.backup_cipher import PIECE_BYTES
 from ledgerfed.runtime.directory import JOINED, Startup, own_signer, remember, remembered
 from ledgerfed.runtime.member import MemberData
 from ledgerfed.runtime.member import remembered as member_data
 from ledgerfed.store import open_store
-from ledgerfed.store.chain_place import BEHIND, OWN_CHAIN
+from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
+from ledgerfed.store.last_backup import last_backup
+from ledgerfed.store.privacy import keep_private
 from ledgerfed.tables.member import Source
 
 FEDERATION = Federation(31337, b"\x11" * 20)
@@ -162,3 +169,61 @@ def test_a_founder_takes_its_decisions_and_the_running_chain_along(founder: tupl
         assert {read_header(again, n) == read_header(chain, n) for n in range(head + 1)} == {True}
     shutil.rmtree(new)
     _says(called("restore", str(file), "--dir", str(new), "--data", "a.csv"), 2, "for partners")
+
+
+def test_a_backup_under_a_passphrase_shows_nothing_and_restores_all(home: Path) -> None:
+    words, new = home.parent / "words", home.parent / "new"
+    words.write_text("Grüße aus dem Süden\r\n", "utf-16")
+    keep_private(home)
+    (home / "door.json").write_text("{}")
+    (home / "large").write_bytes(os.urandom(2 * PIECE_BYTES))
+    (home / f"{FORMER_CHAIN}1").mkdir()
+    (home / f"{FORMER_CHAIN}1" / "chain.sqlite").touch()
+    file = _backed_up(home, "--passphrase-file", str(words))
+    assert zipfile.ZipFile(file).namelist() == ["backup.json", "encrypted"]
+    assert b"key.json" not in file.read_bytes()
+    decomposed = unicodedata.normalize("NFD", "Grüße aus dem Süden")
+    assert called("restore", str(file), "--dir", str(new), **{VARIABLE: decomposed}).code == 0
+    for name in ("key.json", "key.password", "private", "door.json", "large"):
+        assert (new / name).read_bytes() == (home / name).read_bytes()
+    assert not (new / f"{FORMER_CHAIN}1").exists()
+    assert None not in (last_backup(home), last_backup(new))
+
+
+def test_a_wrong_passphrase_is_told_from_a_damaged_file_and_leaves_nothing_behind(home: Path) -> None:
+    file, right = home.parent / "backup", {VARIABLE: "right"}
+    (home / "large").write_bytes(os.urandom(2 * PIECE_BYTES))
+    assert called("backup", str(file), "--dir", str(home), **right).err == ""
+    restore, whole = ("restore", str(file), "--dir", str(home.parent / "new" / "south")), file.read_bytes()
+    _says(called(*restore), 2, "is encrypted", "--passphrase-file", VARIABLE)
+    _says(called(*restore, **{VARIABLE: "wrong"}), 3, "the passphrase does not open")
+    _says(called(*restore, **{VARIABLE: " "}), 2, "is empty")
+    for at in (50, 200, len(whole) - 500):
+        file.write_bytes(whole[:at] + bytes((whole[at] ^ 1,)) + whole[at + 1 :])
+        _says(called(*restore, **right), 2, "is damaged")
+    with zipfile.ZipFile(io.BytesIO(whole)) as old, zipfile.ZipFile(file, "w") as cut:
+        cut.writestr("backup.json", old.read("backup.json"))
+        cut.writestr("encrypted", old.read("encrypted")[: 32 + PIECE_BYTES])
+    _says(called(*restore, **right), 3, "was changed after it was written")
+    assert sorted(path.name for path in home.parent.iterdir()) == ["backup", "south"]
+
+
+def test_a_script_without_a_passphrase_is_warned_unless_it_says_so(home: Path) -> None:
+    backup = ("backup", str(home.parent / "backup"), "--dir", str(home))
+    _says(called(*backup), 0, "is not encrypted", "--passphrase-file")
+    assert called(*backup, "--no-passphrase").err == ""
+
+
+@pytest.mark.parametrize("lost", ["key.json", "key.password"])
+@pytest.mark.parametrize("command", ["up", "key show", "invite west", "backup out"])
+def test_a_lost_key_is_an_error_and_never_a_new_key(home: Path, lost: str, command: str) -> None:
+    (home / lost).unlink()
+    before = {path.name: path.read_bytes() for path in home.glob("key.[jp]*")}
+    _says(called(*command.split(), "--dir", str(home)), 4, f"{lost} is missing", "restore", "--new-key")
+    assert {path.name: path.read_bytes() for path in home.glob("key.[jp]*")} == before
+
+
+def test_a_directory_whose_key_is_in_a_keystore_gets_none(tmp_path: Path) -> None:
+    with open_store(tmp_path):
+        _says(called("key", "show", "--dir", str(tmp_path)), 4, "no new key", "--keystore")
+    assert not (tmp_path / "key.json").exists()
