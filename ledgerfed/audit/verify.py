@@ -13,6 +13,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from ledgerfed.audit import steps
+from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.replay import Replay
 from ledgerfed.audit.report import (
     AuditReport,
@@ -146,6 +147,7 @@ def _round_summaries(case: Case) -> tuple[RoundSummary, ...]:
                 stabilised=manifest.stabilised if manifest else None,
                 ended=None if trace.ended is None else trace.ended.at.timestamp,
                 fit=manifest.fit if manifest else None,
+                idle=trace.idle,
             )
         )
     return tuple(found)
@@ -178,8 +180,9 @@ def _member_summaries(case: Case) -> tuple[MemberSummary, ...]:
                 address=next(key for key in reversed(keys) if key != VACANT),
                 left=address == VACANT,
                 took_part=reasons.count(Reason.ADMITTED),
-                refused=sum(reason not in (Reason.ADMITTED, Reason.ABSENT) for reason in reasons),
+                refused=sum(map(is_refusal, reasons)),
                 reputation=earned.get(index, NEWCOMER).trainer.value,
+                withheld=reasons.count(Reason.WITHHELD),
             )
         )
     return tuple(found)

@@ -125,13 +125,24 @@ def audit_verify(
 
 
 def _blocks_of(history: FederationHistory, rpc: str) -> dict[str, Any]:
-    """Ask a chain for the hashes of the blocks that a history names; return them as trust inputs."""
+    """Ask a chain for the hashes of the blocks that a history names; return them as trust inputs.
+
+    Where the history has no proofs, hashes say nothing of its events: the contract's transcript does.
+    """
     from ledgerfed.ledger.chain import read_hashes
+    from ledgerfed.ledger.reader import LedgerReader
     from ledgerfed.ledger.rpc import JsonRpc
 
-    newest = history.head.number
-    blocks = read_hashes(JsonRpc(rpc), {newest, *(event.at.block_number for event in history.events)})
-    return {"block_hash": blocks.get(newest, EMPTY), "blocks": blocks}
+    chain, newest = JsonRpc(rpc), history.head.number
+    blocks = read_hashes(chain, {newest, *(event.at.block_number for event in history.events)})
+    told = {"block_hash": blocks.get(newest, EMPTY), "blocks": blocks}
+    if history.proofs or newest not in blocks:
+        return told
+    written = [event.at.block_number for event in history.events if hasattr(event, "transcript")]
+    since = min(written[-1], newest) if written else newest
+    return told | {
+        "final_transcript": LedgerReader(chain, history.federation).transcript_since(since, newest)
+    }
 
 
 def _anchors_of(history: FederationHistory, url: str) -> tuple[Anchor, ...]:

@@ -9,6 +9,7 @@ quorum has signed. So the contract needs no compiler, and its seven bytes are qu
 from __future__ import annotations
 
 from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
@@ -16,9 +17,10 @@ from ledgerfed.ledger.calls import TransactionKind
 from ledgerfed.ledger.chain import block_number, connected_chain_id
 from ledgerfed.ledger.deployment import create
 from ledgerfed.ledger.keys import Signer
+from ledgerfed.ledger.logs import Logs
 from ledgerfed.ledger.outbox import Outbox
 from ledgerfed.ledger.reader import LOG_RANGE
-from ledgerfed.ledger.rpc import JsonRpc, data
+from ledgerfed.ledger.rpc import JsonRpc, data, quantity
 from ledgerfed.ledger.transactions import MinedTransaction
 from ledgerfed.outbox import OutboxStore
 from ledgerfed.protocol.anchor import Anchor, AnchorPlace
@@ -32,10 +34,13 @@ ATTEMPTS, WAIT_SECONDS = 2, 5.0
 """Short limits for a second chain that does not answer, since a node that is stopped waits for the call."""
 
 
-def found_anchors(url: str, signer: Signer, every: int) -> AnchorPlace:
-    """Create the contract for a federation's anchors on the chain behind `url`. Raises as `create`."""
+def found_anchors(url: str, signer: Signer, every: int, kept: Path | None = None) -> AnchorPlace:
+    """Create the contract for a federation's anchors on the chain behind `url`.
+
+    `kept` and the errors are those of `create`.
+    """
     rpc = JsonRpc(url)
-    made = create(rpc, signer, "the contract of the anchors", CREATION)
+    made = create(rpc, signer, "the contract of the anchors", CREATION, kept)
     return AnchorPlace(
         made.federation.chain_id, made.federation.contract, made.transaction.block_number, every
     )
@@ -52,7 +57,8 @@ class AnchorChain:
     def __init__(self, url: str, place: AnchorPlace, store: OutboxStore | None = None) -> None:
         self._rpc = JsonRpc(url, attempts=ATTEMPTS, timeout=WAIT_SECONDS)
         self._at = Federation(connected_chain_id(self._rpc, place.chain_id), place.contract)
-        self._next = place.since
+        self._logs = Logs(self._rpc, place.contract, LOG_RANGE)
+        self._next, self._found = place.since, list[Anchor]()
         self._outbox = Outbox(self._rpc, store, self._at, receipt_timeout=WAIT_SECONDS) if store else None
         if data(self._rpc.call("eth_getCode", to_hex(place.contract), "latest")) != LOGGER:
             raise ConfigurationError(
@@ -61,15 +67,12 @@ class AnchorChain:
 
     def read(self) -> tuple[Anchor, ...]:
         """Return the anchors written since the last call, whoever wrote them."""
-        head = block_number(self._rpc)
-        found: list[Anchor] = []
-        while self._next <= head:
-            end = min(self._next + LOG_RANGE - 1, head)
-            wanted = {"address": to_hex(self._at.contract), "fromBlock": hex(self._next), "toBlock": hex(end)}
-            for log in self._rpc.call("eth_getLogs", wanted):
+        for last, logs in self._logs.ranges(self._next, block_number(self._rpc)):
+            for log in logs:
                 with suppress(InvalidValueError):  # anybody may write anything
-                    found.append(Anchor.from_bytes(data(log["data"])))
-            self._next = end + 1
+                    self._found.append(Anchor.from_bytes(data(log["data"])))
+            self._next = quantity(last["number"]) + 1
+        found, self._found = self._found, []  # what was read before an error is returned by the next call
         return tuple(found)
 
     def write(self, signer: Signer, anchor: Anchor) -> MinedTransaction:

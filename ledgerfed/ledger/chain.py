@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
+from contextlib import suppress
 from threading import Lock
+from typing import Any
 
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, NotFoundError
-from ledgerfed.ledger.rpc import METHOD_NOT_FOUND, JsonRpc, RpcError, data, quantity
+from ledgerfed.ledger.lag import patiently
+from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.replay.events import BlockHeader
 
@@ -20,6 +23,8 @@ def connected_chain_id(rpc: JsonRpc, expected: int | None) -> int:
     Raises:
         ChainUnreachableError: nobody answers, or it is not the expected chain.
     """
+    if expected is not None:
+        rpc.expect(expected)
     found = quantity(rpc.call("eth_chainId"))
     if expected is not None and found != expected:
         raise ChainUnreachableError(
@@ -39,25 +44,45 @@ def read_header(rpc: JsonRpc, block: int | bytes) -> BlockHeader:
     Raises:
         NotFoundError: the chain has no such block (any more).
     """
+    answer = read_block(rpc, block)
+    if answer is None:
+        raise NotFoundError(f"the chain has no block {to_hex(block) if isinstance(block, bytes) else block}")
+    return header_of(answer)
+
+
+def read_block(rpc: JsonRpc, block: int | bytes | str) -> dict[str, Any] | None:
+    """Return the JSON object of a block by number, hash or tag; None if the endpoint has none."""
+    answer: dict[str, Any] | None
     if isinstance(block, bytes):
         answer = rpc.call("eth_getBlockByHash", to_hex(block), False)
     else:
-        answer = rpc.call("eth_getBlockByNumber", hex(block), False)
-    if answer is None:
-        raise NotFoundError(f"the chain has no block {to_hex(block) if isinstance(block, bytes) else block}")
+        answer = rpc.call("eth_getBlockByNumber", block if isinstance(block, str) else hex(block), False)
+    return answer
+
+
+def header_of(block: Mapping[str, Any]) -> BlockHeader:
+    """Return the header in the JSON object of a block."""
     return BlockHeader(
-        quantity(answer["number"]),
-        data(answer["hash"]),
-        data(answer["parentHash"]),
-        quantity(answer["timestamp"]),
+        quantity(block["number"]),
+        data(block["hash"]),
+        data(block["parentHash"]),
+        quantity(block["timestamp"]),
     )
 
 
 def read_hashes(rpc: JsonRpc, numbers: Collection[int]) -> dict[int, bytes]:
     """Return the hashes of blocks by their numbers; blocks that the chain lacks are left out."""
-    asked = sorted(numbers)
-    told = rpc.batch([("eth_getBlockByNumber", (hex(number), False)) for number in asked])
-    return {number: data(block["hash"]) for number, block in zip(asked, told, strict=True) if block}
+    found: dict[int, bytes] = {}
+
+    def ask() -> bool | None:
+        asked = sorted({*numbers} - found.keys())
+        told = rpc.batch([("eth_getBlockByNumber", (hex(number), False)) for number in asked])
+        found.update({n: data(block["hash"]) for n, block in zip(asked, told, strict=True) if block})
+        return all(told) or None
+
+    with suppress(NotFoundError):
+        patiently(ask, "such blocks")
+    return found
 
 
 def tagged_block(rpc: JsonRpc, tag: str) -> int:
@@ -67,8 +92,10 @@ def tagged_block(rpc: JsonRpc, tag: str) -> int:
         ConfigurationError: the chain has no such block, because it has no finality of its own.
     """
     try:
-        answer = rpc.call("eth_getBlockByNumber", tag, False)
+        answer = read_block(rpc, tag)
     except RpcError as error:
+        if error.limited:
+            raise
         answer, why = None, error.message
     else:
         why = "it answers with nothing"
@@ -96,7 +123,7 @@ def _mine(rpc: JsonRpc, count: int) -> None:
     try:
         rpc.call("anvil_mine", hex(count))
     except RpcError as error:
-        if error.number != METHOD_NOT_FOUND:
+        if not error.unavailable:
             raise
         _mine_one_by_one(rpc, count)
 

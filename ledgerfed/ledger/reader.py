@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from contextlib import suppress
+from collections import deque
+from collections.abc import Iterator, Sequence
+from functools import partial
+from itertools import groupby
 from typing import Any
 
 from ledgerfed.errors import NotFoundError, TransactionRevertedError
-from ledgerfed.ledger.chain import block_number, read_header, tagged_block
+from ledgerfed.ledger.artifact import event_layouts
+from ledgerfed.ledger.calls import TransactionKind, kind_of
+from ledgerfed.ledger.chain import block_number, header_of, read_block, read_header, tagged_block
 from ledgerfed.ledger.events import decode_events, is_certificate
+from ledgerfed.ledger.lag import AT_LENGTH, BRIEFLY, all_of, patiently
+from ledgerfed.ledger.logs import Json, Logs, in_bloom
 from ledgerfed.ledger.proofs import prove_block, prove_storage
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity
-from ledgerfed.ledger.transactions import certificate_of
+from ledgerfed.ledger.transactions import ObservedTransaction, certificate_of, observe_transaction
 from ledgerfed.ledger.views import (
     LedgerState,
     RegisteredNode,
@@ -25,6 +31,7 @@ from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 from ledgerfed.replay.events import BlockHeader, LedgerEvent
 
 LOG_RANGE = 2_000
+"""The most blocks in one request for logs; fewer once an endpoint has refused that."""
 
 
 class LedgerReader:
@@ -34,6 +41,9 @@ class LedgerReader:
         self.federation = federation
         self.contract = contract
         self._rpc = rpc
+        self._logs = Logs(rpc, federation.contract, LOG_RANGE)
+        self._empty: deque[bytes] = deque(maxlen=16)
+        self._has_blooms = False
 
     @property
     def endpoint(self) -> str:
@@ -49,6 +59,17 @@ class LedgerReader:
     def transcript(self, at: int | None = None) -> bytes:
         """Return the 32-byte transcript, now or after block `at`."""
         return bytes(self._view("transcript", at=at))
+
+    def transcript_since(self, first: int, at: int) -> bytes:
+        """Return the transcript after block `at`, even if the endpoint has dropped that block's state.
+
+        Then it is that of the last event from block `first` on that names one; EMPTY if none does.
+        """
+        try:
+            return self.transcript(at)
+        except RpcError:
+            named = (getattr(event, "transcript", None) for event in reversed(self.read_events(first, at)))
+            return next(filter(None, named), EMPTY)
 
     def relayer(self) -> bytes:
         """Return the address of the committee member whose turn it is."""
@@ -102,15 +123,12 @@ class LedgerReader:
 
     def head(self) -> BlockHeader:
         """Return the header of the newest block."""
-        while (found := self.block(self.block_number())) is None:
-            continue  # a reorganisation made the chain shorter between the two questions
-        return found
+        return self._sifted(patiently(partial(read_block, self._rpc, "latest"), "newest block"))
 
     def block(self, number: int) -> BlockHeader | None:
         """Return the header of a block on the present branch, None above the newest."""
-        with suppress(NotFoundError):
-            return self.header(number)
-        return None
+        found = read_block(self._rpc, number)
+        return None if found is None else self._sifted(found)
 
     def tagged(self, tag: str) -> int:
         """Return the number of the block with the chain's tag; ConfigurationError: the chain has none."""
@@ -122,57 +140,112 @@ class LedgerReader:
 
     def read_events(self, from_block: int, to_block: int) -> tuple[LedgerEvent, ...]:
         """Return the events of the blocks `from_block` to `to_block`, both included, in chain order."""
-        logs: list[dict[str, Any]] = []
-        for start in range(from_block, to_block + 1, LOG_RANGE):
-            end = min(start + LOG_RANGE - 1, to_block)
-            logs += self._logs({"fromBlock": hex(start), "toBlock": hex(end)})
-        return self._events(logs)
+        return tuple(e for found in self.ranges(from_block, to_block) for _, events in found for e in events)
+
+    def ranges(self, first: int, last: int) -> Iterator[list[tuple[BlockHeader, tuple[LedgerEvent, ...]]]]:
+        """Yield for each range from `first` to `last` its blocks with events, and its last block in any case.
+
+        Raises:
+            NotFoundError: the chain ends before `last`, or a block left it.
+        """
+        for end, logs in self._logs.ranges(first, last):
+            headers, events = self._events(end, logs, AT_LENGTH)
+            found = {at: tuple(told) for at, told in groupby(events, lambda event: event.at.block_hash)}
+            found.setdefault(data(end["hash"]), ())
+            yield [(headers[at], told) for at, told in found.items()]
 
     def events(self, block_hash: bytes) -> tuple[LedgerEvent, ...]:
         """Return the federation's events in one block, even if the block is on another branch by now.
 
+        The chain is not asked if `head` or `block` has just shown that there are none.
         Raises:
             NotFoundError: the chain does not know the block (any more).
         """
+        if block_hash in self._empty:
+            return ()
         try:
-            return self._events(self._logs({"blockHash": to_hex(block_hash)}))
+            return self._events(*self._logs.of_block(block_hash), BRIEFLY)[1]
         except RpcError as error:
+            if error.limited or error.unavailable:
+                raise
             raise NotFoundError(f"the chain has no block {to_hex(block_hash)}: {error.message}") from error
 
-    def prove(self, events: Sequence[LedgerEvent], head: BlockHeader, slot: int) -> dict[bytes, bytes]:
-        """Return proofs of the events, and of the contract's storage `slot` after the block `head`.
+    def observe(self, block_hash: bytes, tx_hash: bytes) -> ObservedTransaction:
+        """Return function, gas and sender of a transaction, even of one that is no longer found by its hash.
 
-        The proofs are block headers and trie nodes, by hash.
+        Raises:
+            NotFoundError: the chain does not know it (any more).
+        """
+        try:
+            return observe_transaction(self._rpc, tx_hash)
+        except NotFoundError:
+            at = to_hex(block_hash)
+            block, receipts = self._rpc.batch(
+                [("eth_getBlockByHash", (at, True)), ("eth_getBlockReceipts", (at,))]
+            )
+            if block is None or receipts is None:
+                raise
+            for sent, receipt in zip(block["transactions"], receipts, strict=True):
+                if data(sent["hash"]) == tx_hash:
+                    kind = kind_of(data(sent["input"])) if sent.get("to") else TransactionKind.DEPLOY
+                    return ObservedTransaction(kind, quantity(receipt["gasUsed"]), data(sent["from"]))
+            raise
+
+    def prove(self, events: Sequence[LedgerEvent], head: BlockHeader, slot: int) -> dict[bytes, bytes]:
+        """Return `prove_slot` and `prove_events` together."""
+        return self.prove_slot(head, slot) | self.prove_events(events)
+
+    def prove_slot(self, head: BlockHeader, slot: int) -> dict[bytes, bytes]:
+        """Return the proof of the contract's storage `slot` after a block; raises as `prove_events`."""
+        proofs = prove_storage(self._rpc, self.federation.contract, slot, head.number)
+        return proofs | prove_block(self._rpc, head.hash, ())
+
+    def prove_events(self, events: Sequence[LedgerEvent]) -> dict[bytes, bytes]:
+        """Return proofs of the events: block headers and trie nodes, by hash.
+
         Raises:
             NotFoundError: a block left the chain.
             UnprovableError: the endpoint lacks a method, or the chain is not like Ethereum.
         """
-        transactions: dict[bytes, dict[bytes, None]] = {head.hash: {}}
-        for event in events:
-            transactions.setdefault(event.at.block_hash, {})[event.at.tx_hash] = None
-        proofs = prove_storage(self._rpc, self.federation.contract, slot, head.number)
-        for block_hash, wanted in transactions.items():
-            proofs |= prove_block(self._rpc, block_hash, wanted)
+        proofs: dict[bytes, bytes] = {}
+        for block_hash, told in groupby(events, lambda event: event.at.block_hash):
+            proofs |= prove_block(self._rpc, block_hash, {event.at.tx_hash for event in told})
         return proofs
 
     def _view(self, name: str, *arguments: object, at: int | None = None) -> Any:
         (value,) = read_views(self._rpc, self.federation, (name, *arguments), at=at, contract=self.contract)
         return value
 
-    def _logs(self, block_filter: dict[str, str]) -> list[dict[str, Any]]:
-        block_filter = block_filter | {"address": to_hex(self.federation.contract)}
-        return list(self._rpc.call("eth_getLogs", block_filter))
+    def _sifted(self, block: Json) -> BlockHeader:
+        """Return a block's header, and note if its bloom filter rules out events.
 
-    def _events(self, logs: list[dict[str, Any]]) -> tuple[LedgerEvent, ...]:
-        hashes = sorted({log["blockHash"] for log in logs})
-        calls = [log["transactionHash"] for log in logs if is_certificate(log)]
-        answers = self._rpc.batch(
-            [("eth_getBlockByHash", (h, False)) for h in hashes]
-            + [("eth_getTransactionByHash", (h,)) for h in calls]
-        )
-        told = dict(zip(hashes + calls, answers, strict=True))
-        gone = next((h for h in told if told[h] is None), None)
-        if gone is not None:
-            raise NotFoundError(f"{gone} left the chain while its events were read; read again")
-        timestamps = {data(h): quantity(told[h]["timestamp"]) for h in hashes}
-        return decode_events(logs, timestamps, {data(h): certificate_of(told[h]) for h in calls})
+        Some chains leave all filters blank, so a blank one counts only after one that is not.
+        """
+        header, bloom = header_of(block), quantity("0x0" + (block.get("logsBloom") or "")[2:])
+        self._has_blooms |= bloom != 0
+        is_telling = self._has_blooms or block.get("transactions") == []
+        if is_telling and not in_bloom(bloom, self.federation.contract, event_layouts()):
+            self._empty.append(header.hash)
+        return header
+
+    def _events(
+        self, known: Json, logs: list[Json], pauses: tuple[float, ...]
+    ) -> tuple[dict[bytes, BlockHeader], tuple[LedgerEvent, ...]]:
+        """Return the headers of a `known` block and of the logs' blocks by hash, and the logs' events.
+
+        A certificate's transaction is taken from its block: nodes find only recent ones by their hash.
+        """
+        hashes = sorted({log["blockHash"] for log in logs} - {known["hash"]})
+        certificates = [log for log in logs if is_certificate(log)]
+        calls: list[tuple[str, Sequence[object]]] = [("eth_getBlockByHash", (h, False)) for h in hashes]
+        calls += [
+            ("eth_getTransactionByBlockHashAndIndex", (log["blockHash"], log["transactionIndex"]))
+            for log in certificates
+        ]
+        told = all_of(self._rpc, calls, "block of an event that it has told", pauses)
+        headers = {header.hash: header for header in map(header_of, (known, *told[: len(hashes)]))}
+        signed = {
+            data(log["transactionHash"]): certificate_of(sent)
+            for log, sent in zip(certificates, told[len(hashes) :], strict=True)
+        }
+        return headers, decode_events(logs, {at: header.timestamp for at, header in headers.items()}, signed)

@@ -1,12 +1,13 @@
-"""Reads the federation's events from the chain, and checks that this node is a member of that federation."""
+"""Reads the federation's state from the chain, and checks that this node is a member of that federation."""
 
 from __future__ import annotations
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, VerificationError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.node.history import History
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import EMPTY, to_hex
-from ledgerfed.replay import FederationState, apply
+from ledgerfed.replay import FederationState
 
 
 def read_new(
@@ -14,37 +15,12 @@ def read_new(
 ) -> tuple[FederationState, bool]:
     """Return the state at the newest block, and whether the chain has changed branch since `view`.
 
-    After a change of branch, everything is read again from `unread`, the state before the federation's first
-    block. NotFoundError: it changed during the read; call again.
+    All is read from `unread`, the state before the federation's first block; a `History` reads only what is
+    new. Raises as `History.read`.
     """
-    tip = ledger.header(ledger.block_number())
-    if tip.hash == view.block_hash:
-        return view, False
-    stands = view.block_hash in (EMPTY, tip.parent_hash) or (
-        view.block < tip.number and ledger.header(view.block).hash == view.block_hash
-    )
-    try:
-        seen = _read(ledger, view if stands else unread, tip.number)
-    except VerificationError:
-        if ledger.header(tip.number).hash == tip.hash:
-            raise
-        raise NotFoundError(f"block {tip.number} left the chain while it was read; read again") from None
-    return seen.seen(tip.number, tip.hash), not stands
-
-
-def _read(ledger: LedgerGateway, view: FederationState, head: int) -> FederationState:
-    first = view.block + 1
-    for event in ledger.read_events(first, head):
-        try:
-            view = apply(view, event)
-        except VerificationError as error:
-            raise VerificationError(f"{error}; do not trust this endpoint") from error
-    if not view.complete:
-        raise VerificationError(
-            f"no federation was founded at {to_hex(view.federation.contract)} in the blocks {first} to "
-            f"{head}; check the address, the block and the chain"
-        )
-    return view
+    state, _ = History(unread).read(ledger)
+    before = None if view.block_hash == EMPTY else ledger.block(view.block)
+    return state, view.block_hash != (EMPTY if before is None else before.hash)
 
 
 def require_member(view: FederationState, index: int, address: bytes) -> None:

@@ -1,7 +1,4 @@
-"""Assembles the parts that the roles of one node share, and keeps them in step with the ledger.
-
-When the chain has changed branch, its events are read again from the federation's first block.
-"""
+"""Assembles the parts that the roles of one node share, and keeps them in step with the ledger."""
 
 from __future__ import annotations
 
@@ -11,10 +8,11 @@ from typing import TYPE_CHECKING
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.keys import Signer
-from ledgerfed.node.chain_reader import followed, read_new, require_known, require_member
+from ledgerfed.node.chain_reader import followed, require_known, require_member
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.evidence_pool import Notebook
 from ledgerfed.node.fetching import Fetcher
+from ledgerfed.node.history import History
 from ledgerfed.node.inbox import Inbox
 from ledgerfed.node.listening import Listener
 from ledgerfed.node.messages import BLOB, HELD, TOPICS
@@ -36,17 +34,22 @@ if TYPE_CHECKING:
     from ledgerfed.network import InProcessTransport
     from ledgerfed.store.blobs import BlobStore
     from ledgerfed.store.journal import Journal
+    from ledgerfed.store.kept_history import KeptHistory
 
 
 @dataclass(frozen=True, slots=True)
 class Ports:
-    """The adapters through which a node reaches its key, ledger, network, journal and blob store."""
+    """The adapters through which a node reaches its key, ledger, network, journal and blob store.
+
+    Without a `history`, each start reads all events from the chain.
+    """
 
     signer: Signer
     ledger: LedgerGateway
     transport: InProcessTransport
     journal: Journal
     blobs: BlobStore
+    history: KeptHistory | None = None
 
 
 class NodeContext:
@@ -69,11 +72,12 @@ class NodeContext:
         self.ports = ports
         self._founding_config = config
         self._ruled = b""
-        self._unread = FederationState(
+        unread = FederationState(
             ports.ledger.federation, block=deployed_in - 1, contract=ports.ledger.contract
         )
+        self._history = History(unread, ports.history)
         transport, blobs = ports.transport, ports.blobs
-        self.chain = chain = ChainView(index, config, self._unread)
+        self.chain = chain = ChainView(index, config, unread)
         self.inbox = inbox = Inbox(chain)
         self.timing = Timing(chain, inbox)
         self.signing = Signing(chain, ports.journal, transport, ports.signer)
@@ -90,12 +94,12 @@ class NodeContext:
         transport.serve(index, HELD, self.listener.serve_held)
 
     def follow(self) -> None:
-        """Read the ledger's new events; all of them again when the chain changed branch.
+        """Read the ledger's new events; an idle look is one call.
 
-        NotFoundError: it changed branch during the read; call again. Other errors mean that this is not the
-        node's federation.
+        NotFoundError: the chain changed branch during the read, or the endpoint lags; call again.
+        ConfigurationError, VerificationError: this is not the node's federation.
         """
-        view, rewound = read_new(self.ports.ledger, self.chain.view, self._unread)
+        view, rewound = self._history.read(self.ports.ledger)
         require_member(view, self.index, self.ports.signer.address)
         has_new_rules = view.epoch.transcript != self._ruled and self._follow_rules(view)
         self.chain.head = view.block

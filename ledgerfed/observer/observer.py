@@ -3,10 +3,12 @@
 Rules:
 - up to BATCH blocks are written at once, in one database transaction: headers, events, projections and
   checkpoint together or not at all;
-- a block is written only after its parent; when the chain has changed branch, the index goes back to the
-  common ancestor and keeps the removed blocks, marked as not canonical (threat C1);
+- final blocks are read in ranges, and most empty ones among them are not stored; any other block is written
+  only after its parent (`ledger.following`);
+- when the chain has changed branch, the index goes back to the common ancestor and keeps the removed blocks,
+  marked as not canonical (threat C1); an older head of the same branch is an endpoint that lags;
 - a fork deeper than MAX_REORG, or below a final block (`finality`), is never followed: the observer stops and
-  reports it;
+  reports it. A `movable` chain may lose any block after its last final certificate;
 - wherever it is stopped, starting again leads to the same rows.
 """
 
@@ -14,24 +16,41 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from typing import Final
 
 from sqlalchemy import Connection
 
-from ledgerfed.errors import ChainUnreachableError, ConflictError, LedgerFedError, NotFoundError, StoreError
+from ledgerfed.errors import (
+    ChainUnreachableError,
+    ConflictError,
+    LedgerFedError,
+    NotFoundError,
+    StoreError,
+    VerificationError,
+)
+from ledgerfed.ledger.following import Block, BranchError, blocks_after, header_at
+from ledgerfed.ledger.lag import is_behind
+from ledgerfed.ledger.pace import Pace
 from ledgerfed.ledger.reader import LedgerReader
+from ledgerfed.ledger.rpc import RpcError
 from ledgerfed.observer import projector
 from ledgerfed.observer.finality import MAX_REORG, Finality
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.replay import FederationState
-from ledgerfed.replay.events import BlockHeader, LedgerEvent
+from ledgerfed.replay.events import BlockHeader, Certified
 from ledgerfed.store import Store, chain_log
 from ledgerfed.store.projections import projected_rows
 from ledgerfed.store.reading import lacks_documents
 from ledgerfed.store.records import Checkpoint, FederationRecord, RoundRecord
 
-_Read = tuple[BlockHeader, Sequence[LedgerEvent]]
+ATTEMPTS: Final = 3
+"""So often a look begins again when the chain changes branch during it, or its events do not fit."""
+TAG_EVERY: Final = 4
+"""`follow` asks the chain for its final block once in so many blocks."""
+_PASSING: Final = (ChainUnreachableError, NotFoundError, RpcError, StoreError)
 _log = logging.getLogger(__name__)
 
 
@@ -41,25 +60,49 @@ class _MovedError(Exception):
 
 @dataclass(eq=False)
 class Observer:
-    """The indexer of one federation. Two observers of the same store only do the work twice."""
+    """The indexer of one federation. Two observers of the same store only do the work twice.
+
+    `last_look` is the Unix time of the last look that reached the chain's head, `last_error` says what was
+    wrong with the latest look, and `head` is the number of the newest block seen.
+    """
 
     _store: Store
     _source: LedgerReader
     _record: FederationRecord
     _finality: Finality
+    _movable: bool = False
+    last_look: float | None = field(default=None, init=False)
+    last_error: str | None = field(default=None, init=False)
+    head: int = field(default=-1, init=False)
+    _tagged: tuple[int, int] | None = field(default=None, init=False)
 
     def advance(self) -> None:
         """Index all blocks up to the newest, and the rows of every document that is here.
 
-        ConflictError: the chain removed final blocks, or more than MAX_REORG.
+        Raises as `look`.
+        """
+        self._tagged = None
+        self.look()
+        self.unfold()
+
+    def look(self, source: Callable[[], LedgerReader] | None = None) -> None:
+        """Index all blocks up to the newest; `source` returns the connection to use from now on.
+
+        ConflictError: the chain removed what was final, or more than MAX_REORG blocks.
         """
         try:
-            self._catch_up()
-        except ChainUnreachableError:
-            raise
+            self._source = self._source if source is None else source()
+            self.last_error = self._insist()
         except LedgerFedError as error:
-            self._note(str(error))
+            self.last_error = str(error)
+            if not isinstance(error, _PASSING):
+                self._note(str(error))
             raise
+        if self.last_error is None:
+            self.last_look = time.time()
+
+    def unfold(self) -> None:
+        """Index the rows of every document that is here; the chain is not asked."""
         with self._store.database.read() as connection:
             after = 0 if lacks_documents(connection, self._record.id) else None
         while after is not None:
@@ -68,92 +111,105 @@ class Observer:
                 state = self._state(connection, chain_log.checkpoint(connection, self._record.id))
                 after = projector.unfold_next(connection, self._record, state, self._store.blobs, after)
 
-    def _catch_up(self) -> None:
+    def _insist(self) -> str | None:
+        failures = 0
         while True:
-            head = self._source.head()
-            final = self._finality.newest_final(self._source, head.number)
-            with self._store.database.read() as connection:
-                reached = chain_log.checkpoint(connection, self._record.id)
             try:
-                if reached is not None:
-                    ancestor = self._common_ancestor(reached)
-                    if ancestor.number < reached.number:
-                        self._step_back(reached, ancestor, head.number)
-                        continue
-                    if reached.number >= head.number:
-                        self._finalize(reached, head.number, final)
-                        return
-                self._enter_up_to(head.number, final, reached)
+                return self._catch_up(self._source.head())
             except _MovedError:
                 continue
+            except (BranchError, VerificationError):
+                failures += 1
+                if failures == ATTEMPTS:
+                    raise
 
-    def _common_ancestor(self, reached: Checkpoint) -> BlockHeader:
-        """Return the newest indexed block that the chain still has."""
-        number = reached.number
-        while True:
-            with self._store.database.read() as connection:
-                own = chain_log.canonical_block(connection, self._record.id, number)
-            if own is None or number < reached.finalized or reached.number - number > MAX_REORG:
-                raise ConflictError(
-                    f"the chain took back block {number + 1}, which is final or more than {MAX_REORG} "
-                    "blocks deep; index it anew in another database, and keep this one as evidence"
-                )
-            seen = self._source.block(number)
-            if seen is not None and seen.hash == own.hash:
-                return own
-            number -= 1
+    def _catch_up(self, head: BlockHeader) -> str | None:
+        """Index the blocks up to `head`; return how the endpoint lags, if it does."""
+        with self._store.database.read() as connection:
+            reached = chain_log.checkpoint(connection, self._record.id)
+        if reached is None and head.number < self._record.first_block:
+            raise NotFoundError(
+                f"the chain ends at block {head.number}, before the contract's block "
+                f"{self._record.first_block}; the endpoint lags, or it is another chain"
+            )
+        if reached is not None and self._is_behind(head, reached):
+            return f"the endpoint is at block {head.number}, behind the index at block {reached.number}"
+        self.head, final = head.number, self._final(head.number)
+        try:
+            reached = self._enter_up_to(head, final, reached)
+        except BranchError:
+            reached = self._enter_up_to(head, final, self._step_back(head))
+        self._finalize(reached, head.number, final)
+        return None
 
-    def _step_back(self, reached: Checkpoint, ancestor: BlockHeader, head: int) -> None:
+    def _is_behind(self, head: BlockHeader, reached: Checkpoint) -> bool:
+        if head.number >= reached.number:
+            return False
+        with self._store.database.read() as connection:
+            last = chain_log.canonical_block(connection, self._record.id, reached.number)
+            known = chain_log.canonical_block(connection, self._record.id, head.number)
+        return last is not None and is_behind(head, last, None if known is None else known.hash)
+
+    def _final(self, head: int) -> int:
+        is_fresh = self._tagged is not None and 0 <= head - self._tagged[0] < TAG_EVERY
+        if self._tagged is None or self._finality.tag is None or not is_fresh:
+            self._tagged = head, self._finality.newest_final(self._source, head)
+        return self._tagged[1]
+
+    def _step_back(self, head: BlockHeader) -> Checkpoint | None:
+        """Take back the indexed blocks that the chain no longer has."""
+        with self._store.database.read() as connection:
+            reached = chain_log.checkpoint(connection, self._record.id)
+        if reached is None or (ancestor := self._common_ancestor(reached, head)).hash == reached.hash:
+            return reached
+        moved = Checkpoint(
+            ancestor.number, ancestor.hash, min(reached.finalized, ancestor.number), head.number
+        )
         with self._store.database.write() as connection:
             self._require_unmoved(connection, reached)
             chain_log.orphan_blocks(connection, self._record.id, ancestor.number)
             projector.rebuild(connection, self._record, self._store.blobs)
-            moved = replace(reached, number=ancestor.number, hash=ancestor.hash, head=head, trouble=None)
             chain_log.set_checkpoint(connection, self._record.id, moved)
+        return moved
 
-    def _enter_up_to(self, head: int, final: int, reached: Checkpoint | None) -> None:
-        """Write the blocks after the checkpoint; stop early if the chain changes branch during that."""
-        if reached is None and head < self._record.first_block:
-            raise ConflictError(
-                f"the chain ends at block {head}, before the contract's block {self._record.first_block}; "
-                "is it the right chain?"
-            )
-        number = self._record.first_block if reached is None else reached.number + 1
-        while number <= head:
-            last = min(head, number + projector.BATCH - 1)
-            found, trouble = self._read(number, last, None if reached is None else reached.hash)
-            if found:
-                reached = self._enter(found, reached, head, final)
-            if trouble is not None:
-                raise trouble
-            number += len(found)
-            if number <= last:
-                break
+    def _common_ancestor(self, reached: Checkpoint, head: BlockHeader) -> BlockHeader:
+        """Return the newest indexed block that the chain still has."""
+        number = min(reached.number, head.number)
+        while True:
+            with self._store.database.read() as connection:
+                own = chain_log.canonical_up_to(connection, self._record.id, number)
+                if own is None or not self._may_return_to(connection, own.number, reached):
+                    raise ConflictError(
+                        f"the chain took back block {number + 1}, which is final or more than {MAX_REORG} "
+                        "blocks deep; index it anew in another database, and keep this one as evidence"
+                    )
+            if header_at(self._source, own.number).hash == own.hash:
+                return own
+            number = own.number - 1
 
-    def _read(self, first: int, last: int, parent: bytes | None) -> tuple[list[_Read], LedgerFedError | None]:
-        """Return the blocks from `first` to `last` after a parent block.
+    def _may_return_to(self, connection: Connection, number: int, reached: Checkpoint) -> bool:
+        if not self._movable:
+            return number >= reached.finalized and reached.number - number <= MAX_REORG
+        lost = [*chain_log.canonical_events(connection, self._record.id, after=number)]
+        return not any(isinstance(e, Certified) and e.at.block_number <= reached.finalized for e in lost)
 
-        They end early if the chain changes branch, or with the error if it stops answering.
-        """
-        found: list[_Read] = []
-        try:
-            for number in range(first, last + 1):
-                block = self._source.block(number)
-                if block is None or (parent is not None and block.parent_hash != parent):
-                    break
-                try:
-                    events = self._source.events(block.hash)
-                except NotFoundError:
-                    if self._source.block(number) == block:
-                        raise
-                    break
-                found.append((block, events))
-                parent = block.hash
-        except LedgerFedError as error:
-            return found, error
-        return found, None
+    def _enter_up_to(self, head: BlockHeader, final: int, reached: Checkpoint | None) -> Checkpoint:
+        """Write the blocks after the checkpoint; each height that a fork has emptied gets its block."""
+        with self._store.database.read() as connection:
+            emptied = chain_log.highest_block(connection, self._record.id)
+        stages = [(head, max(final, head.number - MAX_REORG - 1))]
+        if reached is not None and reached.number < emptied:
+            stages.insert(0, (head if emptied >= head.number else header_at(self._source, emptied), -1))
+        for last, settled in stages:
+            number = self._record.first_block - 1 if reached is None else reached.number
+            parent = None if reached is None else reached.hash
+            for found in blocks_after(self._source, number, parent, last, settled):
+                for at in range(0, len(found), projector.BATCH):
+                    reached = self._enter(found[at : at + projector.BATCH], reached, head.number, final)
+        assert reached is not None  # the head is not before the first block
+        return reached
 
-    def _enter(self, found: Sequence[_Read], reached: Checkpoint | None, head: int, final: int) -> Checkpoint:
+    def _enter(self, found: Sequence[Block], reached: Checkpoint | None, head: int, final: int) -> Checkpoint:
         """Write blocks; if an event in them is impossible, write the blocks before it and raise the error."""
         with self._store.database.write() as connection:
             self._require_unmoved(connection, reached)
@@ -206,19 +262,28 @@ class Observer:
 
 
 def observe(
-    store: Store, source: LedgerReader, federation: Federation, first_block: int, finality: Finality
+    store: Store,
+    source: LedgerReader,
+    federation: Federation,
+    first_block: int,
+    finality: Finality,
+    *,
+    movable: bool = False,
 ) -> Observer:
-    """Return the observer of a federation whose contract was deployed in block `first_block`."""
+    """Return the observer of a federation whose contract was deployed in block `first_block`.
+
+    The embedded chain is `movable`: when it moves to another member, it may lose blocks that were final.
+    """
     with store.database.write() as connection:
         record = chain_log.register_federation(connection, federation, first_block, source.contract)
-    return Observer(store, source, record, finality)
+    return Observer(store, source, record, finality, movable)
 
 
 def check_index(store: Store, record: FederationRecord) -> tuple[str, ...]:
     """Return the names of the projected rows that do not follow from the stored events; change nothing.
 
-    A row that was edited, added or deleted is named by table and key (threat P2), and so are blocks that are
-    missing among the canonical ones, whose events are not seen. VerificationError: an event was removed or
+    A row that was edited, added or deleted is named by table and key (threat P2), and so are blocks that were
+    taken from the canonical ones, whose events are not seen. VerificationError: an event was removed or
     changed.
     """
     with store.database.write() as connection:
@@ -234,24 +299,37 @@ def check_index(store: Store, record: FederationRecord) -> tuple[str, ...]:
 
 
 def follow(
-    observer: Observer, stop: threading.Event, seconds: float, tell: Callable[[], None] = lambda: None
+    observer: Observer,
+    stop: threading.Event,
+    seconds: float,
+    tell: Callable[[], None] = lambda: None,
+    source: Callable[[], LedgerReader] | None = None,
 ) -> None:
-    """Advance every `seconds` until `stop` is set, and call `tell` after each; the target of a thread.
+    """Keep the index up to date until `stop` is set; the target of a thread.
 
-    If the chain or the database does not answer, it says so once and tries again. Any other error ends it:
-    the checkpoint then holds the error, which the API's health check shows.
+    The chain is asked when a block is due (`ledger.pace`), through the connection that `source` returns.
+    Every `seconds`, new documents are indexed, and `tell` is called if the last look was good.
+
+    If the chain or the database fails, it says so once and tries again. Only a contradiction ends it: the
+    checkpoint then holds the error, which the API's health check shows.
     """
-    is_waiting = False
+    pace, is_waiting = Pace(seconds), False
     while not stop.is_set():
         try:
-            observer.advance()
-            tell()
-            is_waiting = False
-        except (ChainUnreachableError, StoreError) as error:
+            if pace.pause(time.monotonic()) == 0:
+                try:
+                    observer.look(source)
+                finally:
+                    pace.saw(observer.head, time.monotonic())
+            observer.unfold()
+            if observer.last_error is None:
+                tell()
+                is_waiting = False
+        except _PASSING as error:
             if not is_waiting:
                 _log.warning("the index waits: %s", error)
             is_waiting = True
         except LedgerFedError as error:
             _log.error("the index stands still: %s", error)
             return
-        stop.wait(seconds)
+        stop.wait(min(seconds, pace.pause(time.monotonic()) or seconds))

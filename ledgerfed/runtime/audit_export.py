@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -12,18 +13,20 @@ from ledgerfed.audit.contract import transcript_slot
 from ledgerfed.audit.history import ChainHead, FederationHistory
 from ledgerfed.audit.round_checks import standing as standing_certificates
 from ledgerfed.consensus.history import held_openings
-from ledgerfed.errors import NotFoundError, UnprovableError
+from ledgerfed.errors import NotFoundError, UnprovableError, VerificationError
 from ledgerfed.ledger.gateway import LedgerGateway
-from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.lag import AT_LENGTH
+from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.ledger.transactions import observe_transaction
+from ledgerfed.node.history import after, require_deployment
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
-from ledgerfed.protocol.hashing import EMPTY, keccak
+from ledgerfed.protocol.hashing import EMPTY, keccak, to_hex
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.statement import bound_statement
 from ledgerfed.replay import FederationState, apply
-from ledgerfed.replay.events import Certified, EpochOpened, Genesis, LedgerEvent, RoundEvent
+from ledgerfed.replay.events import BlockHeader, Certified, EpochOpened, Genesis, LedgerEvent, RoundEvent
 from ledgerfed.runtime.directory import require_founded
 from ledgerfed.runtime.workspace import chain_of, connect
 from ledgerfed.store import open_store
@@ -31,6 +34,8 @@ from ledgerfed.store import open_store
 _log = logging.getLogger(__name__)
 Fetch = Callable[[bytes], bytes]
 """Returns bytes by their keccak-256; raises NotFoundError when nobody has them."""
+_Proofs = dict[bytes, bytes] | UnprovableError
+"""Proofs by their hash, or why the endpoint tells none."""
 
 
 def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> FederationHistory:
@@ -39,12 +44,14 @@ def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> Feder
     It has no proofs where the chain or its endpoint tells none; a warning says why. NotFoundError: a document
     is nowhere to be had.
     """
-    head = ledger.header(ledger.block_number())
-    events = ledger.read_events(deployed_in, head.number)
+    unread = FederationState(ledger.federation, contract=ledger.contract)
+    head, events, proofs = _read_chain(ledger, deployed_in, unread)
     genesis = next(event for event in events if isinstance(event, Genesis))
     config = fetch(genesis.config_hash)
     try:
-        proofs = ledger.prove(events, head, transcript_slot())
+        if isinstance(proofs, UnprovableError):
+            raise proofs
+        proofs |= ledger.prove_events(events)
     except UnprovableError as error:
         _log.warning("the archive does not prove in which blocks its events stand: %s", error)
         proofs = {}
@@ -53,16 +60,69 @@ def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> Feder
         config=config,
         code_hash=keccak(ledger.code()),
         events=events,
-        head=ChainHead(head.number, head.hash, ledger.transcript(head.number)),
-        blobs=_documents(FederationState(ledger.federation, contract=ledger.contract), events, config, fetch),
+        head=head,
+        blobs=_documents(unread, events, config, fetch),
         proofs=proofs,
     )
+
+
+def _read_chain(
+    ledger: LedgerGateway, deployed_in: int, unread: FederationState
+) -> tuple[ChainHead, tuple[LedgerEvent, ...], _Proofs]:
+    """Return a head, the events that lead to its transcript, and its proofs.
+
+    All is read once more if they do not fit: a node may have lagged, or the chain changed branch.
+    """
+    is_last = False
+    while True:
+        header, transcript, proofs = _head(ledger, deployed_in)
+        blocks = [block for found in ledger.ranges(deployed_in, header.number) for block in found]
+        events = tuple(event for _, told in blocks for event in told)
+        try:
+            state = after(unread, events).seen(header.number, header.hash)
+            require_deployment(state, deployed_in)
+            if (state.transcript, blocks[-1][0]) != (transcript, header):
+                raise VerificationError(
+                    f"the events do not lead to the transcript {to_hex(transcript)} of block "
+                    f"{header.number}; export again, or from another endpoint (--rpc)"
+                )
+        except VerificationError:
+            if is_last:
+                raise
+            is_last = True
+        else:
+            return ChainHead(header.number, header.hash, transcript), events, proofs
+
+
+def _head(ledger: LedgerGateway, deployed_in: int) -> tuple[BlockHeader, bytes, _Proofs]:
+    """Return the newest block, the transcript after it, and the proof of that.
+
+    They are asked for before all else, and again with a new head: a node may keep only its newest state.
+    """
+    pauses = [*AT_LENGTH]
+    while True:
+        try:
+            head = ledger.head()
+            if head.number < deployed_in:
+                raise NotFoundError(
+                    f"the chain ends at block {head.number}, before the federation's first block "
+                    f"{deployed_in}; the endpoint lags, or it is another chain"
+                )
+            transcript = ledger.transcript(head.number)
+            try:
+                return head, transcript, ledger.prove_slot(head, transcript_slot())
+            except UnprovableError as error:
+                return head, transcript, error
+        except (NotFoundError, RpcError):
+            if not pauses:
+                raise
+            time.sleep(pauses.pop(0))
 
 
 def read_directory(directory: Path, rpc: str | None) -> FederationHistory:
     """Read the history of a workspace's federation afresh from its chain."""
     file = require_founded(directory, rpc)
-    with chain_of(directory, rpc) as url, open_store(directory) as store:
+    with chain_of(directory, rpc, or_copy=True) as url, open_store(directory) as store:
         return read_history(connect(url, file), file.deployed_in, store.blobs.get)
 
 

@@ -7,12 +7,11 @@ at all.
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, replace
 from typing import Any
 
-from sqlalchemy import Connection, Row, insert, select, update
+from sqlalchemy import Connection, Row, case, func, insert, select, update
 
 from ledgerfed.errors import ConflictError
 from ledgerfed.protocol.federation import Federation
@@ -88,7 +87,7 @@ def set_checkpoint(connection: Connection, federation: int, reached: Checkpoint)
 def add_blocks(
     connection: Connection, federation: int, found: Sequence[tuple[BlockHeader, Sequence[LedgerEvent]]]
 ) -> None:
-    """Insert consecutive canonical blocks with their events.
+    """Insert canonical blocks with their events, in ascending order; empty ones between may be left out.
 
     A block that a fork had removed is marked as canonical again.
     """
@@ -116,13 +115,27 @@ def canonical_block(connection: Connection, federation: int, number: int) -> Blo
     return None if row is None else BlockHeader(row.number, row.hash, row.parent_hash, row.timestamp)
 
 
+def canonical_up_to(connection: Connection, federation: int, number: int) -> BlockHeader | None:
+    """Return the newest stored canonical block up to this number, or None."""
+    c = blocks.c
+    query = select(blocks).where(c.federation == federation, c.number <= number, c.canonical)
+    row = connection.execute(query.order_by(c.number.desc()).limit(1)).one_or_none()
+    return None if row is None else BlockHeader(row.number, row.hash, row.parent_hash, row.timestamp)
+
+
+def highest_block(connection: Connection, federation: int) -> int:
+    """Return the highest number of a stored block, canonical or not; -1 if there is none."""
+    found = connection.execute(select(func.max(blocks.c.number)).where(blocks.c.federation == federation))
+    return -1 if (number := found.scalar()) is None else int(number)
+
+
 def doubtful_blocks(connection: Connection, record: FederationRecord) -> list[int]:
-    """Return the numbers up to the checkpoint that have no canonical block, or several."""
+    """Return the numbers up to the checkpoint whose stored blocks have no canonical one, or several."""
     reached, c = checkpoint(connection, record.id), blocks.c
-    canonical = select(c.number).where(c.federation == record.id, c.canonical)
-    counts = Counter(connection.execute(canonical).scalars())
     last = record.first_block - 1 if reached is None else reached.number
-    return [number for number in range(record.first_block, last + 1) if counts[number] != 1]
+    stored = select(c.number).where(c.federation == record.id, c.number <= last).group_by(c.number)
+    doubtful = stored.having(func.sum(case((c.canonical, 1), else_=0)) != 1)
+    return list(connection.execute(doubtful.order_by(c.number)).scalars())
 
 
 def orphan_blocks(connection: Connection, federation: int, above: int) -> None:

@@ -11,6 +11,7 @@ from tempfile import TemporaryDirectory
 from sqlalchemy import event
 
 from ledgerfed.errors import StoreError
+from ledgerfed.files import disk_full
 from ledgerfed.store.database import Database, sqlite_url
 from ledgerfed.store.migrations import upgrade
 
@@ -59,4 +60,6 @@ def _copy(original: Database, path: Path) -> None:
             with closing(sqlite3.connect(path)) as target:
                 connection.connection.backup(target)
         except sqlite3.Error as error:
-            raise StoreError(f"the read-only database cannot be copied to {path.parent}: {error}") from error
+            raise disk_full(error, path) or StoreError(
+                f"the read-only database cannot be copied to {path.parent}: {error}"
+            ) from error

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Self
 
 from ledgerfed.errors import StoreError
+from ledgerfed.files import disk_full
 from ledgerfed.store.blobs import BlobStore
 from ledgerfed.store.database import Database, sqlite_url
 from ledgerfed.store.directory_version import mark_current, require_known
@@ -57,7 +58,7 @@ def open_store(directory: Path, database_url: str | None = None) -> Store:
     try:
         directory.mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        raise StoreError(
+        raise disk_full(error, directory) or StoreError(
             f"the directory {directory} cannot be made: {error.strerror}; choose another"
         ) from error
     database = Database(database_url or sqlite_url(directory / DATABASE_FILE))

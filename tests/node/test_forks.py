@@ -66,6 +66,10 @@ def test_a_view_is_of_the_branch_that_the_chain_follows(world) -> None:
     height = agent.view.block
     _fork(world, snapshot, 0)
     agent.node.follow()
+    assert agent.view.block == height, "an earlier block of the same branch is an endpoint that lags"
+    world.rpc.call("evm_increaseTime", 100)
+    world.rpc.call("evm_mine")
+    agent.node.follow()
     assert (agent.view.phase, agent.view.seal) == (Phase.OPEN, None)
     assert agent.node.publisher.is_due("leaf"), (
         "what it said on the other branch may have been dropped by others"
@@ -86,9 +90,15 @@ class Endpoint:
     def __getattr__(self, name: str) -> Any:
         return getattr(self._ledger, name)
 
-    def read_events(self, from_block: int, to_block: int) -> Any:
-        events = self._ledger.read_events(from_block, to_block)
-        return [event for event in map(self._distort, events) if event is not None]
+    def events(self, block_hash: bytes) -> Any:
+        return self._told(self._ledger.events(block_hash))
+
+    def ranges(self, first: int, last: int) -> Any:
+        for blocks in self._ledger.ranges(first, last):
+            yield [(header, self._told(events)) for header, events in blocks]
+
+    def _told(self, events: Any) -> Any:
+        return tuple(event for event in map(self._distort, events) if event is not None)
 
 
 def _lie(world: Any, distort: Any) -> None:
@@ -122,13 +132,11 @@ def test_events_of_another_branch_are_read_again_instead_of_called_a_lie(world) 
     ports = agent.node.ports
 
     class Changing(Endpoint):
-        def read_events(self, from_block: int, to_block: int) -> Any:
-            events = super().read_events(from_block, to_block)
-            if from_block <= world.deployed_in:
+        def _told(self, events: Any) -> Any:
+            if any(isinstance(event, Sealed) for event in events):
                 _fork(world, snapshot, 0)
                 world.rpc.call("evm_mine")
-                return [replace(e, root=bytes(32)) if isinstance(e, Sealed) else e for e in events]
-            return events
+            return tuple(replace(e, root=bytes(32)) if isinstance(e, Sealed) else e for e in events)
 
     world.rpc.call("evm_increaseTime", 5)
     world.rpc.call("evm_mine")

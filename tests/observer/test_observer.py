@@ -164,17 +164,55 @@ def test_a_fork_that_comes_back_restores_the_rows(store: Store, chain: Simulated
     assert content(store) == before
 
 
-def test_a_chain_that_got_shorter_is_followed(store: Store, chain: SimulatedFederation) -> None:
+def test_a_shorter_branch_is_followed(store: Store, chain: SimulatedFederation) -> None:
     chain.run_round()
     observer = _observer(store, chain, confirmations=8)
     observer.advance()
-    chain.fork(back=1, branch=b"")
+    chain.mine(2)
     observer.advance()
-    assert taken_back(store) == 1
+    chain.fork(back=3, branch=b"other")
+    chain.mine()
+    observer.advance()
+    assert taken_back(store) == 3
     with store.database.read() as connection:
         head = read_head(connection, 1)
         assert head is not None
         assert (head.number, head.phase) == (1, Phase.SCORED)
+
+
+def test_an_older_head_of_the_same_branch_is_waited_out(store: Store, chain: SimulatedFederation) -> None:
+    chain.run_round()
+    observer = _observer(store, chain)
+    observer.advance()
+    before, looked, newest = content(store), observer.last_look, chain._blocks[-3:]
+    chain.fork(back=3, branch=b"")
+    observer.advance()
+    assert (content(store), taken_back(store), _reached(store).trouble) == (before, 0, None)
+    assert observer.last_look == looked
+    assert "behind the index" in observer.last_error
+    chain._blocks += newest
+    observer.advance()
+    assert (observer.last_error, observer.last_look > looked) == (None, True)
+
+
+def test_a_chain_that_moves_may_lose_final_blocks_but_no_final_certificate(
+    store: Store, chain: SimulatedFederation
+) -> None:
+    chain.run_round()
+    certified = chain.head().number
+    chain.seal()
+    chain.mine(30)
+    observer = observe(store, chain, chain.federation, FIRST_BLOCK, Finality(0), movable=True)
+    observer.advance()
+    chain.fork(back=chain.head().number - certified, branch=b"moved")
+    chain.mine(60)
+    observer.advance()
+    assert (indexed(store).phase, indexed(store).block) == (Phase.OPEN, chain.head().number)
+    assert is_sound(store)
+    chain.fork(back=61, branch=b"moved again")
+    chain.mine(70)
+    with pytest.raises(ConflictError, match="took back block"):
+        observer.advance()
 
 
 def test_what_is_final_is_never_taken_back(store: Store, chain: SimulatedFederation) -> None:
@@ -419,6 +457,7 @@ def test_following_survives_a_chain_that_is_away_for_a_while_and_says_so_once(
 
         block = staticmethod(chain.block)
         events = staticmethod(chain.events)
+        ranges = staticmethod(chain.ranges)
 
     chain.run_round()
     observer, told = observe(store, Shaky(), chain.federation, FIRST_BLOCK, Finality(0)), []

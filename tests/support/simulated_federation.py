@@ -152,6 +152,10 @@ class SimulatedFederation:
     def events(self, block_hash: bytes) -> Sequence[LedgerEvent]:
         return next(events for block, events, _ in self._blocks if block.hash == block_hash)
 
+    def ranges(self, first: int, last: int) -> list[list[tuple[BlockHeader, Sequence[LedgerEvent]]]]:
+        blocks = self._blocks[first : last + 1]
+        return [[(block, events) for block, events, _ in blocks if events or block.number == last]]
+
     # ---- what happens on it ----
 
     @property

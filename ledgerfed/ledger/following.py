@@ -1,0 +1,68 @@
+"""Reads the blocks between the last one that a reader knows and the chain's head, with few calls.
+
+Old blocks are read in ranges. The newest are read one by one, each linked to its parent, and their events by
+the block's hash: those of another branch cannot get among them, and an empty block costs one call.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from typing import Final
+
+from ledgerfed.errors import LedgerFedError, NotFoundError
+from ledgerfed.ledger.lag import patiently
+from ledgerfed.ledger.reader import LedgerReader
+from ledgerfed.replay.events import BlockHeader, LedgerEvent
+
+Block = tuple[BlockHeader, tuple[LedgerEvent, ...]]
+NEWEST: Final = 8
+"""So many blocks up to the head are never read in a range."""
+
+
+class BranchError(NotFoundError):
+    """A block does not follow the one that was read before it."""
+
+
+def blocks_after(
+    ledger: LedgerReader, number: int, parent: bytes | None, head: BlockHeader, settled: int
+) -> Iterator[list[Block]]:
+    """Yield the blocks after block `number`, whose hash is `parent` if that is known, up to `head`.
+
+    Of those up to block `settled`, empty ones may be left out. What was read before an error is yielded.
+    Raises:
+        BranchError: the chain has changed branch, before or during the read.
+        NotFoundError: the endpoint lacks a block below its head.
+    """
+    if number >= head.number and parent != head.hash:
+        raise _other_branch(head.number)
+    settled = min(settled, head.number - NEWEST)
+    if settled > number + 1:
+        if parent is not None and header_at(ledger, number).hash != parent:
+            raise _other_branch(number)
+        for found in ledger.ranges(number + 1, settled):
+            yield found
+            number, parent = found[-1][0].number, found[-1][0].hash
+    found = []
+    try:
+        for following in range(number + 1, head.number + 1):
+            block = head if following == head.number else header_at(ledger, following)
+            if parent not in (None, block.parent_hash):
+                raise _other_branch(following - 1)
+            found.append((block, ledger.events(block.hash)))
+            parent = block.hash
+    except LedgerFedError:
+        if found:
+            yield found
+        raise
+    if found:
+        yield found
+
+
+def header_at(ledger: LedgerReader, number: int) -> BlockHeader:
+    """Return the header of a block that the chain is known to have reached; raises as `lag.patiently`."""
+    return patiently(partial(ledger.block, number), f"block {number}")
+
+
+def _other_branch(number: int) -> BranchError:
+    return BranchError(f"block {number} left the chain while it was read; read again")
