@@ -9,12 +9,14 @@ from typing import Annotated
 import typer
 
 from ledgerfed.cli import options
+from ledgerfed.cli.chain_move import move
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError
 
 chain_app = typer.Typer(no_args_is_help=True, help="Set up, test or move the federation's chain.")
 Folder = Annotated[Path, typer.Option("--output", "-o", help="The validator's folder.", file_okay=False)]
 DEFAULT_FOLDER = Path("besu")
+chain_app.command()(move)
 
 
 @chain_app.command()

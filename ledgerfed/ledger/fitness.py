@@ -14,17 +14,15 @@ from enum import StrEnum
 from typing import Any, Final
 
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, NotFoundError, UnprovableError
+from ledgerfed.ledger.deployment import why_not_run
 from ledgerfed.ledger.proofs import prove_block, prove_storage
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data, quantity
+from ledgerfed.ledger.transactions import TRANSACTION_GAS_CAP
 from ledgerfed.protocol.hashing import to_hex
 
-TRANSACTION_GAS: Final = 1 << 24
-"""The most gas of one transaction under EIP-7825."""
 LOG_RANGES: Final = (2000, 500, 100, 10, 1)
 STILL_SECONDS: Final = 120
 _NOBODY: Final = bytes(20)
-_CANCUN: Final = "0x5f5f5d5f5f5f5e00"
-"""Creation code: TSTORE and MCOPY of zeros that PUSH0 gives, then STOP."""
 _NUMBER: Final = "0x4360005260206000f3"
 """Creation code that returns NUMBER as one word."""
 
@@ -59,14 +57,10 @@ class _Trial:
     def number(self) -> int:
         return quantity(self.head["number"])
 
-    def cancun(self) -> Result:
-        try:
-            self.rpc.call("eth_call", {"data": _CANCUN}, "latest")
-        except RpcError as error:
-            if error.unavailable or error.passing:
-                raise
-            return Grade.FAILS, f"its EVM is older than Cancun ({error.message}); activate Cancun"
-        return Grade.OK, "the EVM has the rules of Cancun or later"
+    def rules(self) -> Result:
+        if (lacking := why_not_run(self.rpc, _NOBODY)) is not None:
+            return Grade.FAILS, lacking
+        return Grade.OK, "the EVM has the rules of Cancun or later, and estimates on the pending block"
 
     def block_numbers(self) -> Result:
         seen = int.from_bytes(data(self.rpc.call("eth_call", {"data": _NUMBER}, "latest")), "big")
@@ -92,7 +86,7 @@ class _Trial:
             return Grade.FAILS, f"founding takes {gas:,} gas, and blocks hold {limit:,}; raise the gas limit"
         price = quantity(self.rpc.call("eth_gasPrice"))
         cost = f"{gas * price / 10**18:.6f} of the chain's currency" if price else "nothing: gas is free"
-        if gas > TRANSACTION_GAS:
+        if gas > TRANSACTION_GAS_CAP:
             return Grade.WARNS, (
                 f"founding takes {gas:,} gas, more than a transaction may from Osaka on; found with fewer "
                 "members, and admit the others later"
@@ -101,13 +95,12 @@ class _Trial:
 
     def sending(self) -> Result:
         self.rpc.call("eth_getTransactionCount", to_hex(_NOBODY), "pending")
-        self.rpc.call("eth_estimateGas", {"from": to_hex(_NOBODY), "data": "0x00"}, "pending")
         try:
             self.rpc.call("eth_sendRawTransaction", "0xc0")  # no transaction, so nothing can be mined
         except RpcError as error:
             if error.unavailable:
                 raise
-        return Grade.OK, "it takes transactions, and estimates them on the pending block"
+        return Grade.OK, "it takes transactions"
 
     def logs(self) -> Result:
         self.rpc.call("eth_getLogs", {"blockHash": self.head["hash"], "address": to_hex(_NOBODY)})
@@ -161,7 +154,7 @@ class _Trial:
 
 _Check = tuple[str, Callable[[_Trial], Result]]
 _NEEDED: Final[tuple[_Check, ...]] = (
-    ("rules", _Trial.cancun),
+    ("rules", _Trial.rules),
     ("block numbers", _Trial.block_numbers),
     ("deployment", _Trial.deployment),
     ("transactions", _Trial.sending),

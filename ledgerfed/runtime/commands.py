@@ -77,16 +77,26 @@ def init(
 
 
 def invite(
-    name: str, *, again: bool = False, file: Place = DEFAULT_FILE, directory: Place = DEFAULT_NODE
+    name: str,
+    *,
+    again: bool = False,
+    file: Place = DEFAULT_FILE,
+    directory: Place = DEFAULT_NODE,
+    new_key: bool = False,
+    door: str | None = None,
 ) -> str:
     """Return a partner's invitation, which holds a secret; `again` revokes its earlier one.
 
+    `new_key` invites a member that has lost its key. `door` is where a partner answers, as HOST:PORT.
     Raises:
         ConflictError: the federation is immutable, or `again` names a partner that was approved.
         NotFoundError: there is no such `file`.
     """
     with _file_errors():
-        return invite_partners(_private(directory), Path(file), [name], again=again)[name].to_text()
+        made = invite_partners(
+            _private(directory), Path(file), [name], again=again, new_key=new_key, door=door
+        )
+    return made[name].to_text()
 
 
 def approve(
@@ -177,11 +187,14 @@ def up(
     stop: threading.Event | None = None,
     on_event: OnEvent | None = None,
     family: str | None = None,
+    private: bool = False,
+    listen: str | None = None,
 ) -> None:
     """Run a member's node until the round `rounds` is over or `stop` is set; the same call resumes it.
 
     A founder's node first waits for its partners and deploys the contract. `following` is `--next`, and
-    `family` changes a partner's model family from now on.
+    `family` changes a partner's model family from now on, `listen` its address. `private` makes the
+    directory of an earlier federation private.
     Raises:
         NotFoundError: the directory is no partner's, and there is no such `file`.
         ConfigurationError: the node runs already, or a port is taken.
@@ -198,6 +211,8 @@ def up(
             anchor_chain=anchor_chain,
             keep_unusual=keep_unusual,
             family=family,
+            private=private,
+            listen=listen,
         )
 
 

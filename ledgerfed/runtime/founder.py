@@ -55,7 +55,7 @@ def run_founder(
     decisions = founder.decisions
     require_only_founder(home, founder)  # before a copy of the chain runs beside the chain
     with control.running(control.stop), pausing_by(pause), ChainAccess(home, control) as chain:
-        rpc, reached = chain.host(founder) if by_url is None else (by_url, by_url)
+        rpc, reached = chain.host(founder, public) if by_url is None else (by_url, by_url)
         told = for_partners(reached, public) if by_url is not None or public is not None else reached
         with founders_door(home, founder, rpc, told, control):
             if founded(home) is None:
@@ -63,7 +63,7 @@ def run_founder(
                 if by_url is not None:  # before anybody is approved for it
                     require_fit(JsonRpc(rpc), trial_payload(decisions.members))
                 guests = await_partners(GuestBook(home), decisions.members - 1, tell, pause)
-                pace = block_seconds_in(home) if by_url is None else block_seconds(JsonRpc(rpc), pause)
+                pace = block_seconds_in(home) if by_url is None else block_seconds(home, JsonRpc(rpc), pause)
                 found(home, founder, rpc, pace, guests, tell, pause)
             startup = startup_of(decisions, rpc, founder.at(NODE_PORT), founder.source, founder.links)
             startup = replace(startup, family=founder.family, modalities=founder.places)

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import WaitTimeoutError
 from ledgerfed.exchange import Basis
+from ledgerfed.files import write_whole
 from ledgerfed.ledger.anchors import found_anchors
 from ledgerfed.ledger.chain import block_number, read_header
-from ledgerfed.ledger.deployment import creation_payload, deploy
-from ledgerfed.ledger.funding import fund, is_development, unpaid
+from ledgerfed.ledger.deployment import KEPT, creation_payload, deploy
+from ledgerfed.ledger.funding import fund_unpaid, unpaid
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.rpc import JsonRpc
@@ -38,6 +40,7 @@ from ledgerfed.runtime.directory import (
 )
 from ledgerfed.runtime.progress import Reporter
 
+PACE: Final = "block.seconds"
 LOOK_SECONDS: Final = 0.5
 TIMED_BLOCKS: Final = 3
 STILL_SECONDS: Final = 120.0
@@ -61,17 +64,18 @@ def found(
     members = (Peer(signer.address, url, founder.member, TlsKey(signer).vouched), *guests)
     config = decisions.configuration(len(members), pace)
     addresses = tuple(peer.address for peer in members)
-    if is_development(chain):
-        fund(chain, addresses)
+    fund_unpaid(chain, addresses)
     _await_money(chain, members, tell, pause)
     config = replace(config, anchors=_found_anchors(decisions, signer, members, tell, pause))
     reputations = reputation_tree((config.genesis_reputation,) * len(members), config.depth)
     model, owner = config.genesis_model().hash(), None if decisions.closed else signer.address
-    made = deploy(rpc, signer, config, addresses, model, reputations.root, owner=owner)
+    made = deploy(rpc, signer, config, addresses, model, reputations.root, owner=owner, kept=home / KEPT)
     ledger = LedgerGateway.connect(rpc, made.federation.contract, chain_id=made.federation.chain_id)
     block = made.transaction.block_number
     file = FederationFile(made.federation, block, ledger.transcript(block), config, members)
     write_federation_file(home / FOUNDED, file)
+    for name in (KEPT, PACE):
+        (home / name).unlink(missing_ok=True)
     contract = f"0x{made.federation.contract.hex()}"
     said = f"founded {config.name!r} with {len(members)} members: contract {contract}"
     tell("founded", said, contract=contract, gas=made.transaction.gas_used)
@@ -91,8 +95,7 @@ def _found_anchors(
     if not decisions.anchor_every:
         return None
     chain = JsonRpc(decisions.anchor_chain)
-    if is_development(chain):
-        fund(chain, [peer.address for peer in members])
+    fund_unpaid(chain, [peer.address for peer in members])
     _await_money(chain, members[:1], tell, pause)
     return found_anchors(decisions.anchor_chain, signer, decisions.anchor_every)
 
@@ -106,7 +109,17 @@ def _await_money(chain: JsonRpc, members: Sequence[Peer], tell: Reporter, pause:
         pause(LOOK_SECONDS)
 
 
-def block_seconds(chain: JsonRpc, pause: Pause) -> float:
+def block_seconds(home: Path, chain: JsonRpc, pause: Pause) -> float:
+    """Return a chain's block time; that of an interrupted founding, whose contract may be paid for already."""
+    if (home / KEPT).exists():
+        with suppress(FileNotFoundError):
+            return float((home / PACE).read_text("ascii"))
+    seconds = _measured(chain, pause)
+    write_whole(home / PACE, repr(seconds).encode())
+    return seconds
+
+
+def _measured(chain: JsonRpc, pause: Pause) -> float:
     """Return the usual time between the newest blocks of a chain."""
     deadline = time.monotonic() + STILL_SECONDS
     while (newest := block_number(chain)) < TIMED_BLOCKS:

@@ -16,15 +16,8 @@ _FILES: Final = (
     *("key.json", "key.password", "cursor.key", "readers.json", "guests.json", "statement.json"),
     *("founded.json", "federation.json", "joined.json", "member.json", "names.json", "peers.json"),
     *("chain.url", "chain.behind", "directory.version", "page.port", "seed", BASIS, EXTENT, MODELS),
-    *(
-        "member.lock",
-        "key.lock",
-        "guests.lock",
-        "last-backup",
-        "private",
-        "deployments.sent",
-        "block.seconds",
-    ),
+    *("last-backup", "private", "deployments.sent", "block.seconds", "door.json", "doors.json"),
+    *("member.lock", "key.lock", "guests.lock"),
     *("ledgerfed.sqlite", "ledgerfed.sqlite-wal", "ledgerfed.sqlite-shm"),
 )
 _FOLDERS: Final = ("devnet", "founders-chain", "blobs", "locks", "owner", "nodes", ENCODINGS)

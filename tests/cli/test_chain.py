@@ -149,7 +149,7 @@ def test_real_chains_pass_and_nothing_is_sent(anvil, habits):
 @pytest.mark.parametrize(
     ("options", "failed", "words"),
     [
-        (("--hardfork", "shanghai"), ["rules", "deployment"], "older than Cancun"),
+        (("--hardfork", "shanghai"), ["rules", "deployment"], "rules of Cancun"),
         (("--gas-limit", "4700000"), ["deployment"], "4,700,000"),
     ],
 )
