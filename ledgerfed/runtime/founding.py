@@ -17,7 +17,6 @@ from ledgerfed.ledger.chain import block_number, read_header
 from ledgerfed.ledger.deployment import KEPT, creation_payload, deploy
 from ledgerfed.ledger.funding import fund_unpaid, unpaid
 from ledgerfed.ledger.gateway import LedgerGateway
-from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.federation_file import (
@@ -66,7 +65,7 @@ def found(
     addresses = tuple(peer.address for peer in members)
     fund_unpaid(chain, addresses)
     _await_money(chain, members, tell, pause)
-    config = replace(config, anchors=_found_anchors(decisions, signer, members, tell, pause))
+    config = replace(config, anchors=_found_anchors(home, decisions, members, tell, pause))
     reputations = reputation_tree((config.genesis_reputation,) * len(members), config.depth)
     model, owner = config.genesis_model().hash(), None if decisions.closed else signer.address
     made = deploy(rpc, signer, config, addresses, model, reputations.root, owner=owner, kept=home / KEPT)
@@ -89,7 +88,7 @@ def trial_payload(members: int) -> bytes:
 
 
 def _found_anchors(
-    decisions: Terms, signer: Signer, members: Sequence[Peer], tell: Reporter, pause: Pause
+    home: Path, decisions: Terms, members: Sequence[Peer], tell: Reporter, pause: Pause
 ) -> AnchorPlace | None:
     """Create the contract for the anchors if there are to be any; the founder must be able to pay there."""
     if not decisions.anchor_every:
@@ -97,7 +96,7 @@ def _found_anchors(
     chain = JsonRpc(decisions.anchor_chain)
     fund_unpaid(chain, [peer.address for peer in members])
     _await_money(chain, members[:1], tell, pause)
-    return found_anchors(decisions.anchor_chain, signer, decisions.anchor_every)
+    return found_anchors(decisions.anchor_chain, own_signer(home), decisions.anchor_every, home / KEPT)
 
 
 def _await_money(chain: JsonRpc, members: Sequence[Peer], tell: Reporter, pause: Pause) -> None:
@@ -110,7 +109,7 @@ def _await_money(chain: JsonRpc, members: Sequence[Peer], tell: Reporter, pause:
 
 
 def block_seconds(home: Path, chain: JsonRpc, pause: Pause) -> float:
-    """Return a chain's block time; that of an interrupted founding, whose contract may be paid for already."""
+    """Return a chain's block time, or that of an interrupted founding whose contract may be paid for."""
     if (home / KEPT).exists():
         with suppress(FileNotFoundError):
             return float((home / PACE).read_text("ascii"))

@@ -17,10 +17,11 @@ _FILES: Final = (
     *("founded.json", "federation.json", "joined.json", "member.json", "names.json", "peers.json"),
     *("chain.url", "chain.behind", "directory.version", "page.port", "seed", BASIS, EXTENT, MODELS),
     *("last-backup", "private", "deployments.sent", "block.seconds", "door.json", "doors.json"),
+    *("votes.json", "votes.lock", "motions.json", "handovers.json", "history.cache"),
     *("member.lock", "key.lock", "guests.lock"),
     *("ledgerfed.sqlite", "ledgerfed.sqlite-wal", "ledgerfed.sqlite-shm"),
 )
-_FOLDERS: Final = ("devnet", "founders-chain", "blobs", "locks", "owner", "nodes", ENCODINGS)
+_FOLDERS: Final = ("devnet", "founders-chain", "blobs", "locks", "owner", "nodes", "proposals", ENCODINGS)
 """All in them is the node's. Elsewhere in its directory people may keep backups, bundles and reports."""
 
 

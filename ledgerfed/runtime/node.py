@@ -40,6 +40,7 @@ from ledgerfed.runtime.risk_record import RiskRecord
 from ledgerfed.runtime.roster import Roster
 from ledgerfed.runtime.running import Again, Duty, Running
 from ledgerfed.store import Store, open_store
+from ledgerfed.store.kept_history import KeptHistory
 
 LINGER_SECONDS = 5.0
 """A node whose rounds are over answers peers so much longer: they may still need documents."""
@@ -107,7 +108,8 @@ def _run(
             return {index: name for index, name in names().items() if index in agent.awaited()}
 
         tell = say.steps(lambda: agent.last_heard(), awaited)
-        ports = Ports(own.signer, ledger, transport, store.journal, store.blobs)
+        kept = KeptHistory(home, own.file.federation)
+        ports = Ports(own.signer, ledger, transport, store.journal, store.blobs, kept)
         agent = _agent(home, own, index, ports, tell, roster.named)
         running = Running(home, own, run, control, store, ledger, transport, agent, names)
         duties: tuple[Duty, ...] = chain.duty, roster.duty, door_duty, condition.duty, *more
