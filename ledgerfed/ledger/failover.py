@@ -18,7 +18,7 @@ import logging
 import math
 import time
 from collections.abc import Callable, Sequence
-from functools import partial
+from functools import lru_cache, partial
 from threading import Lock, Thread
 from typing import Any, Final
 
@@ -34,6 +34,8 @@ BUSY_SECONDS: Final = 2.0
 CATCH_UP_SECONDS: Final = 60.0
 RETURN_SECONDS: Final = 60.0
 _log = logging.getLogger(__name__)
+_tell_once = lru_cache(maxsize=64)(_log.warning)
+"""A node makes many connections, and each finds out anew that its first endpoint is away."""
 
 
 class Connection:
@@ -150,7 +152,8 @@ class Failover(JSONBaseProvider):
                 raise NoAnswerError(f"{endpoint.shown} is at block {head}, behind block {self._head}")
             if endpoint is not self.in_use:
                 self.switches += 1
-                _log.warning("using the chain's endpoint %s%s", endpoint.shown, why)
+                tell = _tell_once if self.answered_at is None else _log.warning
+                tell("using the chain's endpoint %s%s", endpoint.shown, why)
             self.in_use, self._qualified, self._chain_id, self._head = endpoint, True, chain_id, head
             self._tried_back = time.monotonic()
 
