@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import LedgerFedError
+from ledgerfed.files import DiskFullError
 from ledgerfed.forecasting.accuracy import LEVELS, is_kept, keep
 from ledgerfed.node import NodeAgent, Progress
 from ledgerfed.protocol.hashing import to_hex
@@ -88,6 +89,8 @@ class Renewing:
             found = member.forecasts_from(rows, level=LEVELS)
             keep(self._directory, manifest, found.found)
             keep_models(self._directory, data.family, found.found)
+        except DiskFullError:  # the round is not done: its forecast is made at the next start
+            raise
         except LedgerFedError as error:
             self._say(manifest, "no forecast", str(error))
             return
