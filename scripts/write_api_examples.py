@@ -18,6 +18,7 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.readers import admit
 from ledgerfed_api.routes.risks import EXAMPLE
+from support.forecasting_member import forecasting_member
 from support.risk_walk import converged_walk, index
 from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
@@ -71,10 +72,21 @@ RISK_PATHS = {
 
 def examples() -> str:
     """Return the answers by operation."""
-    answers = _of_forecasts() | _of_risks()
+    answers = _of_forecasts() | _of_risks() | _of_a_member()
     assert all(answer.status_code == 200 for answer in answers.values())
     bodies = {name: answer.json() for name, answer in sorted(answers.items())}
     return json.dumps(bodies, indent=1, ensure_ascii=False) + "\n"
+
+
+def _of_a_member() -> dict[str, Response]:
+    with tempfile.TemporaryDirectory() as directory, open_store(Path(directory)) as store:
+        forecasting_member(store, rounds=1, horizon=2)
+        key = {"Authorization": f"Bearer {admit(Path(directory), 'examples')}"}
+        with TestClient(create_app(Settings(workspace=Path(directory))), headers=key) as client:
+            return {
+                "getForecasts": client.get("/v1/forecasts"),
+                "getForecastModels": client.get("/v1/forecasts/models"),
+            }
 
 
 def _of_risks() -> dict[str, Response]:

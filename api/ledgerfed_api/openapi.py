@@ -9,6 +9,7 @@ from typing import Any
 from fastapi import FastAPI
 from fastapi.openapi.utils import get_openapi
 
+from ledgerfed_api.guard import is_open
 from ledgerfed_api.problems import MEDIA_TYPE, Problem
 
 TAGS = [
@@ -18,11 +19,28 @@ TAGS = [
     {"name": "epochs", "description": "Who takes part from when on, and who may propose to change it"},
     {"name": "disputes", "description": "Faults that were proven on chain, and what they led to"},
     {"name": "models", "description": "Global models in exact integers"},
+    {"name": "forecasts", "description": "A member's own forecasts, with prediction intervals"},
     {"name": "risk", "description": "Risk federations: odds ratios, validation, and a member's own risks"},
     {"name": "proofs", "description": "Merkle proofs against what stands on chain"},
     {"name": "audit", "description": "Every event of the contract, forks included"},
     {"name": "operation", "description": "Health of this server, and its problem codes"},
+    {"name": "dashboard", "description": "The pages for people, and their files"},
 ]
+_OWN = ("/v1/forecasts", "/v1/risks")
+"""What is the member's own: for others without a key, there is no such resource."""
+_KEY = {"type": "http", "scheme": "bearer", "description": "A key from `ledgerfed key reader NAME`"}
+_ITSELF = {
+    "tags": ["operation"],
+    "summary": "This description",
+    "description": "Every route of this server, in OpenAPI 3.1.",
+    "operationId": "getDescription",
+    "responses": {
+        "200": {
+            "description": "The description",
+            "content": {"application/json": {"schema": {"type": "object"}}},
+        }
+    },
+}
 _EVERYWHERE = {"500": "The server failed", "503": "The store cannot be read"}
 _PAGED = {"410": "A fork took back what the cursor stood on"}
 _PROBLEMS = {"404": "There is no such resource", "422": "The request is malformed"}
@@ -65,15 +83,17 @@ def _document(app: FastAPI) -> dict[str, Any]:
     examples = json.loads(_shipped("examples.json"))
     for path, operations in document["paths"].items():
         for operation in operations.values():
-            _describe_problems(operation, listed=path.startswith("/v1/federations"))
+            _describe_problems(operation, path)
             content = operation["responses"]["200"].get("content", {}).get("application/json")
             if content is not None and operation["operationId"] in examples:
                 content["example"] = examples[operation["operationId"]]
+    document["paths"][app.openapi_url] = {"get": _ITSELF}
+    document["components"]["securitySchemes"] = {"readerKey": _KEY}
     document["components"]["schemas"] = dict(sorted(schemas.items()))
     return document
 
 
-def _describe_problems(operation: dict[str, Any], *, listed: bool) -> None:
+def _describe_problems(operation: dict[str, Any], path: str) -> None:
     responses = operation["responses"]
     had_parameters = responses.pop("422", None) is not None
     wanted = _PROBLEMS if had_parameters else {}
@@ -81,7 +101,12 @@ def _describe_problems(operation: dict[str, Any], *, listed: bool) -> None:
         wanted = wanted | _PAGED
     if "requestBody" in operation:
         wanted = wanted | {"413": "The request is too large"}
-    if listed:
+    if path.startswith(_OWN) or operation["tags"] == ["dashboard"]:
+        wanted = wanted | {"404": _PROBLEMS["404"]}
+    if not is_open(path):
+        operation["security"] = [{}, {"readerKey": []}]
+        wanted = wanted | {"401": "The directory is private, and no reader key was given"}
+    if path.startswith("/v1/federations"):
         wanted = wanted | _EVERYWHERE
         responses["304"] = {"description": "The copy that If-None-Match names still stands"}
     reference = {"schema": {"$ref": "#/components/schemas/Problem"}}

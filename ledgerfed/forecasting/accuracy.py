@@ -140,6 +140,16 @@ def accuracy(directory: Path, rows: MemberRows) -> pd.DataFrame:
     return _pooled(met[[SERIES, "ahead"]].assign(forecasts=1, **errors, **inside), [SERIES, "ahead"])
 
 
+def errors_over_time(directory: Path, rows: MemberRows) -> pd.DataFrame:
+    """Return the errors of `accuracy` for each time that was forecast, pooled over series and horizons.
+
+    All stored forecasts count, not only the newest. Raises what `accuracy` raises.
+    """
+    met = _met(kept(directory), rows)
+    squares = met[METHODS].sub(met["truth"], axis=0) ** 2
+    return (squares.groupby(met[TIME]).mean() ** 0.5).reset_index()
+
+
 @dataclass(frozen=True, slots=True)
 class Joining:
     """The gain of the stored forecasts over those made alone: `of_all` series pooled, and `by_series`."""

@@ -15,7 +15,7 @@ from support.tutorial_federation import clinics, visits
 from support.waiting import until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
-PAGES = ("/", "/forecasts", "/rounds", "/rounds/1", "/members/1", "/trail", "/docs")
+PAGES = ("/", "/forecasts", "/history", "/peers", "/rounds", "/rounds/1", "/members/1", "/trail", "/docs")
 PHONE = 375
 
 

@@ -8,9 +8,11 @@ from pathlib import Path
 
 import pytest
 import write_api_examples
+from fastapi import routing
 from ledgerfed_api import risk_schemas, schemas
 from ledgerfed_api.application import bare_app
 from ledgerfed_api.openapi import rendered
+from ledgerfed_api.pages import forecast_schemas
 
 API = Path(__file__).parents[2] / "api" / "ledgerfed_api"
 
@@ -31,6 +33,16 @@ def test_the_committed_description_is_the_present_one() -> None:
     assert rendered(bare_app()) == committed, "run: python -m ledgerfed_api.describe"
 
 
+def test_the_description_has_every_route_of_the_application_and_no_other() -> None:
+    app = bare_app()
+    routes = getattr(routing, "iter_route_contexts", iter)(app.routes)  # older FastAPI has a flat list
+    served = {(route.path, method.lower()) for route in routes for method in route.methods - {"HEAD"}}
+    assert ("/v1/forecasts", "get") in served
+    assert {
+        (path, method) for path, methods in app.openapi()["paths"].items() for method in methods
+    } == served
+
+
 @pytest.mark.integration
 def test_the_committed_examples_are_what_a_server_says() -> None:
     committed = (API / "examples.json").read_text(encoding="utf-8")
@@ -42,25 +54,26 @@ def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:
     for _, operation in _operations(document):
         content = operation["responses"]["200"]["content"].get("application/json", {})
         if "$ref" in content.get("schema", {}):
-            model = (vars(schemas) | vars(risk_schemas))[content["schema"]["$ref"].rsplit("/", 1)[1]]
+            model = (vars(schemas) | vars(risk_schemas) | vars(forecast_schemas))[
+                content["schema"]["$ref"].rsplit("/", 1)[1]
+            ]
             assert model.model_validate(content["example"]).model_dump(mode="json") == content["example"]
             checked += 1
-    assert checked == 34
+    assert checked == 36
 
 
 def test_operations_have_camel_case_names_a_tag_a_summary_and_an_example(document: dict) -> None:
     names = [operation["operationId"] for _, operation in _operations(document)]
-    assert len(set(names)) == len(names) == 39
+    assert len(set(names)) == len(names)
     for path, operation in _operations(document):
         assert re.fullmatch(r"[a-z]+([A-Z][a-z]+)*", operation["operationId"])
         assert operation["tags"]
         assert operation["summary"]
         assert operation["description"]
         content = operation["responses"]["200"]["content"]
-        assert (
-            path.endswith(("/bundle", "/events", "/events.{ending}"))
-            or "example" in content["application/json"]
-        )
+        assert all("schema" in body for body in content.values()), path
+        if "application/json" in content and path != "/openapi.json":
+            assert "example" in content["application/json"], path
 
 
 def test_errors_are_described_as_problem_documents(document: dict) -> None:

@@ -70,9 +70,10 @@ def test_the_first_page_says_how_it_goes_who_was_refused_and_why(show):
     assert "Round 5 is under way" in text
     assert "waits for new rows" not in text, "the updates of round 5 are sealed"
     assert "The newest shared model: round 4" in text
-    assert "2 updates were refused" in text
+    assert "1 update was refused" in text
     assert "West <b>&</b> Co was refused: it sent a model that makes the others' forecasts worse" in text
-    assert "North was refused: it committed to an update and never showed it" in text
+    assert "North committed to an update that never arrived, as after a crash." in text
+    assert "North was refused" not in text
 
 
 def test_the_overview_names_whose_part_of_the_round_has_come_to_the_node_here(served, show):
@@ -112,6 +113,20 @@ def test_the_clock_of_a_round_counts_to_where_its_step_can_begin_or_must_be_over
     assert next_step(scored, 38).startswith("The committee has 2 more blocks of the chain to sign, or")
 
 
+def test_idle_pauses_are_no_trouble_and_failed_rounds_are(serve):
+    served = serve(empty=True)
+    served.chain.run_round()
+    for sealed, said in ((False, "It works"), (True, "The last 3 rounds were given up")):
+        for _ in range(3):
+            if sealed:
+                served.chain.seal()
+            served.chain.abort()
+        served.observer.advance()
+        text = str(Text(served.client.get("/").text))
+        assert said in text
+        assert ("given up" in text) is sealed
+
+
 def test_a_round_says_so_if_the_chain_does_not_tell_what_it_cost(served, show):
     def away(_: bytes) -> None:
         raise ChainUnreachableError("the chain does not answer")
@@ -131,7 +146,7 @@ def test_a_round_names_who_was_heard_and_who_signed(show):
     assert "East sent no update" in text
     assert "Signed by North" in text
     assert "Was this member's update among them? North" in text
-    assert "Round 3: nobody sent an update" in str(show("/rounds/3"))
+    assert "Round 3: an idle pause" in str(show("/rounds/3"))
 
 
 def test_a_member_has_its_reputation_and_what_became_of_its_updates(show):
@@ -156,7 +171,7 @@ def test_the_trail_tells_each_event_in_a_sentence_and_can_be_narrowed(show):
     assert "The fingerprints of 4 updates were fixed." in whole
     assert "The federation has an owner" in whole
     given_up = str(show("/trail?kind=Aborted&of_round="))
-    assert given_up.count("The round was given up") == 1
+    assert given_up.count("An idle pause ended") == 1
     assert "was let in" not in given_up
 
 
@@ -184,17 +199,20 @@ def test_every_link_leads_somewhere_and_nothing_comes_from_elsewhere(show, serve
     assert {"/rounds/4", "/members/3", "/trail", "/docs"} <= seen
 
 
-def test_the_reference_shows_every_resource_with_what_it_may_be_asked(show, served):
+def test_without_scripts_the_reference_shows_every_resource_with_what_it_may_be_asked(show, served):
     text = str(show("/docs"))
     for path, operations in served.client.get("/openapi.json").json()["paths"].items():
-        assert (path in text) == (operations["get"]["tags"] != ["risk"])
-    assert "verdict : Only what became of them (admitted, refused, absent)" in text
+        if operations["get"]["tags"] != ["dashboard"]:
+            assert (path in text) == (operations["get"]["tags"] != ["risk"])
+    assert "verdict : Only what became of them" in text
+    assert "(admitted, refused, missing, absent)" in text
 
 
 def test_little_is_sent_for_the_pages_and_nothing_twice(served):
-    files = [f"/static/{name}" for name in ("pico.css", "page.css", "live.js", "check.js", "sha3.js")]
+    files = [load for load in Text(served.client.get("/rounds/4").text).loads if load != "data:,"]
+    files.append("/static/sha3.js")
     answers = {path: served.client.get(path) for path in [*files, "/", "/rounds/4"]}
-    assert sum(int(answer.headers["content-length"]) for answer in answers.values()) < 60_000
+    assert sum(int(answer.headers["content-length"]) for answer in answers.values()) < 70_000
     for path, answer in answers.items():
         again = served.client.get(path, headers={"If-None-Match": answer.headers["etag"]})
         assert (again.status_code, again.content) == (304, b""), path

@@ -27,6 +27,11 @@ class Browser(Firefox):
         lines = self.log.read_text("utf-8", "replace").splitlines()
         return [line for line in lines if "error" in line.lower() and site in line]
 
+    def show_as_wide_as(self, width: int, height: int = 800) -> None:
+        """Give pages this size; a window cannot be as narrow as a phone."""
+        size = {"width": width, "height": height}
+        self.browsing_context.set_viewport(context=self.current_window_handle, viewport=size)
+
     def obstacles(self) -> list[str]:
         """Return what axe finds serious or worse on the page, with the first element that has it."""
         self.execute_script(AXE.read_text("utf-8"))
@@ -42,6 +47,7 @@ def browsing(directory: Path, *, dark: bool = False) -> Iterator[Browser]:
     """Start a browser that keeps its log in `directory`; it ends when this is left."""
     options = FirefoxOptions()
     options.add_argument("-headless")
+    options.enable_bidi = True
     options.binary_location = str(INSTALLED / "bin" / "FirefoxApp" / "firefox")
     options.set_preference("devtools.console.stdout.content", True)
     options.set_preference(DARK, int(dark))

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.risk_sections import predicted, questions, risk_sections
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.ledger.transactions import ObservedTransaction
@@ -19,11 +20,11 @@ from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay.words import told
+from ledgerfed.runtime.standing import STOPPED_SECONDS
 from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.reading import (
     last_reputation_round,
     read_head,
-    read_reputation_history,
     read_reputations,
     read_round,
     read_rounds,
@@ -31,17 +32,30 @@ from ledgerfed.store.reading import (
 )
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.event_names import EventPlace, event_name
-from ledgerfed_api.pages.charts import Line, chart
-from ledgerfed_api.pages.words import NOW, STEPS, ago, next_step, outcome, paid_for
-from ledgerfed_api.risk_figures import figures_of, require_risk, round_as_known
+from ledgerfed_api.pages.history import MOST, history, reputation_chart
+from ledgerfed_api.pages.peers import peer_graph
+from ledgerfed_api.pages.words import (
+    NOW,
+    STEPS,
+    ago,
+    next_step,
+    outcome,
+    paid_for,
+    verdict_kind,
+    verdict_words,
+)
+from ledgerfed_api.present import is_idle
+from ledgerfed_api.risk_figures import certified_rounds, figures_of, require_risk, round_as_known
 from ledgerfed_api.statements import newest_statement
 from ledgerfed_api.view import View
 
 ROUNDS: Final = 20
 """How many rounds a list shows at once."""
+LATELY: Final = 32
+"""How many rounds the overview's heat map and charts show."""
 EVENTS: Final = 50
-AWAY_SECONDS: Final = 60
-"""A node that runs writes a note every five seconds; one that wrote none for so long does not run."""
+AWAY_SECONDS: Final = STOPPED_SECONDS
+"""The released name of `STOPPED_SECONDS`."""
 _SHADES: Final = (-ONE // 10, 0, ONE // 10)
 """Where one shade of scores ends and the next begins: much worse, worse, better, much better."""
 
@@ -100,7 +114,20 @@ class Page:
             "fitted": None if last is None else self._fitted(view.round(str(last["number"]))),
             "members": self._members(),
             "rounds": rounds,
+            "history": history(view, self.name, None, LATELY),
         }
+
+    def history(self, before: int | None) -> Context:
+        """Return heat map and charts of the rounds below a number, and the links to other rounds."""
+        found, head = history(self.view, self.name, before, MOST), self.view.state.round
+        first, last = found["numbers"][:1], head if before is None else before
+        later = None if last >= head else "/history" + f"?before={last + MOST}" * (last + MOST < head)
+        earlier = f"/history?before={first[0]}" if first and first[0] > 1 else None
+        return {"history": found, "earlier": earlier, "later": later}
+
+    def peers(self) -> Context:
+        """Return how the node that runs here hears the others."""
+        return peer_graph(self.view, self.name, *self._note())
 
     def rounds(self, before: int | None) -> Context:
         """Return rounds below a number, newest first."""
@@ -164,13 +191,8 @@ class Page:
             for verdict in view.verdicts(found)[number : number + 1]
         ]
         keys = [address for _, address in view.state.keys_of(number)]
-        first = max(0, (rounds[0].number if rounds else 0) - 200)
-        history = read_reputation_history(
-            view.connection, view.id, number, first=first, last=1 << 31, limit=201
-        )
-        points = [(float(r.round), Evidence(r.a, r.b).value / ONE) for r in history]
-        ends = [(points[0][0], f"round {points[0][0]:.0f}"), (points[-1][0], f"round {points[-1][0]:.0f}")]
-        title = f"Reputation of {self.name(number)} after each round, from 0 to 1"
+        certified = [found.number for found in certified_rounds(view, None, MOST)][::-1]
+        newest = self._members()[number]["reputation"]
         return {
             "node": number,
             "title": self.name(number),
@@ -179,8 +201,8 @@ class Page:
             "address": to_hex([key for key in keys if key != VACANT][-1]),
             "verdicts": verdicts,
             "said": self._said(number),
-            "reputation": points[-1][1] if points else None,
-            "chart": chart(title, [Line("together", points)], ends) if len(points) > 1 else None,
+            "reputation": newest,
+            "chart": reputation_chart(view, self.name, [number], certified),
         }
 
     def _said(self, number: int) -> list[tuple[str, str]]:
@@ -216,19 +238,13 @@ class Page:
         reached = self.view.reached
         if reached is not None and reached.trouble:
             return f"This page stands still: {reached.trouble}", False
-        age, _ = self._note()
-        if age >= AWAY_SECONDS:
-            return (
-                f"This member's node last ran {ago(age)}. `ledgerfed up` starts it again.",
-                False,
-            )
         if head is None or last is None:
             return "No round has ended yet: the first shared model comes with the first one.", True
         given_up = 0
         for entry in rounds:
             if entry["phase"] == Phase.CERTIFIED:
                 break
-            given_up += entry["phase"] == Phase.ABORTED
+            given_up += entry["phase"] == Phase.ABORTED and not entry["idle"]
         if given_up >= 3:
             return f"The last {given_up} rounds were given up: too few members took part in time.", False
         faults = self.view.state.disputes
@@ -296,12 +312,15 @@ class Page:
 
     def _summary(self, found: RoundRecord) -> Context:
         verdicts = self.view.verdicts(found)
-        refused = [v for v in verdicts if v.reason not in (Reason.ADMITTED, Reason.ABSENT)]
+        refused = [v for v in verdicts if is_refusal(v.reason)]
+        lost = [v for v in verdicts if v.reason is Reason.WITHHELD]
         block = found.ended_block and canonical_block(self.view.connection, self.view.id, found.ended_block)
         return {
             "number": found.number,
             "phase": found.phase,
             "outcome": outcome(found),
+            "idle": is_idle(found),
+            "lost": [(self.name(verdict.index), verdict_words(verdict.reason)) for verdict in lost],
             "trained": sum(verdict.admitted for verdict in verdicts),
             "refused": [(self.name(verdict.index), verdict.reason.words) for verdict in refused],
             "when": self._when(found.ended_block),
@@ -321,9 +340,7 @@ class Page:
 
 def _verdict(verdict: Verdict) -> tuple[str, str]:
     """Return the class of a verdict and its sentence."""
-    reason = verdict.reason
-    kind = "good" if reason is Reason.ADMITTED else "wait" if reason is Reason.ABSENT else "bad"
-    return kind, "took part" if reason is Reason.ADMITTED else reason.words
+    return verdict_kind(verdict.reason), verdict_words(verdict.reason)
 
 
 def _sealed(evidence: RoundEvidence) -> list[int]:

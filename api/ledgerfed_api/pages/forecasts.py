@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Set
+from hashlib import sha256
 from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -11,19 +13,23 @@ import numpy as np
 
 from ledgerfed.display.numbers import readable
 from ledgerfed.errors import ConfigurationError, NotFoundError
-from ledgerfed_api.pages.charts import Line, chart
+from ledgerfed_api.pages.figures import Axis, Band, Curve, figure
 
 if TYPE_CHECKING:
     import pandas as pd
+    from markupsafe import Markup
 
     from ledgerfed.series import Panel
     from ledgerfed.series.arrays import Times
     from ledgerfed.series.frequency import Frequency
+    from ledgerfed.series.zones import Zone
 
 PAST: Final = 8
 """How many times as many rows as are forecast are shown before them."""
 MOST: Final = 50
 """How many series a page shows."""
+TIMES: Final = 1000
+"""For how many of the newest times errors are drawn."""
 _LEVEL: Final = 80.0
 
 
@@ -36,6 +42,7 @@ def newest(directory: Path) -> dict[str, Any]:
     from ledgerfed.forecasting.accuracy import (
         ENOUGH,
         accuracy,
+        errors_over_time,
         gain_from_joining,
         newest_forecasts,
         over_all_series,
@@ -54,12 +61,14 @@ def newest(directory: Path) -> dict[str, Any]:
     joining = (
         gain_from_joining(directory, rows) if any(row["forecasts"] >= ENOUGH for row in errors) else None
     )
+    zones, frequency = {panel.zone for panel in rows.panels}, member.basis.frequency
     if not series:
         raise NotFoundError("the newest round has no forecasts; the node says why")
     return {
         "measured": member.basis.measured,
         "series": series,
         "errors": errors,
+        "error_chart": error_chart(errors_over_time(directory, rows), zones, frequency) if errors else "",
         "joining": [] if joining is None else joining.in_words(),
         "warnings": member.warnings(rows),
         "readable": readable,
@@ -107,7 +116,7 @@ def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency:
 
     `panel` is None if the member's table no longer has the series.
     """
-    from ledgerfed.forecasting.accuracy import ALONE
+    from ledgerfed.forecasting.accuracy import ALONE, LEVELS
     from ledgerfed.forecasting.frame import MODEL, TIME, band
 
     times = table[TIME].to_numpy().astype("datetime64[s]")
@@ -115,21 +124,45 @@ def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency:
         times = panel.zone.walls(times)
     before = np.flatnonzero([] if panel is None else panel.times < times[0])[-PAST * max(4, len(times)) :]
     every = times if panel is None else np.concatenate([panel.times[before], times])
-    places, dates = frequency.rows(every[0], every).tolist(), _dates(every, frequency)
-    past = [] if panel is None else list(zip(places, panel.target[before].tolist(), strict=False))
-    ahead, (low, high) = places[len(past) :], (table[column].tolist() for column in band(_LEVEL))
-    lines = [
-        Line("past", past),
-        Line("alone", [*past[-1:], *zip(ahead, table[ALONE], strict=True)]),
-        Line("together", [*past[-1:], *zip(ahead, table[MODEL], strict=True)]),
+    dates, key = _dates(every, frequency), sha256(name.encode()).hexdigest()[:16]
+    past: list[float | None] = [] if panel is None else panel.target[before].tolist()
+    ahead = {column: [*[None] * len(past), *table[column]] for column in table.select_dtypes("number")}
+    curves = [
+        Curve("observed", "past", [*past, *[None] * len(times)]),
+        Curve("alone", "alone", ahead[ALONE]),
+        Curve("forecast", "together", ahead[MODEL]),
     ]
-    outline = [*zip(ahead, low, strict=True), *reversed([*zip(ahead, high, strict=True)])]
-    title = f"{name}: what was, and the next {len(times)} rows with a band that shall hold {_LEVEL:g} %"
+    ends = {level: band(level) for level in LEVELS if band(level)[0] in ahead}
+    bands = [Band(f"{level:g} %", ahead[low], ahead[high]) for level, (low, high) in ends.items()]
+    title = f"{name}: what was, and the next {len(times)} rows with their prediction intervals"
     return {
         "name": name,
-        "chart": chart(title, lines, [(places[at], dates[at]) for at in (0, -1)], outline),
-        "rows": list(zip(dates[len(past) :], table[MODEL], low, high, strict=True)),
+        "key": key,
+        "chart": figure(f"chart-{key}", title, _axis(every, dates), curves, bands),
+        "rows": list(zip(dates[len(past) :], *(table[c] for c in (MODEL, *band(_LEVEL))), strict=True)),
     }
+
+
+def error_chart(errors: pd.DataFrame, zones: Set[Zone | None], frequency: Frequency) -> Markup:
+    """Return the chart of `errors_over_time`: on the series' clock if they have one zone, else in UTC."""
+    from ledgerfed.forecasting.accuracy import ALONE, NAIVE
+    from ledgerfed.forecasting.frame import MODEL, TIME
+
+    newest = errors.tail(TIMES)
+    times = newest[TIME].to_numpy().astype("datetime64[s]")
+    zone = next(iter(zones)) if len(zones) == 1 else None
+    dates = _dates(times if zone is None else zone.walls(times), frequency)
+    kinds = (
+        ("last season again", "naive", NAIVE),
+        ("alone", "alone", ALONE),
+        ("together", "together", MODEL),
+    )
+    curves = [Curve(name, kind, newest[column].tolist()) for name, kind, column in kinds]
+    return figure("errors", "Error of the forecasts for each time", _axis(times, dates), curves)
+
+
+def _axis(times: Times, dates: list[str]) -> Axis:
+    return Axis(times.astype("datetime64[s]").astype(np.int64).tolist(), dates)
 
 
 def newest_rows(directory: Path) -> str:

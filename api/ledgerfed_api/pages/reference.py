@@ -18,12 +18,14 @@ def resources(
 
     `known` are values of parameters that hold on this server; for others their example stands in the links.
     Only the page `of_risk` has the resources of risk federations. It has no other examples, since those are
-    of a federation that forecasts.
+    of a federation that forecasts. The dashboard's own pages are left out.
     """
     groups = {tag["name"]: {**tag, "resources": []} for tag in document["tags"]}
     for path, operations in document["paths"].items():
         for operation in operations.values():
             tag, resource = operation["tags"][0], _resource(path, operation, known)
+            if tag in ("dashboard", "forecasts" if of_risk else None):
+                continue
             if (tag == "risk") == of_risk:
                 groups[tag]["resources"].append(resource)
             elif of_risk:
@@ -36,7 +38,11 @@ def _resource(path: str, operation: Mapping[str, Any], known: Mapping[str, str])
     values = {p["name"]: known.get(p["name"]) or _example(p) for p in parameters}
     content = operation["responses"]["200"].get("content", {}).get("application/json", {})
     posts = "requestBody" in operation
-    needs_more = posts or any(p["in"] == "query" and p["required"] for p in parameters)
+    needs_more = (
+        posts
+        or path.startswith("/v1/forecasts")
+        or any(p["in"] == "query" and p["required"] for p in parameters)
+    )
     example = json.dumps(content.get("example"), indent=1, ensure_ascii=False)
     return {
         "name": operation["operationId"],

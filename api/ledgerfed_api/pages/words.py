@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
+from ledgerfed.audit.conduct import conduct_of
+from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store.records import RoundRecord
+from ledgerfed_api.present import is_idle
 
 STEPS: Final = (
     ("Train and commit", "Members train on their own tables and publish fingerprints of their updates."),
@@ -15,13 +18,14 @@ STEPS: Final = (
 NOW: Final = {Phase.OPEN: 0, Phase.SEALED: 1, Phase.SCORED: 2}
 """The step that a round is in."""
 
+_KINDS: Final = {"admitted": "good", "missing": "wait", "refused": "bad", "breach": "bad"}
 _PAID_FOR: Final[dict[str | None, str]] = {
     "seal": "fingerprints of updates",
     "seal_leaves": "fingerprints of updates",
     "force": "a fingerprint that was left out",
     "scores": "scores",
     "certify": "the result",
-    "abort": "giving the round up",
+    "abort": "closing the round",
 }
 
 
@@ -31,9 +35,21 @@ def outcome(found: RoundRecord) -> str:
         return "a new shared model"
     if found.phase != Phase.ABORTED:
         return "under way"
-    if found.root:
-        return "given up; the next round began anew"
-    return "nobody sent an update: nothing new to learn, or too late"
+    if is_idle(found):
+        return "an idle pause: nothing was sealed"
+    return "given up; the next round began anew"
+
+
+def verdict_kind(reason: Reason) -> str:
+    """Return the class of a verdict in page.css."""
+    return _KINDS[conduct_of(reason)]
+
+
+def verdict_words(reason: Reason) -> str:
+    """Return a verdict in words, to follow the member's name."""
+    if reason is Reason.WITHHELD:
+        return "committed to an update that never arrived, as after a crash"
+    return "took part" if reason is Reason.ADMITTED else reason.words
 
 
 def next_step(found: RoundRecord, block: int) -> str:

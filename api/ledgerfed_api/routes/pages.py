@@ -2,79 +2,104 @@
 
 from __future__ import annotations
 
-import gzip
+import json
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import cache
-from hashlib import sha256
-from importlib.resources import files
 from threading import Lock
 from typing import Annotated, Any, Literal
 
-from fastapi import APIRouter, Query, Request
-from fastapi.responses import Response
-from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescape
+from fastapi import APIRouter, Path, Query, Request
+from fastapi.responses import HTMLResponse, JSONResponse, Response
 
-from ledgerfed.display.text import on_page
 from ledgerfed.errors import InvalidValueError, NotFoundError
-from ledgerfed.protocol.hashing import to_hex
 from ledgerfed_api.access import is_at_home, require_home, require_reader
 from ledgerfed_api.event_names import event_place
 from ledgerfed_api.pages.contexts import Page
+from ledgerfed_api.pages.forecast_schemas import ForecastModels, Forecasts
 from ledgerfed_api.pages.reference import resources
+from ledgerfed_api.pages.rendering import HEADERS, KINDS, PageRoute, banner, rendered, static_file
 from ledgerfed_api.pages.risks import ranked_list
+from ledgerfed_api.pages.search import Search
 from ledgerfed_api.replies import JSON
 from ledgerfed_api.routes.parameters import DeskOf, member_of
 from ledgerfed_api.view import Desk
 
-router = APIRouter(include_in_schema=False)
-_STYLES, _SCRIPTS = ("pico.css", "page.css"), ("live.js", "check.js", "sha3.js")
-_STATIC = dict.fromkeys(_STYLES, "text/css") | dict.fromkeys(_SCRIPTS, "text/javascript")
-_HEADERS = {
-    "Cache-Control": "no-cache",
-    "Content-Security-Policy": (
-        "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'"
-    ),
-    "X-Content-Type-Options": "nosniff",
-    "Referrer-Policy": "no-referrer",
-}
+router = APIRouter(route_class=PageRoute)
+_PAGE: dict[str, Any] = {"tags": ["dashboard"], "response_class": HTMLResponse}
+_OWN: dict[str, Any] = {"tags": ["forecasts"], "response_class": JSONResponse}
+Before = Annotated[int | None, Query(ge=1, lt=1 << 32, description="Only rounds below this number")]
 _WRITING = Lock()
 """One report at a time."""
 
 
-@router.get("/")
+def _file(*kinds: str) -> dict[str, Any]:
+    content = {kind: {"schema": {"type": "string", "format": "binary"}} for kind in kinds}
+    return {"tags": ["dashboard"], "response_class": Response, "responses": {200: {"content": content}}}
+
+
+@router.get("/", summary="Page: overview", **_PAGE)
 def show_overview(request: Request, desk: DeskOf) -> Response:
     """How the federation is, the round under way, what the last one decided, and its members."""
     with _page(desk) as page:
-        return _rendered(request, desk, page, "overview.html", page.overview(at_home=is_at_home(request)))
+        return _rendered(request, page, "overview.html", page.overview(at_home=is_at_home(request)))
 
 
-@router.get("/rounds")
-def show_rounds(
-    request: Request, desk: DeskOf, before: Annotated[int | None, Query(ge=1, lt=1 << 32)] = None
+@router.get("/history", summary="Page: verdicts, reputation and error over time", **_PAGE)
+def show_history(request: Request, desk: DeskOf, before: Before = None) -> Response:
+    """Members and rounds as a heat map of verdicts, with charts of the same rounds."""
+    with _page(desk) as page:
+        return _rendered(request, page, "history.html", page.history(before))
+
+
+@router.get("/peers", summary="Page: the peer graph", **_PAGE)
+def show_peers(request: Request, desk: DeskOf) -> Response:
+    """Whom the node here hears, directly or not; where members listen is shown only on its machine."""
+    with _page(desk) as page:
+        return _rendered(request, page, "peers.html", page.peers())
+
+
+@router.get("/search", summary="Page: search", **_PAGE)
+def show_search(
+    request: Request,
+    desk: DeskOf,
+    q: Annotated[str, Query(max_length=200, description="A round, a name, or a hash or its beginning")] = "",
 ) -> Response:
+    """Rounds, members, and the hashes of models, manifests, updates, transactions and addresses."""
+    with _page(desk) as page:
+        found = Search(page.view, page.name, q).answer()
+        return _rendered(request, page, "search.html", {"q": q.strip(), **found})
+
+
+@router.get("/banner", summary="The warnings above every page", **_PAGE)
+def show_banner(request: Request, desk: DeskOf) -> Response:
+    """What holds the federation up, or waits for somebody; empty if nothing does. Open pages poll it."""
+    return banner(request, desk)
+
+
+@router.get("/rounds", summary="Page: all rounds", **_PAGE)
+def show_rounds(request: Request, desk: DeskOf, before: Before = None) -> Response:
     """All rounds, newest first."""
     with _page(desk) as page:
-        return _rendered(request, desk, page, "rounds.html", page.rounds(before))
+        return _rendered(request, page, "rounds.html", page.rounds(before))
 
 
-@router.get("/rounds/{number}")
-def show_round(request: Request, desk: DeskOf, number: str) -> Response:
+@router.get("/rounds/{number}", summary="Page: a round", **_PAGE)
+def show_round(request: Request, desk: DeskOf, number: Annotated[str, Path(examples=["1"])]) -> Response:
     """Who was heard in a round, who was refused and why, who signed, and what it cost."""
     with _page(desk) as page:
         return _rendered(
-            request, desk, page, "round.html", page.round(page.view.round(number), request.app.state.observe)
+            request, page, "round.html", page.round(page.view.round(number), request.app.state.observe)
         )
 
 
-@router.get("/members/{node}")
+@router.get("/members/{node}", summary="Page: a member", **_PAGE)
 def show_member(request: Request, desk: DeskOf, node: str) -> Response:
     """How a member fared."""
     with _page(desk) as page:
-        return _rendered(request, desk, page, "member.html", page.member(member_of(page.view, node)))
+        return _rendered(request, page, "member.html", page.member(member_of(page.view, node)))
 
 
-@router.get("/trail")
+@router.get("/trail", summary="Page: the audit trail", **_PAGE)
 def show_trail(
     request: Request, desk: DeskOf, kind: str = "", of_round: str = "", after: str | None = None
 ) -> Response:
@@ -85,10 +110,10 @@ def show_trail(
     with _page(desk) as page:
         context = page.trail(kind or None, number, None if after is None else event_place(after))
         context["reports"] = _writes_reports(request) is not None
-        return _rendered(request, desk, page, "trail.html", context)
+        return _rendered(request, page, "trail.html", context)
 
 
-@router.get("/report.{ending}")
+@router.get("/report.{ending}", summary="The audit report", **_file("application/pdf", "text/html"))
 def get_report(request: Request, ending: Literal["pdf", "html"]) -> Response:
     """The audit report as of now; it takes some time, so only people at this machine can ask for it."""
     write = _writes_reports(request)
@@ -101,45 +126,45 @@ def get_report(request: Request, ending: Literal["pdf", "html"]) -> Response:
         body = write(ending)
     shown = {"Content-Disposition": f'attachment; filename="report.{ending}"'}
     kind = "application/pdf" if ending == "pdf" else "text/html"
-    return Response(body, media_type=kind, headers={**_HEADERS, **shown})
+    return Response(body, media_type=kind, headers={**HEADERS, **shown})
 
 
-@router.get("/forecasts")
+@router.get("/forecasts", summary="Page: the member's forecasts", **_PAGE)
 def show_forecasts(request: Request, desk: DeskOf) -> Response:
     """The member's own series; for whoever sits at the machine of its node."""
     from ledgerfed_api.pages.forecasts import newest
 
     require_home(request, "forecasts")
     with _page(desk) as page:
-        return _rendered(request, desk, page, "forecasts.html", newest(desk.settings.workspace))
+        return _rendered(request, page, "forecasts.html", newest(desk.settings.workspace))
 
 
-@router.get("/v1/forecasts")
+@router.get("/v1/forecasts", response_model=Forecasts, summary="The member's newest forecasts", **_OWN)
 def get_forecasts(request: Request, desk: DeskOf) -> Response:
-    """The same for programs on that machine, and for those with a key that the member gave them."""
+    """A row for each series and time. Only on the member's machine, or with a reader's key."""
     from ledgerfed_api.pages.forecasts import newest_rows
 
     require_reader(request, desk.settings.workspace, "forecasts")
-    return Response(newest_rows(desk.settings.workspace), media_type=JSON, headers=_HEADERS)
+    return Response(newest_rows(desk.settings.workspace), media_type=JSON, headers=HEADERS)
 
 
-@router.get("/v1/forecasts/models")
+@router.get("/v1/forecasts/models", response_model=ForecastModels, summary="The models behind them", **_OWN)
 def get_forecast_models(request: Request, desk: DeskOf) -> Response:
-    """The models behind those forecasts, for the same readers."""
+    """As `ledgerfed models` lists them. Only on the member's machine, or with a reader's key."""
     from ledgerfed_api.pages.forecasts import newest_models
 
     require_reader(request, desk.settings.workspace, "forecasts")
-    return Response(newest_models(desk.settings.workspace), media_type=JSON, headers=_HEADERS)
+    return Response(newest_models(desk.settings.workspace), media_type=JSON, headers=HEADERS)
 
 
-@router.get("/model")
+@router.get("/model", summary="Page: the risk model", **_PAGE)
 def show_model(request: Request, desk: DeskOf, of_round: str = "latest") -> Response:
     """A risk model: ROC, calibration, gain by member, odds ratios, convergence and modalities."""
     with _page(desk) as page:
-        return _rendered(request, desk, page, "model.html", page.model(page.view.round(of_round)))
+        return _rendered(request, page, "model.html", page.model(page.view.round(of_round)))
 
 
-@router.get("/risks")
+@router.get("/risks", summary="Page: the member's risk list", **_PAGE)
 def show_risks(
     request: Request,
     desk: DeskOf,
@@ -151,25 +176,23 @@ def show_risks(
     require_home(request, "risks")
     context = ranked_list(request.app.state.risks, search.strip(), start, everybody=everybody)
     with _page(desk) as page:
-        answer = _rendered(request, desk, page, "risks.html", context)
+        answer = _rendered(request, page, "risks.html", context)
     answer.headers["Cache-Control"] = "no-store"
     return answer
 
 
-@router.get("/docs")
+@router.get("/docs", summary="Page: this description", **_PAGE)
 def show_docs(request: Request, desk: DeskOf) -> Response:
-    """What programs can ask, with links that ask it."""
+    """Swagger UI, from this server alone; without scripts, a list of the resources."""
     with _page(desk) as page:
         groups = resources(request.app.openapi(), page.known(), of_risk=page.view.risk is not None)
-        return _rendered(request, desk, page, "docs.html", {"groups": groups})
+        return _rendered(request, page, "docs.html", {"groups": groups, "known": json.dumps(page.known())})
 
 
-@router.get("/static/{name}")
-def get_static(request: Request, name: str) -> Response:
+@router.get("/static/{name}", summary="Styles, scripts and their licences", **_file(*KINDS.values()))
+def get_static(request: Request, name: Annotated[str, Path(examples=["page.css"])]) -> Response:
     """What the pages are styled and kept fresh with."""
-    if name not in _STATIC:
-        raise NotFoundError(f"there is no file {name!r}")
-    return _small(request, _static(name), _STATIC[name])
+    return static_file(request, name)
 
 
 def _writes_reports(request: Request) -> Callable[[str], bytes] | None:
@@ -183,35 +206,5 @@ def _page(desk: Desk) -> Iterator[Page]:
         yield Page(view)
 
 
-def _rendered(request: Request, desk: Desk, page: Page, template: str, context: dict[str, Any]) -> Response:
-    own = is_at_home(request) and (desk.settings.workspace / "member.json").exists()
-    events = f"/v1/federations/{to_hex(page.view.record.federation.contract)}/events"
-    frame = {**page.frame(), "own": own, "path": request.url.path, "stream": events}
-    body = _templates().get_template(template).render(**frame, **context).encode()
-    return _small(request, body, "text/html")
-
-
-def _small(request: Request, body: bytes, kind: str) -> Response:
-    """Return a page or file, compressed if the client takes that; `memory` sends it again only if changed."""
-    headers = {**_HEADERS, "ETag": f'W/"{sha256(body).hexdigest()[:32]}"', "Vary": "Accept-Encoding"}
-    if "gzip" in request.headers.get("accept-encoding", ""):
-        body, headers["Content-Encoding"] = gzip.compress(body, mtime=0), "gzip"
-    return Response(body, media_type=kind, headers=headers)
-
-
-@cache
-def _templates() -> Environment:
-    loader = PackageLoader("ledgerfed_api.pages")
-    return Environment(
-        loader=loader,
-        autoescape=select_autoescape(),
-        finalize=on_page,
-        undefined=StrictUndefined,
-        trim_blocks=True,
-        lstrip_blocks=True,
-    )
-
-
-@cache
-def _static(name: str) -> bytes:
-    return files("ledgerfed_api.pages").joinpath("static", name).read_bytes()
+def _rendered(request: Request, page: Page, template: str, context: dict[str, Any]) -> Response:
+    return rendered(request, page.frame(), template, context)

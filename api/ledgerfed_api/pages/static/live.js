@@ -1,27 +1,89 @@
-// Renews the parts of a page marked data-live when the ledger moves. Without JavaScript the page is the same, and stands still.
-const source = document.body.dataset.events;
-let running = false, again = false;
+// Keeps a page current without a reload. Without JavaScript the page is the same, and stands still.
+// The banner is asked for at short intervals; no answer means that the server is gone. The page itself is
+// renewed after each event of the ledger, and at intervals that grow with the time that the server needs for it.
+const BANNER_MS = 5000, ANSWER_MS = 15000, PAGE_MS = 5000, SLOWEST_MS = 60000;
+const main = document.querySelector("main"), banner = document.getElementById("banner");
+const gone = document.getElementById("gone"), state = document.getElementById("stream");
+const parsed = text => new DOMParser().parseFromString(text, "text/html");
 
+// Changes only what differs, so that focus, scroll positions, open details and zooms stay.
+function morph(old, fresh) {
+  if (old.nodeType !== Node.ELEMENT_NODE) {
+    if (old.nodeValue !== fresh.nodeValue) old.nodeValue = fresh.nodeValue;
+    return;
+  }
+  if (old.matches("form, noscript, [data-still]") || old.isEqualNode(fresh)) return;
+  for (const name of old.getAttributeNames()) if (name !== "open" && !fresh.hasAttribute(name)) old.removeAttribute(name);
+  for (const { name, value } of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+  if (!old.matches("[data-chart]")) morphChildren(old, fresh);
+}
+
+function morphChildren(old, fresh) {
+  const key = node => node.nodeName + "#" + (node.id ?? "");
+  const wanted = [...fresh.childNodes], ids = new Set(wanted.map(key));
+  for (const node of [...old.childNodes]) if (!ids.has(key(node))) node.remove();
+  let next = old.firstChild;
+  for (const node of wanted) {
+    let same = next;
+    while (same && key(same) !== key(node)) same = node.id || !same.id ? same.nextSibling : null;
+    if (!same) { old.insertBefore(node, next); continue; }
+    if (same === next) next = next.nextSibling; else old.insertBefore(same, next);
+    morph(same, node);
+  }
+  while (next) { const spare = next; next = next.nextSibling; spare.remove(); }
+}
+
+let answered = new Date();
+async function watch() {
+  try {
+    const answer = await fetch("/banner", { signal: AbortSignal.timeout(ANSWER_MS) });
+    if (!answer.ok) throw new Error(`status ${answer.status}`);
+    morphChildren(banner, parsed(await answer.text()).body);
+    answered = new Date();
+    gone.textContent = "";
+  } catch (error) {
+    const why = error.message.startsWith("status") ? `answers with ${error.message}` : "does not answer";
+    const words = `The server of this page ${why}. What you see is from ${answered.toLocaleString()}. The page keeps trying.`;
+    if (gone.textContent !== words) gone.textContent = words;
+  }
+  state.textContent = gone.textContent ? "connection lost, trying again" : "live";
+  document.title = (gone.textContent || banner.querySelector(".alarm") ? "⚠ " : "") + document.title.replace(/^⚠ /, "");
+  setTimeout(watch, BANNER_MS);
+}
+
+let running = false, again = false, timer, shown;
 async function renew() {
   if (running || document.hidden) { again = true; return; }
   running = true; again = false;
+  clearTimeout(timer);
+  const began = performance.now();
   try {
-    const answer = await fetch(location.href, { headers: { Accept: "text/html" } });
-    if (answer.ok) {
-      const page = new DOMParser().parseFromString(await answer.text(), "text/html");
-      for (const part of document.querySelectorAll("[data-live]")) {
-        const fresh = page.getElementById(part.id);
-        if (fresh && fresh.innerHTML !== part.innerHTML && !part.contains(document.activeElement)) part.innerHTML = fresh.innerHTML;
-      }
+    const answer = await fetch(location.href, { headers: { Accept: "text/html" }, signal: AbortSignal.timeout(SLOWEST_MS) });
+    if (answer.ok && main.hasAttribute("data-problem")) return location.reload(); // it may need other scripts
+    const text = await answer.text(), fresh = text !== shown && (answer.ok || main.hasAttribute("data-problem")) && parsed(text).querySelector("main");
+    if (fresh) {
+      shown = text;
+      morphChildren(main, fresh);
+      document.dispatchEvent(new Event("renewed"));
     }
-  } catch { /* the server is away: the stream says when it is back */ } finally { running = false; }
-  if (again && !document.hidden) renew();
+  } catch (error) {
+    console.info("the page was not renewed:", error.message); // `watch` tells the reader
+  } finally { running = false; }
+  timer = setTimeout(renew, again ? 500 : Math.min(SLOWEST_MS, Math.max(PAGE_MS, 20 * (performance.now() - began))));
 }
 
-if (source) {
-  const stream = new EventSource(source), state = document.getElementById("stream");
-  stream.addEventListener("open", () => { state.textContent = "live"; });
-  stream.addEventListener("error", () => { state.textContent = "connection lost, trying again"; });
-  stream.addEventListener("block", renew);
-  document.addEventListener("visibilitychange", () => { if (again) renew(); });
+// A browser opens six connections to a server, so only a page that is seen holds one.
+let stream;
+function listen() {
+  stream?.close();
+  if (document.hidden || !document.body.dataset.events) return;
+  stream = new EventSource(document.body.dataset.events);
+  stream.addEventListener("ledger", renew);
+}
+
+watch();
+if (!main.hasAttribute("data-still")) {
+  listen();
+  timer = setTimeout(renew, PAGE_MS);
+  document.addEventListener("visibilitychange", () => { listen(); renew(); });
 }

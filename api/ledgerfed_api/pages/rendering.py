@@ -1,0 +1,141 @@
+"""How pages and their files leave: in the frame, under the content security policy, and compressed."""
+
+from __future__ import annotations
+
+import gzip
+from collections.abc import Callable, Coroutine, Mapping
+from contextlib import suppress
+from functools import cache
+from hashlib import sha256
+from importlib.resources import files
+from pathlib import PurePath
+from typing import Any, Final
+
+from fastapi import Request
+from fastapi.concurrency import run_in_threadpool
+from fastapi.responses import Response
+from fastapi.routing import APIRoute
+from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescape
+
+from ledgerfed.display.text import on_page
+from ledgerfed.errors import LedgerFedError, NotFoundError, StoreError
+from ledgerfed.runtime.concerns import Concern
+from ledgerfed_api.access import is_at_home
+from ledgerfed_api.condition import concerns_of
+from ledgerfed_api.pages.contexts import Page
+from ledgerfed_api.problems import CATALOGUE
+from ledgerfed_api.view import Desk
+
+HEADERS: Final = {
+    "Cache-Control": "no-cache",
+    "Content-Security-Policy": (
+        "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'"
+    ),
+    "X-Content-Type-Options": "nosniff",
+    "Referrer-Policy": "no-referrer",
+}
+KINDS: Final = {".css": "text/css", ".js": "text/javascript", ".txt": "text/plain"}
+"""The files under static/ that are served, by their ending."""
+_NO_FRAME: Final = {"federation": "ledgerfed", "contract": "", "risk_of": None}
+
+
+class PageRoute(APIRoute):
+    """A route that answers a browser's error with a page, which has the banner and keeps trying."""
+
+    def get_route_handler(self) -> Callable[[Request], Coroutine[Any, Any, Response]]:
+        """Return the handler; programs get problem documents, as everywhere."""
+        handle = super().get_route_handler()
+
+        async def explained(request: Request) -> Response:
+            try:
+                return await handle(request)
+            except LedgerFedError as error:
+                if error.code not in CATALOGUE or "text/html" not in request.headers.get("accept", ""):
+                    raise
+                return await run_in_threadpool(_problem_page, request, error)
+
+        return explained
+
+
+def rendered(
+    request: Request, frame: Mapping[str, Any], template: str, context: Mapping[str, Any]
+) -> Response:
+    """Return a page; `frame` is that of `Page.frame`."""
+    desk, at_home = request.app.state.desk, is_at_home(request)
+    around = {
+        "at_home": at_home,
+        "own": at_home and (desk.settings.workspace / "member.json").exists(),
+        "path": request.url.path,
+        "stream": frame["contract"] and f"/v1/federations/{frame['contract']}/events",
+        "concerns": _concerns(desk),
+    }
+    body = _templates().get_template(template).render(**frame, **around, **context).encode()
+    return _small(request, body, "text/html")
+
+
+def banner(request: Request, desk: Desk) -> Response:
+    """Return what stands above every page."""
+    body = _templates().get_template("banner.html").render(concerns=_concerns(desk)).encode()
+    return _small(request, body, "text/html")
+
+
+def static_file(request: Request, name: str) -> Response:
+    """Return a file of static/; NotFoundError: there is none of this name."""
+    if name not in _static_names():
+        raise NotFoundError(f"there is no file {name!r}")
+    return _small(request, _static(name), KINDS[PurePath(name).suffix], _packed_once)
+
+
+def _concerns(desk: Desk) -> tuple[Concern, ...]:
+    try:
+        return concerns_of(desk)
+    except StoreError as error:
+        return (Concern(error.code, f"The index cannot be read: {error}.", "", stops=True),)
+
+
+def _problem_page(request: Request, error: LedgerFedError) -> Response:
+    kind, frame = CATALOGUE[error.code], _NO_FRAME
+    with suppress(LedgerFedError), request.app.state.desk.newest() as view:  # may be the error
+        frame = Page(view).frame()
+    answer = rendered(request, frame, "problem.html", {"title": kind.title, "detail": str(error)})
+    answer.status_code = kind.status
+    return answer
+
+
+def _packed(body: bytes) -> bytes:
+    return gzip.compress(body, 6, mtime=0)
+
+
+_packed_once = cache(_packed)
+
+
+def _small(request: Request, body: bytes, kind: str, pack: Callable[[bytes], bytes] = _packed) -> Response:
+    """Return a page or file, compressed if the client takes that; `memory` sends it again only if changed."""
+    headers = {**HEADERS, "ETag": f'W/"{sha256(body).hexdigest()[:32]}"', "Vary": "Accept-Encoding"}
+    if "gzip" in request.headers.get("accept-encoding", ""):
+        body, headers["Content-Encoding"] = pack(body), "gzip"
+    return Response(body, media_type=kind, headers=headers)
+
+
+@cache
+def _templates() -> Environment:
+    loader = PackageLoader("ledgerfed_api.pages")
+    return Environment(
+        loader=loader,
+        autoescape=select_autoescape(),
+        finalize=on_page,
+        undefined=StrictUndefined,
+        trim_blocks=True,
+        lstrip_blocks=True,
+    )
+
+
+@cache
+def _static_names() -> frozenset[str]:
+    found = files("ledgerfed_api.pages").joinpath("static").iterdir()
+    return frozenset(file.name for file in found if PurePath(file.name).suffix in KINDS)
+
+
+@cache
+def _static(name: str) -> bytes:
+    return files("ledgerfed_api.pages").joinpath("static", name).read_bytes()
