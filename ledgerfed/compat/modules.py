@@ -17,7 +17,7 @@ MOVED: Final = {
     "audit.places": "audit.inclusion_proofs",
     "cli.backup_file": "runtime.backup",
     "cli.founding": "compat.python.runtime runtime.founder runtime.founding runtime.door "
-    "runtime.chain_access",
+    "runtime.chain_access runtime.chain_hosting",
     "cli.guests": "cli.members cli.invite runtime.admission runtime.inviting membership.invitees",
     "cli.history": "runtime.audit_export",
     "cli.home": "compat.python.runtime runtime.directory",
