@@ -111,6 +111,9 @@ def _restored(home: Path, address: str, names: list[str], decisions: Path | None
     if JOINED in names:
         yield f"start it with: ledgerfed up --dir {home}"
         return
+    if decisions is None:
+        yield f"the backup has no settings; start it with: ledgerfed up --dir {home} --file federation.toml"
+        return
     yield f"read {decisions}: `data` and `address` in it may be others on this machine"
     if CHAIN in names:
         yield "the members' nodes have the blocks since the backup, and give them back when it starts"

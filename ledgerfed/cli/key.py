@@ -8,7 +8,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
-from ledgerfed.runtime.directory import is_risk, own_signer, require_founded
+from ledgerfed.runtime.directory import founded, is_risk, own_signer
 
 key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
 
@@ -43,8 +43,10 @@ def reader(
     """
     from ledgerfed_api.readers import admit, dismiss
 
-    if not (directory / "member.json").exists():
-        require_founded(directory)
+    from ledgerfed.runtime.member import remembered
+
+    if founded(directory) is None:
+        remembered(directory)  # it is a node's directory
     if revoke:
         dismiss(directory, name)
         emit({"reader": name, "key": None}, as_json=as_json, lines=[f"{name} can read nothing any more"])

@@ -4,7 +4,8 @@ uvicorn waits for the rest of a request for ever, so a client that sends half of
 thousand of them use up all that a process may open. Rules:
 - a request must be complete within REQUEST_SECONDS of its first byte, and a new connection must send one
   within that time;
-- when MAX_CONNECTIONS are open, the oldest without a complete request is closed, else the oldest of all.
+- when MAX_CONNECTIONS are open, the oldest without a complete request is closed, else the oldest of all;
+- TLS handshakes have the same two limits, counted apart.
 """
 
 from __future__ import annotations
@@ -14,6 +15,8 @@ import os
 import socket
 import ssl
 import time
+from contextlib import suppress
+from functools import partial
 from typing import Any
 
 import h11
@@ -71,13 +74,49 @@ class BoundedProtocol(H11Protocol):
             self._deadline = None
 
 
+class Handshake(asyncio.Protocol):
+    """A connection until it has TLS; then `BoundedProtocol` takes it. `pending` are the server's others.
+
+    asyncio's own TLS servers show no connection before its handshake is over, so nothing could limit them.
+    """
+
+    def __init__(self, tls: ssl.SSLContext, pending: dict[asyncio.Transport, object], **made: Any) -> None:
+        self._tls, self._pending, self._made, self._early = tls, pending, made, b""
+
+    def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
+        """Begin the handshake; end the oldest if there are too many."""
+        if len(self._pending) >= MAX_CONNECTIONS:
+            oldest = next(iter(self._pending))
+            del self._pending[oldest]
+            oldest.abort()
+        transport.pause_reading()
+        self._pending[transport] = asyncio.ensure_future(self._secure(transport))
+
+    def data_received(self, data: bytes) -> None:
+        self._early += data  # it came with the last message of the handshake
+
+    async def _secure(self, plain: asyncio.Transport) -> None:
+        limits: dict[str, Any] = {"ssl_handshake_timeout": REQUEST_SECONDS, "ssl_shutdown_timeout": 1.0}
+        secured = None
+        with suppress(OSError):  # the client speaks no TLS, or has gone
+            if not plain.is_closing():
+                start_tls = asyncio.get_running_loop().start_tls
+                secured = await start_tls(plain, self, self._tls, server_side=True, **limits)
+        self._pending.pop(plain, None)
+        if secured is None or plain.is_closing():
+            plain.abort()
+            return
+        protocol = BoundedProtocol(**self._made)
+        secured.set_protocol(protocol)
+        protocol.connection_made(secured)
+        if self._early:
+            protocol.data_received(self._early)
+
+
 def web_server(app: Any, tls: ssl.SSLContext | None = None, **settings: Any) -> uvicorn.Server:
     """Return a uvicorn server for an ASGI application, with these `settings` and the rules above."""
-    config = uvicorn.Config(app, http=BoundedProtocol, ws="none", access_log=False, **settings)
-    if tls is not None:
-        config.load()  # it would make a context from files
-        config.ssl = tls
-    return uvicorn.Server(config)
+    http: Any = BoundedProtocol if tls is None else partial(Handshake, tls, {})
+    return uvicorn.Server(uvicorn.Config(app, http=http, ws="none", access_log=False, **settings))
 
 
 def listen(host: str, port: int, remedy: str) -> socket.socket:

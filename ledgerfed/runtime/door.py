@@ -46,7 +46,8 @@ def founders_door(home: Path, founder: Founder, rpc: str, told: str, control: Co
     _tell_withheld((rpc, told), (founder.decisions.anchor_chain, anchors), control.tell)
     tls = TlsKey(signer).server_context() if is_private(home) else None
     with reception(partial(host_of, home, signer, note), bound(founder.host), founder.port, tls):
-        tell_if_open(home, control.tell)
+        if founded(home) is None:  # else the running node says it
+            tell_if_open(home, control.tell)
         yield
 
 
@@ -60,7 +61,6 @@ def require_only_founder(home: Path, founder: Founder) -> None:
 @contextmanager
 def door_duty(running: Running) -> Iterator[Look]:
     """Keep a running node's door, and what it knows of the others' doors."""
-    tell_if_open(running.home, running.control.tell)
     with closing(Doorkeeper(running)) as keeper:
         yield keeper.look
 

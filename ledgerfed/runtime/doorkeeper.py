@@ -29,6 +29,7 @@ from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, Host, reception
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.runtime.chain_access import chain_host, endpoints_for_partners
+from ledgerfed.runtime.closing import tell_if_open
 from ledgerfed.runtime.directory import JOINED, bound, founded, remembered
 from ledgerfed.runtime.inputs import file_stamp
 from ledgerfed.runtime.inviting import door_address
@@ -102,6 +103,8 @@ class Doorkeeper:
         self._hear_notices()
         if time.monotonic() - self._looked < LOOK_SECONDS:
             return
+        if self._looked == -inf:  # not before: scripts expect the line of the start first
+            tell_if_open(self._home, self._tell)
         self._looked = time.monotonic()
         stamps = [file_stamp(self._home / name) for name in (GUESTS, NOTE)]
         if stamps != self._stamps:

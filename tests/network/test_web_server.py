@@ -18,8 +18,12 @@ from starlette.routing import Route
 from support.waiting import PATIENCE, until
 
 import ledgerfed
+from ledgerfed.ledger.keys import demo_key
 from ledgerfed.network import web_server
+from ledgerfed.network.tls import TlsKey
+from ledgerfed.pins import session_for
 
+KEY = TlsKey(demo_key(3, 0))
 HALVES = [
     b"",
     b"GET / HTTP/1.1\r\nHost: x\r\nX: ",
@@ -32,11 +36,12 @@ async def _length(request: Request) -> PlainTextResponse:
 
 
 @pytest.fixture
-def server() -> Iterator[uvicorn.Server]:
-    """A server that listens on `server.port`."""
+def server(request: pytest.FixtureRequest) -> Iterator[uvicorn.Server]:
+    """A server that listens on `server.port`; with TLS if the test's parameter is a key."""
+    tls = request.param.server_context() if hasattr(request, "param") else None
     app = Starlette(routes=[Route("/", _length, methods=["GET", "POST"])])
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        server = web_server.web_server(app, log_config=None)
+        server = web_server.web_server(app, tls, log_config=None)
         server.port = listener.getsockname()[1]
         thread = threading.Thread(target=server.run, args=([listener],))
         thread.start()
@@ -68,6 +73,20 @@ def test_half_requests_take_a_bounded_number_of_connections_and_silence_nobody(s
             half.sendall(HALVES[number % 3])
         assert httpx.get(honest.base_url).text == "0"
         assert len(server.server_state.connections) <= 8
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("server", [KEY], indirect=True, ids=["tls"])
+def test_handshakes_that_never_begin_are_bounded_and_silence_nobody(server, monkeypatch) -> None:
+    monkeypatch.setattr(web_server, "MAX_CONNECTIONS", 8)
+    monkeypatch.setattr(web_server, "REQUEST_SECONDS", 2 * PATIENCE)
+    place, url = ("127.0.0.1", server.port), f"https://127.0.0.1:{server.port}"
+    with ExitStack() as held, session_for(url + KEY.pin) as honest:
+        silent = [held.enter_context(socket.create_connection(place, PATIENCE)) for _ in range(20)]
+        assert honest.post(url, b"first").text == "5"
+        for oldest in silent[:12]:
+            with suppress(ConnectionResetError):
+                assert oldest.recv(1) == b""
 
 
 @pytest.mark.threat("B6")

@@ -68,9 +68,7 @@ def test_a_partners_invitation_outlasts_its_node(tmp_path: Path, monkeypatch: py
         line = lf.invite("fifth", directory=south, file="none.toml")
         assert {door.keeper for door in Invitation.from_text(line).others} == {members[0], members[2]}
         assert nodes.said("south", "door").fields["door"] == f"127.0.0.1:{first + 1}"
-        until(
-            lambda: all(read_notices(home, members)[members[1]].expected for home in (north, east))
-        )
+        until(lambda: all(read_notices(home, members)[members[1]].expected for home in (north, east)))
         nodes.stop("south")
         (west / "door.json").unlink()  # as if it had joined under an earlier release
 
