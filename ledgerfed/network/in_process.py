@@ -20,6 +20,8 @@ from ledgerfed.protocol.hashing import require_range
 
 Handler = Callable[[int, bytes], bytes]
 """Answers a request: (sender, data) -> answer."""
+ASIDE: Final = "aside "
+"""Begins the topics that say nothing of rounds; their messages do not count as unread."""
 MAX_MESSAGE_BYTES: Final = 1 << 24
 MAX_WAITING: Final = 256
 """The most messages that wait to be sent, and the most unread ones per sender."""
@@ -89,7 +91,7 @@ class Inbox:
         return [message for _, message in unread if message.topic == topic]
 
     def has_from(self, sender: int) -> bool:
-        return bool(self._senders.get(sender))
+        return any(not item[1][1].topic.startswith(ASIDE) for item in self._senders.get(sender, ()))
 
 
 class InProcessTransport:

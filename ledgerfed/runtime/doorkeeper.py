@@ -26,6 +26,7 @@ from ledgerfed.membership.invitation import fingerprint, token_of
 from ledgerfed.membership.invitees import FILE as GUESTS
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, Host, reception
+from ledgerfed.network.in_process import ASIDE
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.runtime.chain_access import chain_host, endpoints_for_partners
@@ -36,7 +37,7 @@ from ledgerfed.runtime.inviting import door_address
 from ledgerfed.runtime.running import Running
 from ledgerfed.store.privacy import is_private
 
-NOTICES, TERMS = "doors", "terms"
+NOTICES, TERMS = f"{ASIDE}doors", "terms"
 """The topic of notices, and the request for the founder's terms."""
 FOUNDER: Final = 0
 LOOK_SECONDS: Final = 0.5

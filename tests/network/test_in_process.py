@@ -8,6 +8,7 @@ from support.lossy_network import Fault, LossyTransport
 
 from ledgerfed.errors import InvalidValueError, NotFoundError, WaitTimeoutError
 from ledgerfed.network import MAX_MESSAGE_BYTES, InProcessTransport, Message
+from ledgerfed.network.in_process import ASIDE
 
 
 def _peers(count: int, fault: Fault | None = None) -> InProcessTransport:
@@ -100,3 +101,11 @@ def test_threads_lose_no_message() -> None:
     received = transport.receive("leaves", 8)
     for sender in range(8):
         assert [m.data for m in received if m.sender == sender] == [b"%d" % n for n in range(200)]
+
+
+def test_a_message_aside_from_the_rounds_does_not_count_as_unread() -> None:
+    network = InProcessTransport()
+    for topic, counts in ((f"{ASIDE}doors", False), ("leaves", True)):
+        network.subscribe(topic, 0)
+        network.publish(topic, 1, b"news")
+        assert network.has_unread(1, 0) == counts
