@@ -25,9 +25,9 @@ from typing import Any, Final
 from web3.providers import JSONBaseProvider
 
 from ledgerfed.errors import PIN, ChainUnreachableError, shown_url
-from ledgerfed.ledger.middleware import BatchLimit, Calls, Checked, Patience, Retry, stacked
+from ledgerfed.ledger.middleware import BatchLimit, Calls, Checked, KnownBlocks, Patience, Retry, stacked
 from ledgerfed.ledger.providers import provider_for
-from ledgerfed.ledger.rpc_errors import NoAnswerError, RequestRefusedError, error_in
+from ledgerfed.ledger.rpc_errors import NoAnswerError, RequestRefusedError, error_in, number_in
 
 BUSY_TIMES: Final = 3
 BUSY_SECONDS: Final = 2.0
@@ -44,7 +44,8 @@ class Connection:
     def __init__(self, urls: Sequence[str], timeout: float, patience: Patience, batch_size: int) -> None:
         self.failover = Failover([Endpoint(url, timeout) for url in urls])
         limit = partial(BatchLimit, size=batch_size, single=lambda *call: self.request(*call))
-        request, self.batch = stacked(self.failover, limit, partial(Retry, patience=patience))
+        again = partial(KnownBlocks, head=lambda: self.failover.head)
+        request, self.batch = stacked(self.failover, limit, again, partial(Retry, patience=patience))
         self.request: Callable[[Any, Any], Any] = request
 
 
@@ -79,7 +80,7 @@ class Endpoint:
         response = self.ask(lambda endpoint: endpoint.request(method, ()))
         if (error := error_in(method, response)) and error.passing:
             raise NoAnswerError(f"{self.shown} refuses {error}")
-        if (number := _quantity(response.get("result"))) is None:
+        if (number := number_in(response.get("result"))) is None:
             raise ChainUnreachableError(f"{self.shown} refuses {error or method}")
         return number
 
@@ -115,6 +116,11 @@ class Failover(JSONBaseProvider):
         response = self._ask(lambda endpoint: endpoint.request(method, params))
         self._note_head(method, response)
         return response
+
+    @property
+    def head(self) -> int:
+        """The highest block that the endpoint in use has told of."""
+        return self._head
 
     def make_batch_request(self, requests: Calls) -> Any:
         responses = self._ask(lambda endpoint: endpoint.batch(requests))
@@ -168,7 +174,7 @@ class Failover(JSONBaseProvider):
         elif method != "eth_blockNumber":
             return
         with self._lock:
-            self._head = max(self._head, _quantity(result) or 0)
+            self._head = max(self._head, number_in(result) or 0)
 
     def _look_back(self) -> None:
         with self._lock:
@@ -202,10 +208,3 @@ def _together(faults: Sequence[ChainUnreachableError]) -> ChainUnreachableError:
         return NoAnswerError(said, wait=min(busy, default=0.0), busy=bool(busy))
     is_refused = any(isinstance(fault, RequestRefusedError) for fault in faults)
     return RequestRefusedError(said) if is_refused else ChainUnreachableError(said)
-
-
-def _quantity(value: Any) -> int | None:
-    try:
-        return int(value, 16)
-    except (TypeError, ValueError):
-        return None

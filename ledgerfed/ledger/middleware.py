@@ -1,8 +1,9 @@
 """web3.py middleware: what becomes of a request between `JsonRpc` and an endpoint, from the outside in.
 
 1. `BatchLimit` halves a batch that is refused, down to single calls, and remembers the size that passed.
-2. `Retry` repeats what got no answer, met a rate limit, or named a block that the node lacks.
-3. `Checked`, one for each endpoint, turns whatever the libraries raise or the server says into a JSON-RPC
+2. `KnownBlocks` asks again for a block that the endpoint has told of, and now denies.
+3. `Retry` repeats what got no answer, met a rate limit, or named a block that the node lacks.
+4. `Checked`, one for each endpoint, turns whatever the libraries raise or the server says into a JSON-RPC
    response or an error of this project, without the secrets of the URL.
 """
 
@@ -36,7 +37,7 @@ from ledgerfed.errors import (
     without_secrets,
 )
 from ledgerfed.ledger.endpoint import discreet
-from ledgerfed.ledger.rpc_errors import NoAnswerError, RequestRefusedError, error_in
+from ledgerfed.ledger.rpc_errors import NoAnswerError, RequestRefusedError, error_in, number_in
 
 LONGEST_WAIT: Final = 120.0
 """A call fails at once if `Retry-After` asks for more."""
@@ -95,6 +96,38 @@ def _accepted(send: Batch, calls: Calls) -> list[Any] | None:
 
 def _is_whole(told: Any, calls: Calls) -> bool:
     return isinstance(told, list) and len(told) == len(calls)
+
+
+class KnownBlocks(Web3Middleware):
+    """Behind a load balancer, a node that lags answers null for a block up to `head`; the next one has it.
+
+    It asks twice more without a pause: after a reorganisation to a shorter chain, null is the truth.
+    """
+
+    def __init__(self, w3: Web3, head: Callable[[], int]) -> None:
+        super().__init__(w3)
+        self._head = head
+
+    def wrap_make_request(self, make_request: Request) -> Request:
+        return lambda *call: self._insisting(lambda _: [make_request(*call)], [call])[0]
+
+    def wrap_make_batch_request(self, make_batch_request: Batch) -> Batch:
+        return partial(self._insisting, make_batch_request)
+
+    def _insisting(self, send: Batch, calls: Calls) -> Any:
+        told = send(calls)
+        for _ in range(2):
+            if not _is_whole(told, calls) or not any(map(self._is_denied, calls, told)):
+                break
+            told = send(calls)
+        return told
+
+    def _is_denied(self, call: tuple[Any, Any], response: Any) -> bool:
+        method, params = call
+        if method != "eth_getBlockByNumber" or response != {"result": None}:
+            return False
+        number = number_in(params[0])
+        return number is not None and number <= self._head()
 
 
 @dataclass(frozen=True, slots=True)

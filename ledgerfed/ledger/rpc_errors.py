@@ -93,3 +93,11 @@ def error_in(method: str, response: Mapping[str, Any]) -> RpcError | None:
     told = error if isinstance(error, dict) else {"message": error}
     number = told["code"] if isinstance(told.get("code"), int) else 0
     return RpcError(method, number, str(told.get("message", "")), told.get("data"))
+
+
+def number_in(value: Any) -> int | None:
+    """Return the number that a JSON-RPC quantity stands for; None for any other value."""
+    try:
+        return int(value, 16)
+    except (TypeError, ValueError):
+        return None

@@ -191,6 +191,18 @@ def test_an_endpoint_that_lags_takes_over_only_when_it_has_caught_up_or_after_lo
         assert waiting.call("eth_blockNumber") == hex(13)
 
 
+def test_a_block_that_was_seen_is_asked_for_again_when_a_lagging_node_denies_it(url):
+    with provider(url, lag_every=2) as proxy:
+        rpc = hasty(proxy.url)
+        assert rpc.call("eth_blockNumber") == hex(13)
+        assert rpc.call("eth_getBlockByNumber", hex(13), False)["number"] == hex(13)
+        assert numbers(rpc) == list(range(13))
+        assert proxy.odd["lag_every"] == 2
+        proxy.forget()
+        assert rpc.call("eth_getBlockByNumber", hex(14), False) is None
+        assert proxy.calls().total() == 1
+
+
 def test_a_pinned_endpoint_is_asked_and_one_with_another_key_is_passed_over(tmp_path):
     with pinned_server(tmp_path) as (origin, pin, received):
         with pytest.raises(ChainUnreachableError, match="another key than the pinned one"):
