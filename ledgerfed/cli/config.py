@@ -1,4 +1,4 @@
-"""`ledgerfed config` and `ledgerfed owner`: a federation's rules, and what its owner changes."""
+"""`ledgerfed config` and `ledgerfed owner`: a federation's rules, and how they and its owner change."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.output import emit
+from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import Teller
 from ledgerfed.cli.risk_text import basis_lines, modality_lines
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.released import keep_released
-from ledgerfed.runtime.directory import BLOCK_SECONDS, founded
+from ledgerfed.runtime.directory import founded
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
@@ -22,9 +22,10 @@ if TYPE_CHECKING:
     from ledgerfed.ledger.transactions import MinedTransaction
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.protocol.configuration import FederationConfig
+    from ledgerfed.runtime.governance import Announcement, Moved
 
 config_app = typer.Typer(no_args_is_help=True, help="Show the rules, or change them between rounds.")
-owner_app = typer.Typer(no_args_is_help=True, help="Hand the ownership of a federation over, in two steps.")
+owner_app = typer.Typer(no_args_is_help=True, help="Hand the ownership of a federation over, or vote for it.")
 
 
 @config_app.command("show")
@@ -52,6 +53,7 @@ def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
     """Return the configuration that a founder's settings give, and what stands before the founding."""
     from ledgerfed.membership.risk_settings import RiskDecisions
     from ledgerfed.membership.settings_file import read_founder
+    from ledgerfed.runtime.chain_access import block_seconds_in
 
     founder, what = read_founder(file), "as it would be founded now"
     decisions = founder.decisions
@@ -64,7 +66,7 @@ def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
         from ledgerfed.runtime.forecast_founding import with_encodings
 
         decisions = with_encodings(founder, decisions)
-    return decisions.configuration(decisions.members, BLOCK_SECONDS), what
+    return decisions.configuration(decisions.members, block_seconds_in(directory)), what
 
 
 @config_app.command("propose")
@@ -76,20 +78,16 @@ def config_propose(
     rpc: options.ChainFound = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Announce new rules, keys or members; only the owner can.
+    """Change rules, keys or members, or vote for it.
 
     Copy founded.json from your node's directory, change the copy, and name it. `ledgerfed key show` prints
-    what stands there for a member's new key.
+    what stands there for a member's new key. The others' nodes get the file by themselves.
 
     Example: ledgerfed config propose next.json
     """
-    from ledgerfed.membership.federation_file import read_federation_file
-    from ledgerfed.runtime.owner import owned, require_next_epoch
+    from ledgerfed.runtime.governance import propose_file
 
-    after = read_federation_file(following)
-    with owned(directory, rpc) as (file, ledger, signer):
-        require_next_epoch(following, after, file)
-        announce(following, after, ledger, signer, as_json=as_json)
+    tell_moved(propose_file(directory, following, rpc), as_json=as_json)
 
 
 def announce(
@@ -102,23 +100,62 @@ def announce(
     command: str = "up",
 ) -> None:
     """Propose the epoch of the federation file at `path`, and say how members give it to their `command`."""
-    from ledgerfed.runtime.owner import change_to
+    from ledgerfed.runtime.governance import announced
 
-    change, epoch = change_to(ledger.members(), after), ledger.state().epoch + 1
-    mined = ledger.propose(signer, epoch, change)
+    document, said = _of_announcement(announced(after, ledger, signer))
+    remedy = f"give {path} to every member, who runs: ledgerfed {command} --next {path}"
+    emit(document, as_json=as_json, lines=[said, remedy])
+
+
+def tell_moved(moved: Moved, *, as_json: bool) -> None:
+    """Print what has come of a motion: the owner's transaction, or how the votes stand."""
+    from ledgerfed.membership.ballot_box import in_words
+
+    if moved.announcement is not None:
+        document, said = _of_announcement(moved.announcement)
+        lines = [said, "it takes effect when the round has ended; running nodes follow by themselves"]
+    elif moved.offer is not None:
+        document = {"successor": shown_address(moved.offer.successor), **mined_keys(moved.offer.mined)}
+        lines = [f"named {document['successor']} as the next owner, who must run: ledgerfed owner accept"]
+    else:
+        document, lines = dict(moved.votes), [in_words(moved.votes)]
+    for note in moved.notes:
+        say(note)
+    emit(document, as_json=as_json, lines=lines)
+
+
+def _of_announcement(made: Announcement) -> tuple[dict[str, Any], str]:
+    change = made.change
     document = {
-        "epoch": epoch,
+        "epoch": made.epoch,
         "change_hash": "0x" + change.hash().hex(),
         "config_hash": "0x" + change.config_hash.hex(),
         "indices": list(change.indices),
-        **mined_keys(mined),
+        **mined_keys(made.mined),
     }
-    lines = [
-        f"announced epoch {epoch} in block {mined.block_number}: {len(change.indices)} changes of the "
-        f"registry, committee {', '.join(map(str, change.committee))}",
-        f"give {path} to every member, who runs: ledgerfed {command} --next {path}",
-    ]
-    emit(document, as_json=as_json, lines=lines)
+    return document, (
+        f"announced epoch {made.epoch} in block {made.mined.block_number}: {len(change.indices)} changes of "
+        f"the registry, committee {', '.join(map(str, change.committee))}"
+    )
+
+
+@owner_app.command("replace")
+def owner_replace(
+    name: Annotated[str, typer.Argument(help="The member that is to be the owner.")],
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    rpc: options.ChainFound = None,
+    as_json: options.AsJson = False,
+) -> None:
+    """Vote for another member as the owner.
+
+    A quorum of the committee needs no consent of the present owner.
+    Run by the owner, it names the member as its successor.
+
+    Example: ledgerfed owner replace south
+    """
+    from ledgerfed.runtime.governance import replace_owner
+
+    tell_moved(replace_owner(directory, name, rpc), as_json=as_json)
 
 
 @owner_app.command("propose")

@@ -1,4 +1,4 @@
-"""`ledgerfed approve` and `ledgerfed remove`: who belongs to a founder's federation."""
+"""`ledgerfed approve`, `remove` and `motions`: who belongs to a federation, and the votes on it."""
 
 from __future__ import annotations
 
@@ -9,11 +9,10 @@ from typing import Annotated
 import typer
 
 from ledgerfed.cli import options
-from ledgerfed.cli.config import announce
+from ledgerfed.cli.config import tell_moved
 from ledgerfed.cli.output import aligned, emit, say
-from ledgerfed.errors import ConfigurationError, ConflictError
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
-from ledgerfed.runtime.directory import founded, require_home
 from ledgerfed.runtime.inputs import node_inputs
 
 
@@ -25,52 +24,74 @@ def approve(
     file: options.Decided = options.DEFAULT_FILE,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
+    key: Annotated[
+        str | None, typer.Option(help="The fingerprint that the invitee has told you; no other is approved.")
+    ] = None,
 ) -> None:
-    """Admit invitees by their key fingerprints.
+    """Admit invitees by their key fingerprints, or vote for it.
+
+    An invitee with a member's name gets that member's place, in place of a lost key.
 
     Example: ledgerfed approve south
     """
+    from ledgerfed.membership.ballot_box import in_words
     from ledgerfed.membership.invitation import fingerprint
     from ledgerfed.membership.invitees import GuestBook
     from ledgerfed.runtime.admission import approve_partners
 
-    approve_partners(directory, file, names or [], (lambda *_: None) if yes else _compare, _tell_waiting)
+    compare = (lambda *_: None) if yes or key else _compare
+    votes = approve_partners(directory, file, names or [], compare, _tell_waiting, key=key, tell=say)
     guests = GuestBook(directory).read()
     shown = {
         "partner": list(guests),
         "key": [fingerprint(g.address) if g.address else "has not asked yet" for g in guests.values()],
         "approved": ["yes" if g.approved else "no" for g in guests.values()],
     }
-    emit({"guests": shown}, as_json=as_json, lines=aligned(shown) if guests else ["nobody was invited yet"])
+    lines = [*map(in_words, votes)] or (aligned(shown) if guests else ["nobody was invited yet"])
+    emit({"guests": shown, "motions": votes}, as_json=as_json, lines=lines)
 
 
 def remove(
     name: Annotated[str, typer.Argument(help="The member that leaves.")],
     output: Annotated[
-        Path, typer.Option("--output", "-o", help="Where to write the next federation file.", dir_okay=False)
+        Path,
+        typer.Option("--output", "-o", help="Where the owner gets the next federation file.", dir_okay=False),
     ] = Path("next.json"),
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     rpc: options.ChainFound = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Let a member leave, or exclude it; only the owner can.
+    """Remove a member as the owner, or vote for it.
 
-    Its past updates stay in the global model. The others go on once they know the new rules.
+    Its past updates stay in the global model. The others' nodes go on without a restart.
 
     Example: ledgerfed remove south
     """
-    from ledgerfed.membership.epochs import without_member
-    from ledgerfed.membership.federation_file import write_federation_file
-    from ledgerfed.runtime.owner import owned
+    from ledgerfed.runtime.governance import remove_member
 
     require_spared(node_inputs(directory), [output])
-    require_home(directory)
-    if founded(directory) is None:
-        raise ConflictError(f"nothing is founded yet; `ledgerfed invite {name} --again` takes {name} back")
-    with owned(directory, rpc) as (file, ledger, signer):
-        after = without_member(file, ledger.members(), name)
-        write_federation_file(output, after)
-        announce(output, after, ledger, signer, as_json=as_json)
+    tell_moved(remove_member(directory, name, rpc, output), as_json=as_json)
+
+
+def motions(
+    withdraw: Annotated[
+        str | None, typer.Option(metavar="ID", help="Take back your vote for the motion with this id.")
+    ] = None,
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    as_json: options.AsJson = False,
+) -> None:
+    """List the changes that wait for votes, or withdraw a vote.
+
+    Example: ledgerfed motions
+    """
+    from ledgerfed.membership.ballot_box import in_words
+    from ledgerfed.runtime.governance import list_motions, withdraw_vote
+
+    if withdraw is not None:
+        say(f"withdrew the vote to {withdraw_vote(directory, withdraw)}; your node tells the others")
+    found = list_motions(directory)
+    lines = [f"{one['id']}  {in_words(one)}" for one in found]
+    emit({"motions": found}, as_json=as_json, lines=lines or ["no change waits"])
 
 
 def _tell_waiting(name: str) -> None:

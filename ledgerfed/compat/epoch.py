@@ -112,8 +112,8 @@ def epoch_open(
 
     Example: ledgerfed epoch open next.json --rpc http://127.0.0.1:8545 --keystore key.json
     """
+    from ledgerfed.membership.epochs import change_to
     from ledgerfed.membership.federation_file import read_federation_file
-    from ledgerfed.runtime.owner import change_to
 
     note("`ledgerfed epoch open`", "a running node, which opens the epoch by itself")
     after = read_federation_file(following)

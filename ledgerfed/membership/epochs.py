@@ -1,102 +1,143 @@
-"""Members who join or leave after the founding: what the founder proposes as the next epoch.
+"""The federation file of the next epoch, when a member joins, leaves or gets a new key.
 
-An epoch begins when the current round has ended; if that round is idle, the nodes end it (ADR 24).
+Rules:
+- the first 13 members form the committee, with the thresholds of a new federation of their number;
+- a committee that was picked by hand stays when a member joins, and gates that were set by hand always do;
+- a name belongs to a place in the registry: a new key keeps it, and so does a place that was left;
+- every node derives the same rules from the same members, so votes for a change add up.
+
+An epoch begins when the current round has ended or is idle (ADR 24).
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Sequence
+from dataclasses import replace
 
-from ledgerfed.errors import ConflictError, NotFoundError
-from ledgerfed.ledger.gateway import LedgerGateway
-from ledgerfed.ledger.keys import Signer
-from ledgerfed.ledger.views import Notice
+from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.membership.defaults import MAX_COMMITTEE, fewest_updates, hostile_bound
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.risk_defaults import fewest_steps
+from ledgerfed.membership.thresholds import derived
 from ledgerfed.network import Peer
-from ledgerfed.protocol.change import MAX_ENTRIES, VACANT, Change
+from ledgerfed.protocol.change import VACANT, Change
+from ledgerfed.protocol.configuration import FederationConfig, Gates
+from ledgerfed.released import keep_released
 
 
-@dataclass(slots=True)
-class Seating:
-    """Checks once a block for approved guests that are not registered yet, and takes their next step.
-
-    `file` is the present federation file; `keep` writes it; `pay` funds the guests' accounts on a chain where
-    that costs nothing.
-    """
-
-    book: GuestBook
-    ledger: LedgerGateway
-    signer: Signer
-    file: FederationFile
-    keep: Callable[[FederationFile], None]
-    pay: Callable[[list[bytes]], None]
-    looked_at: int = -1
-
-    def look(self) -> None:
-        """Take the next step for waiting guests; after an error of the ledger, call it again."""
-        seated = {peer.address for peer in self.file.members}
-        waiting = {n: g for n, g in self.book.read().items() if g.approved and g.address not in seated}
-        if not waiting or (block := self.ledger.block_number()) == self.looked_at:
-            return
-        self.looked_at = block
-        members = self.ledger.members()
-        if len(members) > len(self.file.members):
-            self.file = with_members(self.file, members, waiting)
-            self.keep(self.file)
-            return
-        state = self.ledger.state()
-        if state.notice is Notice.NONE:
-            addresses = [guest.address for guest in waiting.values() if guest.address is not None]
-            self.pay(addresses[:MAX_ENTRIES])
-            self.ledger.propose(self.signer, state.epoch + 1, self._change(addresses[:MAX_ENTRIES]))
-
-    def _change(self, addresses: list[bytes]) -> Change:
-        """Return the change that adds members under the present rules, which may not be the founding ones."""
-        ledger, first = self.ledger, len(self.file.members)
-        places = tuple(range(first, first + len(addresses)))
-        fewest, committee = ledger.state().min_updates, ledger.committee()
-        return Change(ledger.config_hash(), fewest, committee, places, tuple(addresses))
+def resized(config: FederationConfig, members: Sequence[bytes]) -> FederationConfig:
+    """Return the configuration with committee and thresholds for these addresses by registry index."""
+    present = _present(members)
+    committee = present[:MAX_COMMITTEE]
+    fewest = (fewest_updates if config.risk is None else fewest_steps)(len(committee))
+    aggregation = replace(config.aggregation, hostile=min(hostile_bound(len(committee)), (fewest - 1) // 2))
+    return replace(
+        config,
+        committee=committee,
+        min_updates=max(fewest, aggregation.least_updates),
+        aggregation=aggregation,
+        gates=_gates_for(config, len(present), len(members)),
+    )
 
 
-def with_members(
-    file: FederationFile, members: tuple[bytes, ...], guests: Mapping[str, Guest]
-) -> FederationFile:
-    """Return the file with the members on the chain; `guests` gives the names and URLs of new ones."""
-    known = {g.node.address: replace(g.node, name=name) for name, g in guests.items() if g.node}
-    new = tuple(known.get(address, Peer(address)) for address in members[len(file.members) :])
-    return replace(file, members=(*file.members, *new))
+def _gates_for(config: FederationConfig, members: int, places: int) -> Gates:
+    """Return the gates for so many members, if they are those of a new federation of `places` or fewer."""
+    gates = config.gates
+    usual = (derived(gates, config.width, size) == gates for size in range(1, places + 1))
+    return derived(gates, config.width, members) if config.risk is None and any(usual) else gates
+
+
+def _present(members: Sequence[bytes]) -> tuple[int, ...]:
+    return tuple(index for index, address in enumerate(members) if address != VACANT)
+
+
+def as_registered(file: FederationFile, members: Sequence[bytes], config: FederationConfig) -> FederationFile:
+    """Return the file with the members and the configuration of another epoch; who is new has no name."""
+    known = [*file.members, *[Peer(VACANT)] * len(members)]
+    peers = tuple(
+        peer if peer.address == address else Peer(address, name=peer.name)
+        for peer, address in zip(known, members, strict=False)
+    )
+    return replace(file, configuration=config, members=peers)
+
+
+def place_of(file: FederationFile, name: str) -> int:
+    """Return the registry index of the present member of that name; NotFoundError: there is none."""
+    places = file.places
+    if name not in places:
+        raise NotFoundError(f"no member is called {name!r}; there are {', '.join(places)}")
+    return places[name]
 
 
 def without_member(file: FederationFile, present: Sequence[bytes], name: str) -> FederationFile:
     """Return the file without the member of that name; its place stays empty.
 
-    `present` are the members' addresses on the chain, where others may have left already. Those who are left
-    form the committee, 13 at most, and as many must take part as in a new federation of their number.
+    `present` are the members' addresses on the chain, where others may have joined or left already.
     """
-    if len(present) != len(file.members):
-        raise ConflictError("a member is joining just now; try again when `ledgerfed peers` shows it")
-    pairs = list(zip(file.names, file.members, present, strict=True))
-    there = [member for member, _, address in pairs if address != VACANT]
-    if name not in there:
-        raise NotFoundError(f"no member is called {name!r}; there are {', '.join(there)}")
-    members = tuple(
-        Peer(VACANT, name=member) if member == name or address == VACANT else replace(peer, address=address)
-        for member, peer, address in pairs
-    )
-    staying = [index for index, peer in enumerate(members) if peer.address != VACANT]
-    committee = tuple(staying[:MAX_COMMITTEE])
-    fewest = (fewest_updates if file.config.risk is None else fewest_steps)(len(committee))
-    if len(staying) <= fewest:
+    config = resized(file.config, present)
+    file = as_registered(file, present, config)
+    return without_place(file, place_of(file, name))
+
+
+def without_place(file: FederationFile, index: int) -> FederationFile:
+    """Return the file without the member at a registry index; ConflictError: too few would be left."""
+    members = [VACANT if place == index else address for place, address in enumerate(file.addresses)]
+    staying = len(_present(members))
+    config = resized(file.config, members) if staying > 1 else file.config
+    if staying <= config.min_updates:
         raise ConflictError(
-            f"{len(staying)} members would be left, and a round needs more than {fewest}; let another one "
-            "join first (`ledgerfed invite`)"
+            f"{staying} members would be left, and a round needs more than {config.min_updates}; let another "
+            "one join first (`ledgerfed invite`)"
         )
-    aggregation = replace(
-        file.config.aggregation, hostile=min(hostile_bound(len(committee)), (fewest - 1) // 2)
+    return as_registered(file, members, config)
+
+
+def with_newcomer(file: FederationFile, peer: Peer) -> FederationFile:
+    """Return the file with one more member; ConflictError: its name or key is taken, or no place is free."""
+    _require_unused(file, peer)
+    if peer.name in file.places:
+        raise ConflictError(
+            f"a member is called {peer.name!r} already; invite the new one under another name"
+        )
+    if len(file.members) >= file.config.capacity:
+        raise ConflictError(
+            f"all {file.config.capacity} places of this federation are given out; more need a new federation"
+        )
+    committee = file.config.committee
+    is_picked = committee != _present(file.addresses)[: len(committee)]
+    config = file.config if is_picked else resized(file.config, (*file.addresses, peer.address))
+    return replace(file, configuration=config, members=(*file.members, peer))
+
+
+def with_new_key(file: FederationFile, index: int, peer: Peer) -> FederationFile:
+    """Return the file in which `peer` is the member at a registry index; ConflictError: its key is taken."""
+    _require_unused(file, peer)
+    if index >= len(file.members):
+        raise ConflictError(f"there is no member {index}")
+    renewed = replace(peer, name=file.members[index].name)
+    return replace(file, members=(*file.members[:index], renewed, *file.members[index + 1 :]))
+
+
+def _require_unused(file: FederationFile, peer: Peer) -> None:
+    if peer.address in file.addresses:
+        whose = file.names[file.addresses.index(peer.address)]
+        raise ConflictError(f"{peer.name} asks with the key of {whose}; it must join with a new directory")
+
+
+def change_to(members: tuple[bytes, ...], after: FederationFile) -> Change:
+    """Return what leads from the members on chain to those of a federation file."""
+    wanted = after.addresses
+    if len(wanted) < len(members):
+        raise InvalidValueError(
+            f"the file lists {len(wanted)} members, the contract {len(members)}; a member that leaves keeps "
+            "its place with the zero address"
+        )
+    present = [*members, *(None for _ in wanted[len(members) :])]
+    changed = {i: new for i, (old, new) in enumerate(zip(present, wanted, strict=True)) if old != new}
+    config = after.config
+    return Change(
+        config.hash(), config.min_updates, config.committee, tuple(changed), tuple(changed.values())
     )
-    config = replace(file.config, committee=committee, min_updates=fewest, aggregation=aggregation)
-    return replace(file, configuration=config, members=members)
+
+
+keep_released(__name__)

@@ -1,8 +1,8 @@
 """The federation file: the contract's address, the configuration, and the address of each member's node.
 
-The founder writes it and gives it to all members. Nobody has to trust it: before it starts, a node checks
-contract, configuration and members against the chain; a wrong peer URL reaches nobody, and each member signs
-its own TLS certificate.
+The founder writes it, a member gets it when it joins, and its node keeps it current from epoch to epoch.
+Before it starts, a node checks contract, configuration and members against the chain; a wrong peer URL
+reaches nobody, and each member signs its own TLS certificate.
 """
 
 from __future__ import annotations
@@ -34,6 +34,7 @@ FOUNDED = names.FOUNDED
 """Its name in a node's directory."""
 FORMAT = FEDERATION_FILE.name
 MAX_BYTES = 1 << 22
+MAX_NAME = 64
 Validators = tuple[bytes, tuple[bytes, ...]]
 """An epoch's committee: the hash of its configuration, and its members' addresses in order."""
 
@@ -43,7 +44,7 @@ class FederationFile(Record):
     """A deployed federation as its members know it.
 
     `deployed_in` is the block of the contract's creation, `genesis_transcript` the one at that block,
-    `members` are the founding members by registry index, with the URLs of their nodes.
+    `members` are the members of an epoch by registry index, with the URLs of their nodes.
     """
 
     CONSTANTS: ClassVar = {"format": FORMAT}
@@ -67,6 +68,16 @@ class FederationFile(Record):
     def names(self) -> tuple[str, ...]:
         """The members' names by registry index."""
         return tuple(peer.name or f"member {index}" for index, peer in enumerate(self.members))
+
+    @property
+    def addresses(self) -> tuple[bytes, ...]:
+        """The members' addresses by registry index, VACANT where one has left."""
+        return tuple(peer.address for peer in self.members)
+
+    @property
+    def places(self) -> dict[str, int]:
+        """The registry indices of the present members by name."""
+        return {name: i for i, name in enumerate(self.names) if self.members[i].address != VACANT}
 
     @property
     def validators(self) -> Validators:
@@ -101,6 +112,11 @@ class FederationFile(Record):
             raise InvalidValueError(f"not a JSON document: {error}") from error
         _require_known(loose, source)
         return FederationFile.from_document(parse_canonical(canonical_json(loose)))
+
+
+def is_name(name: str | None) -> bool:
+    """Return whether a member may be called so."""
+    return name is not None and 0 < len(name) <= MAX_NAME and name.isprintable()
 
 
 def require_members(config: FederationConfig, members: Sequence[Peer]) -> None:
@@ -160,7 +176,7 @@ def _members(value: object) -> tuple[Peer, ...]:
 
 
 class AddressBook:
-    """Tells the network who the members are; the founder's federation file changes when one joins."""
+    """Tells the network who the members are; their federation files may change meanwhile."""
 
     def __init__(self, network: ZenohTransport, paths: Sequence[Path]) -> None:
         self._network, self._paths = network, paths

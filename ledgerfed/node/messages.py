@@ -16,6 +16,8 @@ Rules:
   (`node.witnesses`);
 - a `statement` message is the hash of the member's statement and a secret, which together hash to the salt of
   its opened leaf (`node.statements`);
+- a `bulletin` message is a member's federation file (`membership.bulletins`), a `ballot` message its votes
+  (`membership.ballot_box`), and an `inquiry` asks the others to publish both again;
 - a receipt and a certificate signature are each a `Statement`, in the bytes below.
 """
 
@@ -32,6 +34,7 @@ TOPICS = (EVIDENCE, PAYLOAD, PROPOSAL, RECEIPT, SIGNATURE)
 """The topics a node subscribes to, processed in this order: an opening must come before its payload."""
 SETTLED = "settled"
 STATEMENT = "statement"
+BULLETIN, BALLOT, INQUIRY = "bulletin", "ballot", "inquiry"
 BLOB, WORD, HELD = "blob", "word", "held"
 ANYBODY = b"?"
 SHORT_BYTES = 2048

@@ -10,13 +10,14 @@ Rules:
 - the validators that count are those of the last epoch that was confirmed, whatever the endpoint lists. The
   journal records which epochs were. At first they are those listed in a federation file;
 - a node that was away when an epoch began asks its peers for the transcript that they see now
-  (`node.recovery`).
+  (`node.recovery`). If too few of its validators are left, their signatures under the transcript with which
+  the next epoch began count in their place, whoever passes them on (`membership.bulletins`).
 """
 
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -111,7 +112,11 @@ class Witnesses:
 
     def confirm(self, transcript: bytes) -> bool:
         """Return whether enough validators have published this transcript as final."""
-        return self.missing({index for index, heard in self._heard.items() if transcript in heard}) == 0
+        return self.missing(self.seeing(transcript)) == 0
+
+    def seeing(self, transcript: bytes) -> set[int]:
+        """Return the validators that have published this transcript as final."""
+        return {index for index, heard in self._heard.items() if transcript in heard}
 
     def missing(self, agreeing: Collection[int]) -> int:
         """Return how many more validators must confirm, if the members `agreeing` (by index) already do."""
@@ -133,6 +138,17 @@ class Witnesses:
         if not self._is_remembered(epoch):
             self._signing.record(SURE, epoch.transcript, epoch.transcript, epoch.round)
 
+    def follow_handovers(self, signers: Callable[[Epoch], Collection[int]]) -> None:
+        """Confirm epoch after epoch, while enough validators of the one before are among its `signers`."""
+        for epoch in self._chain.view.epochs[self._last_confirmed().number + 1 :]:
+            if self.missing(signers(epoch)):
+                return
+            self._signing.record(SURE, epoch.transcript, epoch.transcript, epoch.round)
+
+    def trust(self, validators: Validators) -> None:
+        """Count a committee that this member has voted for as one that a federation file names."""
+        self._named |= {validators}
+
     def members(self) -> tuple[bytes, ...]:
         """Return the addresses by registry index. Until an epoch is confirmed, the previous validators
         keep their places, so that their messages still count."""
@@ -144,7 +160,7 @@ class Witnesses:
         """Report once a round what waits until more validators confirm the chain, and the remedy."""
         remedy, own = "name another chain endpoint with --rpc", shown_url(self._ledger.endpoint)
         if self._last_confirmed() != self._chain.view.epoch:
-            remedy += ", or the federation file of now with --next if most validators have changed"
+            remedy += ", or the federation file of now with --next if most validators were lost"
         self._reporter.note(
             "unconfirmed",
             f"{what_waits} until {self.missing(())} other validators see the same as this node. Unless they "

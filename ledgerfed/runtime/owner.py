@@ -1,4 +1,4 @@
-"""What a federation's owner needs to change it: its contract with an outbox, and the next epoch's change."""
+"""What a federation's owner needs to change it: its contract with an outbox."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundErro
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.protocol.change import Change
 from ledgerfed.runtime.directory import own_signer, require_founded, require_home
 from ledgerfed.runtime.workspace import chain_of
 from ledgerfed.store import open_store
@@ -45,19 +44,3 @@ def require_next_epoch(path: Path, after: FederationFile, file: FederationFile) 
         file.config.require_successor(after.config)
     except InvalidValueError as error:
         raise ConfigurationError(f"{path} cannot be the next epoch: {error}") from error
-
-
-def change_to(members: tuple[bytes, ...], after: FederationFile) -> Change:
-    """Return what leads from the members on chain to those of a federation file."""
-    wanted = [peer.address for peer in after.members]
-    if len(wanted) < len(members):
-        raise InvalidValueError(
-            f"the file lists {len(wanted)} members, the contract {len(members)}; a member that leaves keeps "
-            "its place with the zero address"
-        )
-    present = [*members, *(None for _ in wanted[len(members) :])]
-    changed = {i: new for i, (old, new) in enumerate(zip(present, wanted, strict=True)) if old != new}
-    config = after.config
-    return Change(
-        config.hash(), config.min_updates, config.committee, tuple(changed), tuple(changed.values())
-    )

@@ -1,17 +1,14 @@
-"""Who the members are, as a running node knows them, and how it lets in new ones."""
+"""Who the members are, as a running node knows them, and the changes that wait."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.ledger.funding import fund, is_development
 from ledgerfed.ledger.gateway import LedgerGateway
-from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.membership.epochs import Seating
+from ledgerfed.membership.ballot_box import open_motions
 from ledgerfed.membership.federation_file import (
     FOUNDED,
     AddressBook,
@@ -20,40 +17,45 @@ from ledgerfed.membership.federation_file import (
     own_index,
     peers_of,
     read_federation_file,
-    write_federation_file,
 )
-from ledgerfed.membership.invitees import GuestBook
 from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.runtime.equipment import Equipment, Run
+from ledgerfed.runtime.file_keeper import FileKeeper
 from ledgerfed.runtime.running import Look, Running
+from ledgerfed.runtime.voting import Voting
 from ledgerfed.store import Store
+
+__all__ = ["Roster", "checked_members", "following_files", "open_motions", "present_names"]
 
 
 class Roster:
     """The federation files that the node in the directory `home` follows."""
 
     def __init__(self, home: Path, own: Equipment, run: Run) -> None:
-        self._home, self._own, self._run = home, own, run
-        self._files = own.file, *following_files(run, own.file)
+        self._own, kept = own, home / FOUNDED
+        self._paths = (*dict.fromkeys((kept if kept.exists() else own.path, own.path)), *run.following)
+        self._given = (*([] if own.path == kept else [own.file]), *following_files(run, own.file))
+        self._kept = read_federation_file(self._paths[0])
         self._book: AddressBook | None = None
+        self._keeper: FileKeeper | None = None
 
     @property
     def named(self) -> Sequence[Validators]:
         """The committees that the files name."""
-        return [file.validators for file in self._files]
+        return [file.validators for file in (self._kept, *self._given)]
 
     def seat(self, ledger: LedgerGateway, store: Store) -> tuple[int, tuple[Peer, ...]]:
         """Return this node's registry index, and all members."""
-        own = self._own
-        for later in self._files[1:]:
-            store.blobs.put(later.config.to_bytes())
+        own, files = self._own, (self._kept, *self._given)
+        for file in files:
+            store.blobs.put(file.config.to_bytes())
         members = checked_members(ledger, own.file, own.path)
-        return own_index(members, own.file, own.signer.address), peers_of(members, self._files)
+        return own_index(members, own.file, own.signer.address), peers_of(members, files)
 
     def names(self, members: Sequence[bytes]) -> dict[int, str]:
         """Return the names of the members with these addresses by registry index."""
-        return present_names(self._own.file.names, members)
+        return present_names((self._kept if self._keeper is None else self._keeper.file).names, members)
 
     def on_members(self, members: tuple[bytes, ...]) -> None:
         """Tell the network who the members are; `duty` has been entered."""
@@ -62,15 +64,16 @@ class Roster:
 
     @contextmanager
     def duty(self, running: Running) -> Iterator[Look]:
-        """As the owner, let in who was approved meanwhile."""
-        own, ledger = self._own, running.ledger
-        self._book = AddressBook(running.transport, (own.path, *self._run.following))
-        if ledger.owner() != own.signer.address:  # closed, or handed on
-            yield lambda: None
-            return
-        chain, keep = JsonRpc(own.rpc), partial(write_federation_file, self._home / FOUNDED)
-        pay = partial(fund, chain) if is_development(chain) else lambda _: None
-        yield Seating(GuestBook(self._home), ledger, own.signer, own.file, keep, pay).look
+        """Keep the federation file current, pass votes on, and carry out what has enough of them."""
+        self._book = AddressBook(running.transport, self._paths)
+        keeper = self._keeper = FileKeeper(running, self._kept)
+        voting = Voting(running)
+
+        def look() -> None:
+            is_asked = keeper.look((*self._given, *voting.planned(keeper.file)))
+            voting.look(keeper.file if keeper.is_current else None, is_asked=is_asked)
+
+        yield look
 
 
 def checked_members(ledger: LedgerGateway, file: FederationFile, path: Path) -> tuple[bytes, ...]:

@@ -1,11 +1,13 @@
 """A member can leave with one command, and the others have rules under which they can go on."""
 
+from dataclasses import replace
+
 import pytest
 from support.founding_settings import DECISIONS
 
 from ledgerfed.errors import ConflictError, NotFoundError
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.membership.epochs import without_member
+from ledgerfed.membership.epochs import with_newcomer, without_member
 from ledgerfed.membership.federation_file import FederationFile, own_index
 from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT
@@ -50,7 +52,32 @@ def test_nobody_leaves_the_others_too_few_for_a_round():
         without_member(file, [peer.address for peer in file.members], "brook")
 
 
-def test_nobody_leaves_while_another_one_joins():
-    file, joining = founded(4), demo_key(3, 4).address
-    with pytest.raises(ConflictError, match="joining just now"):
-        without_member(file, [*(peer.address for peer in file.members), joining], "alm")
+def test_a_member_leaves_although_the_file_lacks_a_late_joiner():
+    file, late = founded(4), demo_key(3, 4).address
+    after = without_member(file, [*file.addresses, late], "alm")
+    assert (after.config.committee, after.members[4]) == ((0, 2, 3, 4), Peer(late))
+
+
+def test_late_joiners_get_seats_and_the_thresholds_of_a_new_federation_of_their_number():
+    file = founded(4)
+    for size in range(5, 16):
+        file = with_newcomer(file, Peer(demo_key(3, size).address, name=f"n{size}"))
+        assert file.config == replace(DECISIONS.configuration(size, 1.0), depth=file.config.depth)
+    assert len(file.config.committee) == 13
+
+
+def test_a_committee_and_gates_that_were_picked_by_hand_stay_when_a_member_joins():
+    file, late = founded(5), Peer(demo_key(3, 5).address, name="fir")
+    picked = replace(file, configuration=replace(file.config, committee=(0, 2, 3, 4)))
+    assert with_newcomer(picked, late).config == picked.config
+    gates = replace(file.config.gates, twin_distance=7)
+    after = with_newcomer(replace(file, configuration=replace(file.config, gates=gates)), late).config
+    assert (after.gates, len(after.committee)) == (gates, 6)
+
+
+def test_a_newcomer_needs_a_name_and_a_key_of_its_own():
+    file = founded(4)
+    with pytest.raises(ConflictError, match="a member is called 'alm' already"):
+        with_newcomer(file, Peer(demo_key(3, 4).address, name="alm"))
+    with pytest.raises(ConflictError, match="elm asks with the key of alm"):
+        with_newcomer(file, Peer(file.addresses[1], name="elm"))

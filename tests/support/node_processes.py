@@ -18,6 +18,7 @@ from typing import Any
 
 from ledgerfed.cli.app import run
 from ledgerfed.cli.progress import Teller
+from ledgerfed.membership.door_note import DoorNote, write_door_note
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.first_settings import decide
 from ledgerfed.membership.settings_file import Founder, write_founder
@@ -151,6 +152,7 @@ class Federation:
             place, family = Source(str(self.table(index)), "riders"), FAMILIES[index % len(FAMILIES)]
             startup = Startup(self.url, f"127.0.0.1:{port}", place, 0, decisions.horizon, Links())
             remember(home, replace(startup, family=family))
+            write_door_note(home, DoorNote(decisions, self.url))
 
     @property
     def decisions(self) -> Path:

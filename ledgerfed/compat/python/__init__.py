@@ -56,6 +56,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "outbox": "OutboxEntry OutboxRow=OutboxEntry OutboxState OutboxStore",
         "replay.events": "BlockHeader",
     },
+    "membership.epochs": {"compat.python.seating": "Seating with_members"},
     "models": {"models.family": "Iterated family_names"},
     "network": {"compat.python.network": "Fault deliver"},
     "node.context": {

@@ -1,0 +1,86 @@
+"""A quorum governs a federation of real processes whose founder is gone for good; no node is restarted."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from support.anvil_process import running_anvil
+from support.command_line import PROGRAM
+from support.daily_series import NAMES
+from support.node_processes import Federation, Running, called, federation, write_tables
+from support.ports import reserved_port
+
+from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.protocol.change import VACANT
+from ledgerfed.runtime.directory import own_signer
+
+pytestmark = [pytest.mark.slow, pytest.mark.integration]
+
+PATIENCE = 300
+
+
+@pytest.fixture
+def members(tmp_path: Path) -> Iterator[Federation]:
+    with running_anvil("--block-time", "1") as url, federation(url, tmp_path, NAMES[:5]) as members:
+        members.found(block_seconds=0.6)
+        for index in range(5):
+            members.start(index)
+        yield members
+
+
+def _run(members: Federation, index: int, *arguments: str) -> dict[str, Any]:
+    ended = called(*arguments, "--dir", str(members.home(index)), "--json")
+    assert ended.code == 0, ended.err
+    return ended.document
+
+
+def _knows(node: Running, names: list[str]) -> None:
+    node.expect(lambda line: line["event"] == "members" and line["members"] == names, PATIENCE)
+
+
+def test_the_others_remove_a_lost_founder_and_admit_another(members: Federation, tmp_path: Path) -> None:
+    rest, place = range(1, 5), read_federation_file(members.file).federation
+    for index in range(5):
+        members.certified(index, 1, PATIENCE)
+    members.nodes[0].kill()
+    shutil.rmtree(members.home(0))
+
+    first = _run(members, 1, "remove", "east")
+    assert (first["votes"], first["needed"], first["awaited"]) == (1, 4, ["high", "low", "mid"])
+    for index in (2, 3, 4):
+        _run(members, index, "remove", "east")
+
+    door = f"127.0.0.1:{reserved_port()}"
+    line = _run(members, 2, "invite", "west", "--door", door)["invitations"]["west"].split()[1:]
+    write_tables(tmp_path, ["west"])
+    home = ("--data", str(tmp_path / "west.csv"), "--dir", str(tmp_path / "west"))
+    west = members.nodes[5] = Running(*PROGRAM, *line, *home, "--poll", "0.3", "--json")
+    key = west.expect(lambda line: line["event"] == "key", PATIENCE)["key"]
+    for index in (2, 1, 3):
+        _run(members, index, "approve", "west", "--key", key)
+
+    names = ["far", "high", "low", "mid", "west"]
+    for index in rest:
+        _knows(members.nodes[index], names)
+    west.expect(lambda line: line["event"] == "started", PATIENCE)
+    members.nodes[4].kill()  # now no quorum is without the newcomer
+    ledger = LedgerGateway.connect(members.url, place.contract, chain_id=place.chain_id)
+    later = ledger.state().round + 1
+    for index in (1, 2, 3, 5):
+        members.certified(index, later, PATIENCE)
+
+    assert (ledger.committee(), ledger.members()[0], ledger.owner()) == (
+        (1, 2, 3, 4, 5),
+        VACANT,
+        place.contract,
+    )
+    for directory in (*map(members.home, rest), tmp_path / "west"):
+        file = read_federation_file(directory / FOUNDED)
+        assert (file.names, file.config.hash()) == (("east", *names), ledger.config_hash())
+        assert file.members[5].address == own_signer(tmp_path / "west").address
+    assert _run(members, 1, "motions") == {"motions": []}
