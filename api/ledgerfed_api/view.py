@@ -233,8 +233,8 @@ def _evidence(blobs: BlobStore, digest: bytes) -> RoundEvidence:
 class Desk:
     """What the routes share: the store and the key of the cursors.
 
-    Who follows the chain sets `chain`, which returns what is known of it, and `pending`, which says why the
-    index has not caught up once yet.
+    Who follows the chain sets `chain`, which returns what is known of it, `pending`, which says why the index
+    has not caught up once yet, and `trouble`, which says why it keeps failing.
     """
 
     def __init__(self, settings: Settings, store: Store, cursors: CursorKey) -> None:
@@ -243,6 +243,7 @@ class Desk:
         self.cursors = cursors
         self.chain: Callable[[], ChainSight | None] = lambda: None
         self.pending: Callable[[], str | None] = lambda: None
+        self.trouble: Callable[[], str | None] = lambda: None
 
     @contextmanager
     def read(self) -> Iterator[Connection]:

@@ -9,7 +9,7 @@ import threading
 import webbrowser
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
-from functools import lru_cache, partial
+from functools import lru_cache
 from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Annotated, Any, Final
@@ -176,6 +176,7 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
     from ledgerfed.ledger.transactions import observe_transaction
     from ledgerfed.network.web_server import web_server
     from ledgerfed.runtime.balances import Balances
+    from ledgerfed.runtime.workspace import chain_of
 
     file = require_founded(settings.workspace)
     with ExitStack() as stack:
@@ -183,15 +184,21 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
         desk = app.state.desk
         store = stack.enter_context(desk.store)  # the application closes it only if it has run
         indexing = _indexing(stack, store, file, rpc, finality, waits=of_node)
-        desk.chain, desk.pending = indexing.watch.sight, indexing.pending
+        desk.chain, desk.pending, desk.trouble = indexing.watch.sight, indexing.pending, indexing.trouble
 
         def asked() -> JsonRpc:
-            return JsonRpc(indexing.url, attempts=1, timeout=ASK_SECONDS)
+            return JsonRpc(indexing.source.url, attempts=1, timeout=ASK_SECONDS)
+
+        def report(ending: str) -> bytes:
+            live = None if indexing.watch.sight().is_away else indexing.source.url
+            with chain_of(store.directory, live, or_copy=True) as url:
+                return report_for_page(url, store, file, ending)
 
         app.state.balances = Balances(asked)
         app.state.observe = lru_cache(maxsize=KEPT_TRANSACTIONS)(lambda tx: observe_transaction(asked(), tx))
-        app.state.report = lambda ending: report_for_page(indexing.url, store, file, ending)
-        stack.enter_context(indexing.running(FOLLOW_SECONDS, app.state.bell.ring))
+        app.state.report = report
+        from_copy = not of_node and indexing.source.movable and indexing.watch.sight().is_away
+        stack.enter_context(indexing.running(FOLLOW_SECONDS, app.state.bell.ring, from_copy=from_copy))
         indexing.await_first_look(FIRST_SECONDS)
         server = web_server(app, log_level="warning", log_config=None)
         leave = server.handle_exit
@@ -222,19 +229,22 @@ def _indexing(
 ) -> Indexing:
     """Return the indexer. Unless it `waits`, a chain that was named wrongly, or never read, is an error."""
     from ledgerfed.observer import Finality
+    from ledgerfed.runtime.chain_source import ChainSource
     from ledgerfed.runtime.indexing import Indexing
     from ledgerfed.runtime.workspace import chain_of
+    from ledgerfed.store.chain_place import remembered_chain
 
-    indexing = partial(Indexing, store, file, finality=Finality.from_text(finality))
+    home, final = store.directory, Finality.from_text(finality)
     try:
-        found = indexing(stack.enter_context(chain_of(store.directory, rpc)), fixed=bool(rpc) and not waits)
+        url = stack.enter_context(chain_of(home, rpc))
     except ChainUnreachableError as error:
-        found = indexing(None, fixed=False)
-        if not (waits or found.is_begun()):
+        found = Indexing(store, file, ChainSource(home, file, remembered_chain(home) or ""), final)
+        if not (waits or found.is_begun() or found.source.movable):
             raise
         found.watch.failed(error)
         say(f"serving what is known so far: {error}")
     else:
+        found = Indexing(store, file, ChainSource(home, file, url, fixed=bool(rpc) and not waits), final)
         if not waits:
             found.connect()
     return found

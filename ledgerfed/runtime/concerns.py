@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from shutil import disk_usage
 from typing import Any, Final
 
 from ledgerfed.replay.words import Names, namer
@@ -17,8 +18,11 @@ from ledgerfed.runtime.standing import NodeSight, Standing, read_sight
 from ledgerfed.store.names import read_names
 
 NODE_STOPPED, CHAIN_AWAY, QUORUM_MISSING = "node-stopped", "chain-away", "quorum-missing"
-RULES_MISSING, CHANGE_WAITS = "rules-missing", "change-waits"
+RULES_MISSING, CHANGE_WAITS, DISK_FULL = "rules-missing", "change-waits", "disk-full"
+FULL_BYTES: Final = 1 << 18
+"""With less room than this, the documents of a round do not fit."""
 TITLES: Final = {
+    DISK_FULL: "The disk of this directory is full.",
     NODE_STOPPED: "This member's node does not run.",
     CHAIN_AWAY: "The chain does not answer, or makes no blocks.",
     QUORUM_MISSING: "Too few members are heard to certify a round.",
@@ -48,7 +52,13 @@ def concerns_in(
 
     `chain` and `standing` are what a server knows by itself, besides what the node has noted down.
     """
-    return concerns(read_sight(home), chain, standing, (), namer(read_names(home)), time.time())
+    found = concerns(read_sight(home), chain, standing, (), namer(read_names(home)), time.time())
+    if disk_usage(home).free >= FULL_BYTES:
+        return found
+    remedy = (
+        "Keep all of ledgerfed's files; make room elsewhere or enlarge the disk, and start the node again."
+    )
+    return (Concern(DISK_FULL, TITLES[DISK_FULL], remedy, stops=True), *found)
 
 
 def concerns(
@@ -102,7 +112,7 @@ def _chain_away(seen: ChainSight, now: float) -> Concern:
         "Start the node or the validators that run it; rounds then go on by themselves. `ledgerfed status` "
         "says who runs it, and what to do if that machine is lost."
     )
-    return Concern(CHAIN_AWAY, what.rstrip(".") + ".", remedy, stops=True)
+    return Concern(CHAIN_AWAY, what if what.endswith((".", "?")) else f"{what}.", remedy, stops=True)
 
 
 def _too_few(standing: Standing, away: frozenset[int], name: Names) -> Iterator[Concern]:

@@ -10,15 +10,16 @@ from contextlib import contextmanager
 from typing import Final
 
 from ledgerfed.errors import LedgerFedError
+from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import DEMO_CHAIN_IDS
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.observer import Finality, Observer, follow, observe
-from ledgerfed.runtime.chain_watch import ChainWatch
+from ledgerfed.runtime.chain_source import ChainSource
+from ledgerfed.runtime.chain_watch import STILL_SECONDS, ChainWatch
 from ledgerfed.runtime.directory import KEY
-from ledgerfed.runtime.workspace import connect
+from ledgerfed.runtime.workspace import chain_of, connect
 from ledgerfed.store import Store
-from ledgerfed.store.chain_log import checkpoint, find_federation
-from ledgerfed.store.chain_place import remembered_chain
+from ledgerfed.store.chain_log import find_federation
 
 RETRY_SECONDS: Final = 2.0
 END_SECONDS: Final = 10.0
@@ -26,37 +27,20 @@ _log = logging.getLogger(__name__)
 
 
 class Indexing:
-    """The indexer of one server; `looked` is set once the index has caught up for the first time.
+    """The indexer of one server, for the chain of `source`; `watch` knows whether that chain is away."""
 
-    It asks the chain at `url`, and later where the directory says that the chain is, unless `url` is `fixed`.
-    """
-
-    def __init__(
-        self, store: Store, file: FederationFile, url: str | None, finality: Finality, *, fixed: bool
-    ) -> None:
-        self._store, self._file, self._finality, self._is_fixed = store, file, finality, fixed
-        self._remembered = remembered_chain(store.directory)
+    def __init__(self, store: Store, file: FederationFile, source: ChainSource, finality: Finality) -> None:
+        self._store, self._file, self.source, self._finality = store, file, source, finality
         is_development = file.federation.chain_id in DEMO_CHAIN_IDS
-        on_demand = (
-            is_development and not (store.directory / KEY).exists()
-        )  # a demonstration, or a simulation
-        self.watch = ChainWatch(url or self._remembered, is_development=is_development, on_demand=on_demand)
-        self.looked = threading.Event()
+        on_demand = is_development and not (store.directory / KEY).exists()  # a demo, or a simulation
+        self.watch = ChainWatch(source.url or None, is_development=is_development, on_demand=on_demand)
+        self._began, self._caught_up = time.time(), threading.Event()
         self._observer: Observer | None = None
-
-    @property
-    def url(self) -> str:
-        """The chain's endpoints now; empty if none is known."""
-        if not self._is_fixed and (now := remembered_chain(self._store.directory)) != self._remembered:
-            self._remembered = self.watch.url = now
-        return self.watch.url or ""
 
     def connect(self) -> Observer:
         """Return the observer, once it is connected; raises what is wrong with the chain."""
         if self._observer is None:
-            file, ledger = self._file, connect(self.url, self._file)
-            self._finality.newest_final(ledger, ledger.head().number)  # says if the chain lacks the tag
-            self._observer = observe(self._store, ledger, file.federation, file.deployed_in, self._finality)
+            self._observer = self._observer_of(self._ledger())
         return self._observer
 
     def is_begun(self) -> bool:
@@ -66,43 +50,79 @@ class Indexing:
 
     def pending(self) -> str | None:
         """Return why the index may lack what the chain has, None once it has caught up."""
-        if self.looked.is_set():
+        if self._caught_up.is_set():
             return None
         error = self.watch.sight().error
         return f"the index waits for the chain: {error}" if error else "the chain is being indexed"
 
+    def trouble(self) -> str | None:
+        """Return why the index has stood still for a while; the chain may answer other calls meanwhile."""
+        observer = self._observer
+        if observer is None or time.time() - (observer.last_look or self._began) <= STILL_SECONDS:
+            return None
+        return observer.last_error
+
     def await_first_look(self, seconds: float) -> None:
         """Return once the index has caught up or a look has failed, and after `seconds` at the latest."""
         deadline = time.monotonic() + seconds
-        while not (self.looked.wait(0.05) or self.watch.sight().error or time.monotonic() > deadline):
+        while not (self._caught_up.wait(0.05) or self.watch.sight().error or time.monotonic() > deadline):
             pass
 
     @contextmanager
-    def running(self, seconds: float, tell: Callable[[], None]) -> Iterator[None]:
-        """Follow the chain in a thread, as soon as it answers; `tell` is called after each look at it."""
+    def running(self, seconds: float, tell: Callable[[], None], *, from_copy: bool = False) -> Iterator[None]:
+        """Follow the chain in a thread, as soon as it answers; `tell` is called when there may be news.
+
+        `from_copy`: first index the member's copy of the embedded chain.
+        """
         stop = threading.Event()
-        follower = threading.Thread(target=self._follow, args=(stop, seconds, tell), daemon=True)
+
+        def keep_up() -> None:
+            if from_copy:
+                self._index_copy()
+            if (observer := self._awaited(stop)) is not None:
+                follow(observer, stop, seconds, self._noting(observer, tell), self._ledger)
+
+        follower = threading.Thread(target=keep_up, name="indexer", daemon=True)
         with self.watch.running():
             follower.start()
             try:
                 yield
             finally:
                 stop.set()
-                if self._observer is not None:  # else it may hang with the chain, and has written nothing
+                if from_copy or self._observer is not None:  # else it has written nothing, and may hang
                     follower.join(END_SECONDS)
 
-    def _follow(self, stop: threading.Event, seconds: float, tell: Callable[[], None]) -> None:
+    def _ledger(self) -> LedgerGateway:
+        try:
+            return self.source.ledger()
+        finally:
+            self.watch.url = self.source.url or None
+
+    def _observer_of(self, ledger: LedgerGateway) -> Observer:
+        self._finality.newest_final(ledger, ledger.head().number)  # says if the chain lacks the tag
+        place = self._file.federation, self._file.deployed_in
+        return observe(self._store, ledger, *place, self._finality, movable=self.source.movable)
+
+    def _noting(self, observer: Observer, tell: Callable[[], None]) -> Callable[[], None]:
+        """Return a `tell` that first hands each new look to the watch."""
+        noted = None
+
         def told() -> None:
-            with self._store.database.read() as connection:
-                record = find_federation(connection, self._file.federation)
-                reached = record and checkpoint(connection, record.id)
-            if reached:
-                self.watch.saw(reached.head)
-            self.looked.set()
+            nonlocal noted
+            if observer.last_look != noted:
+                noted = observer.last_look
+                self.watch.saw(observer.head)
+                self._caught_up.set()
             tell()
 
-        if (observer := self._awaited(stop)) is not None:
-            follow(observer, stop, seconds, told)
+        return told
+
+    def _index_copy(self) -> None:
+        try:
+            with chain_of(self._store.directory, None, or_copy=True) as url:
+                self._observer_of(connect(url, self._file)).advance()
+        except LedgerFedError as error:
+            _log.warning("this member's copy of the chain was not indexed: %s", error)
 
     def _awaited(self, stop: threading.Event) -> Observer | None:
         """Return the observer once the chain answers; None if `stop` is set before."""

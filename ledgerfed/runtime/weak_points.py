@@ -89,16 +89,22 @@ def _members(layout: Layout, name: Names) -> Iterator[Concern]:
             else "Only a new federation can have other members.",
         )
     for kind, among, needed, what, remedy in (
-        ("committee", standing.committee, standing.quorum, "signatures", "seat four or more members"),
-        ("min-updates", standing.members, standing.min_updates, "updates", "admit another member"),
+        (
+            "committee",
+            standing.committee,
+            standing.quorum,
+            "signatures",
+            "Enlarge the committee to at least four",
+        ),
+        ("min-updates", standing.members, standing.min_updates, "updates", "Admit another member"),
     ):
         silent = layout.away.intersection(among)
         if len(there := set(among) - silent) <= needed:
-            back = f"Bring back {listed(silent, name)}, or {remedy}" if silent else remedy.capitalize()
+            back = f"Bring back or replace {listed(silent, name)}" if silent else remedy
             yield Concern(
                 kind,
                 f"A round needs {needed} {what}, and none of {listed(there, name) or 'them'} can be spared.",
-                f"{back} (`ledgerfed invite`, `ledgerfed config`).",
+                f"{back} (`ledgerfed invite`, `ledgerfed config propose`).",
             )
 
 

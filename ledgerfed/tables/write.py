@@ -20,6 +20,7 @@ from typing import Any, Final
 
 from ledgerfed.display.text import is_formula, visible
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.files import disk_full
 from ledgerfed.limits import require_at_most
 from ledgerfed.tables.dialect import PLAIN, Writing
 from ledgerfed.tables.spellings import Spelling
@@ -66,7 +67,8 @@ def write_table(path: Path, columns: Columns, like: Writing = PLAIN) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(data)
     except OSError as error:
-        raise ConfigurationError(f"cannot write {path}: {error.strerror or error}") from error
+        reason = disk_full(error, path) or error.strerror or error
+        raise ConfigurationError(f"cannot write {path}: {reason}") from error
 
 
 def encode_table(ending: str, columns: Columns, like: Writing = PLAIN) -> bytes:

@@ -7,6 +7,7 @@ import re
 import time
 from dataclasses import asdict
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from sqlalchemy import text
@@ -14,6 +15,8 @@ from sqlalchemy import text
 from ledgerfed.errors import ChainAwayError, ConflictError
 from ledgerfed.network.peers_note import FILE
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.runtime import concerns
+from ledgerfed.runtime.balances import Balances
 from ledgerfed.runtime.chain_watch import ChainWatch
 from ledgerfed.runtime.standing import Standing
 from ledgerfed.store.privacy import keep_private
@@ -140,3 +143,23 @@ def test_a_pause_is_no_round_given_up_and_a_crash_no_refusal(serve) -> None:
     for verdict, node in (("missing", 0), ("refused", 1)):
         (found,) = served.get(f"/rounds/1/updates?verdict={verdict}").json()["items"]
         assert (found["node"], found["standing"]) == (node, verdict)
+
+
+def test_an_index_that_keeps_failing_and_a_full_disk_fail_health(
+    serve, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    served = serve()
+    served.client.app.state.desk.trouble = lambda: "the endpoint refuses logs"
+    monkeypatch.setattr(concerns, "FULL_BYTES", 1 << 62)
+    _, index, disk = served.client.get("/v1/node/health").json()["checks"]
+    assert (index["ok"], index["detail"]) == (False, "the endpoint refuses logs")
+    assert (disk["ok"], disk["name"]) == (False, "disk-full")
+    assert re.search(r"index_stands_still\S* 1.0", served.client.get("/metrics").text)
+
+
+@pytest.mark.parametrize(("price", "shown"), [("0x0", []), ("0x1", [5, 5])])
+def test_balances_are_asked_once_and_left_out_where_gas_is_free(price: str, shown: list[int]) -> None:
+    chain = Mock(**{"call.return_value": price, "batch.return_value": ["0x5", "0x5"]})
+    balances, accounts = Balances(lambda: chain), [b"a" * 20, b"b" * 20]
+    assert list(balances(accounts)) == list(balances(accounts)) == shown
+    chain.call.assert_called_once_with("eth_gasPrice")

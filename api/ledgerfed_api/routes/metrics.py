@@ -60,7 +60,8 @@ class _Federations(Collector):
                 federation = to_hex(record.federation.contract)
                 if not self._is_told:
                     view = replace(view, names=())
-                for name, help_text, labels, value in (*_values(view), *_accounts(view, self._balances)):
+                values = _values(view, is_failing=self._desk.trouble() is not None)
+                for name, help_text, labels, value in (*values, *_accounts(view, self._balances)):
                     if name == "updates" and not self._is_told:
                         continue
                     family = families.setdefault(
@@ -122,12 +123,13 @@ def _accounts(view: View, balances: Balances | None) -> Iterator[tuple[str, str,
         yield "account_wei", "What a member of the committee can pay transactions with", labels, wei
 
 
-def _values(view: View) -> Iterator[tuple[str, str, dict[str, str], float]]:
+def _values(view: View, *, is_failing: bool) -> Iterator[tuple[str, str, dict[str, str], float]]:
     """Yield name, meaning, labels and value of all that there is to watch about a federation."""
     reached = view.reached
     if reached is None:
         return
-    yield "index_stands_still", "1 while the chain's events cannot be read", {}, float(bool(reached.trouble))
+    is_failing |= bool(reached.trouble)
+    yield "index_stands_still", "1 while the chain's events cannot be read", {}, float(is_failing)
     yield "blocks_behind", "Blocks of the chain that are not read yet", {}, reached.head - reached.number
     yield "rounds", "Rounds so far, with the one under way", {}, count_rounds(view.connection, view.id)[2]
     yield "breaches", "Proven breaches of the protocol", {}, len(view.state.disputes)

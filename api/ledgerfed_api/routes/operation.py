@@ -48,7 +48,8 @@ def get_readiness(request: Request, desk: DeskOf) -> Response:
 def get_node_health(request: Request, desk: DeskOf) -> Response:
     """200 caught up, 206 syncing, 503 failing.
 
-    The checks node-stopped, chain-away, quorum-missing and rules-missing fail it; change-waits does not.
+    The checks node-stopped, chain-away, disk-full, quorum-missing and rules-missing fail it.
+    The check change-waits does not.
     """
     own, concerns, syncing = _checks(request, desk)
     checks = [*own, *concerns]
@@ -76,7 +77,7 @@ def _checks(request: Request, desk: Desk) -> tuple[list[Check], list[Check], boo
     try:
         with desk.store.database.read() as connection:
             views = [desk.view(connection, record) for record in desk.served(connection)]
-            indexes = [_index_check(view) for view in views]
+            indexes = [_index_check(view, desk.trouble()) for view in views]
             syncing = any(view.syncing() for view in views) or desk.pending() is not None
         concerns = concerns_of(desk)
         is_told = may_read(request, desk.settings.workspace)
@@ -91,13 +92,13 @@ def _checks(request: Request, desk: Desk) -> tuple[list[Check], list[Check], boo
     return [Check(name="database", ok=True, detail="reachable"), *indexes], found, syncing
 
 
-def _index_check(view: View) -> Check:
+def _index_check(view: View, trouble: str | None) -> Check:
     name = f"index of 0x{view.record.federation.contract.hex()}"
     reached = view.reached
+    if trouble := (reached and reached.trouble) or trouble:
+        return Check(name=name, ok=False, detail=trouble)
     if reached is None:
         return Check(name=name, ok=True, detail="not begun")
-    if reached.trouble is not None:
-        return Check(name=name, ok=False, detail=reached.trouble)
     return Check(name=name, ok=True, detail=f"block {reached.number} of {reached.head}")
 
 
