@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import socket
 import ssl
@@ -194,6 +195,16 @@ class DevnetServer:
         return self._running
 
 
+class _TlsServer(uvicorn.Server):
+    """Drops its connections when it stops: TLS waits for a farewell that an idle client never sends."""
+
+    async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
+        transports = [connection.transport for connection in self.server_state.connections]
+        for transport in transports:
+            asyncio.get_running_loop().call_later(DRAIN_SECONDS / 4, transport.abort)
+        await super().shutdown(sockets)
+
+
 class _Running:
     """The threads of a started devnet."""
 
@@ -225,7 +236,7 @@ class _Running:
         if tls is not None:
             config.load()
             config.ssl = tls
-        self._server = uvicorn.Server(config)
+        self._server = uvicorn.Server(config) if tls is None else _TlsServer(config)
         self._thread = Thread(target=self._server.run, args=([listener],), name="chain-http", daemon=True)
         self._thread.start()
         self._await_start()

@@ -11,7 +11,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.errors import ChainUnreachableError, WrongServerError
+from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.membership.federation_file import FederationFile
@@ -52,7 +52,7 @@ def is_current(url: str, place: ChainPlace) -> bool:
     """Return whether a chain answers at a URL that is neither a former host's nor a copy."""
     try:
         return (move_at(url) or 0) >= place.number
-    except (ChainUnreachableError, WrongServerError):
+    except ChainUnreachableError:
         return False
 
 

@@ -1,0 +1,108 @@
+"""A federation on the embedded chain outlives its founder: five real nodes, and their members' commands."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import sys
+from pathlib import Path
+
+import pytest
+from support.command_line import run_in_shell
+
+import ledgerfed as lf
+from ledgerfed.runtime.directory import free_ports
+from ledgerfed.store.chain_place import FORMER_CHAIN, OWN_CHAIN, read_place
+
+TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
+A_DAY_PASSES = """
+for name in ("north", "south", "east", "west", "hill"):
+    separator = ";" if name == "south" else ","
+    rows = [line.split(separator) for line in open(f"{name}.csv").read().splitlines()]
+    at = next(at for at, row in enumerate(rows) if not row[1])
+    rows[at][1] = rows[at - 7][1]
+    open(f"{name}.csv", "w").write("".join(separator.join(row) + "\\n" for row in rows))
+"""
+SCRIPT = """
+partners="south east west hill"
+until_rounds() {
+  for home in ${@:2}; do
+    until [ "$(ls $home/forecasts 2> /dev/null | wc -l)" -ge $1 ]; do sleep 0.5; done
+  done
+}
+until_said() { for home in ${@:2}; do until grep -q "$1" $home.log; do sleep 0.5; done; done; }
+ledgerfed init north.csv --target visits --members 5
+ledgerfed up --dir north 2> north.log &
+nodes=$!
+ledgerfed invite $partners --dir north > lines
+n=1
+for name in $partners; do
+  case $name in south) listen="--listen SOUTH";; east) listen="--listen EAST";; *) listen="";; esac
+  $(sed -n ${n}p lines) --data $name.csv --dir $name $listen 2> $name.log &
+  nodes="$nodes $!"
+  n=$((n + 1))
+done
+ledgerfed approve $partners --yes --dir north
+until_rounds 1 north $partners
+
+kill -9 $nodes
+ledgerfed audit export --dir west -o alone.zip 2> alone.log
+ledgerfed audit report --dir west -o alone.html > alone.out
+ledgerfed config show --dir west > config.out
+
+for name in $partners; do ledgerfed up --dir $name 2> $name.log & done
+for name in $partners; do ledgerfed chain move south --dir $name; done
+PYTHON day.py
+until_rounds 2 $partners
+
+ledgerfed up --dir north 2> north.log &
+until_said "following the chain of south" north
+ledgerfed chain move east --dir east --listen ELSEWHERE
+for name in north south west; do ledgerfed chain move east --dir $name; done
+until_said "following the chain of east" north south west hill
+PYTHON day.py
+until_rounds 3 north $partners
+ledgerfed audit export --dir hill -o moved.zip
+genesis=$(PYTHON -c 'import json; print(json.load(open("hill/founded.json"))["genesis_transcript"])')
+ledgerfed audit verify moved.zip --genesis $genesis --rpc "$(cat hill/chain.url)" > moved.out
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.integration
+@pytest.mark.timeout(1600)
+def test_the_chain_moves_when_the_founder_is_gone_and_again_while_its_host_lives(tmp_path: Path) -> None:
+    """All nodes are killed at once. The founder returns with its old chain after the first move."""
+    clinics, port = tmp_path / "clinics", free_ports(9, tmp_path)
+    shutil.copytree(TUTORIAL, clinics)
+    rows = [line.split(",") for line in (clinics / "north.csv").read_text().splitlines()]
+    for at, row in enumerate(rows[1:]):
+        row[1] = row[1] and str(round(float(row[1])) + at * 7 % 11)
+    (clinics / "hill.csv").write_text("".join(",".join(row) + "\n" for row in rows))
+    (clinics / "day.py").write_text(A_DAY_PASSES)
+    script = SCRIPT.replace("PYTHON", sys.executable)
+    for name, after in {"SOUTH": 0, "EAST": 3, "ELSEWHERE": 8}.items():
+        script = script.replace(name, f"127.0.0.1:{port + after}")
+    done = run_in_shell(script, clinics, seconds=1500)
+    assert done.code == 0, done.out + done.err
+
+    def said(name: str) -> str:
+        return (clinics / name).read_text()
+
+    assert "reading this member's copy" in said("alone.log")
+    assert "executing the chain's blocks again" in said("alone.log")
+    assert "VERIFIED: 1 round, 1 certified" in said("alone.out")
+    assert json.loads(said("west/founded.json"))["federation"]["contract"] in said("config.out")
+    assert f"this node runs the chain, at 127.0.0.1:{port + 2}" in said("south.log")
+    assert "certified rounds in them: 1" in said("south.log")
+    assert "certified rounds in them: 2" in said("east.log")
+    assert "VERIFIED" in said("moved.out")
+    assert "3 certified" in said("moved.out")
+    assert list(lf.open(clinics / "north").rounds()["admitted"]) == [5, 4, 5]
+    places = [read_place(clinics / name) for name in ("north", "south", "east", "west", "hill")]
+    assert {(place.number, place.url.partition("#")[0]) for place in places} == {
+        (2, f"https://127.0.0.1:{port + 8}")
+    }
+    assert [path.parent.name for path in clinics.glob(f"*/{OWN_CHAIN}")] == ["east"]
+    assert (clinics / "north" / f"{FORMER_CHAIN}1").exists()
+    assert (clinics / "south" / f"{FORMER_CHAIN}2").exists()
