@@ -19,6 +19,7 @@ from chain_devnet.block import Block, Header, Log, Receipt
 from chain_devnet.pool import PoolDelta, Waiting
 from chain_devnet.transaction import Transaction, decode_transaction
 from ledgerfed.errors import NewerStoreError, StoreError
+from ledgerfed.files import disk_full
 
 STORE_VERSION = 4
 FILE_NAME = "chain.sqlite"
@@ -93,26 +94,28 @@ class ChainStore:
             StoreError: in use by another process, of an unknown version, or not a chain database.
         """
         self._where = "memory" if directory is None else str(directory)
-        self._durable = durable
+        self._durable, self._file = durable, None if directory is None else directory / FILE_NAME
         # The upper nodes of the state trie are read for every block.
         self._nodes: OrderedDict[bytes, bytes] = OrderedDict()
         try:
             if directory is not None:
                 directory.mkdir(parents=True, exist_ok=True)
             self._sql = sqlite3.connect(
-                ":memory:" if directory is None else directory / FILE_NAME,
+                self._file or ":memory:",
                 isolation_level=None,
                 check_same_thread=False,
                 timeout=0.2,
                 cached_statements=256,
             )
         except (OSError, sqlite3.Error) as error:
-            raise StoreError(f"cannot open {self._where}: {error}; choose another directory") from error
+            raise self._failed(
+                error, f"cannot open {self._where}: {error}; choose another directory"
+            ) from error
         try:
             self._prepare()
         except sqlite3.Error as error:
             self._sql.close()
-            raise StoreError(self._explain(error)) from error
+            raise self._failed(error, self._explain(error)) from error
         except StoreError:
             self._sql.close()
             raise
@@ -145,6 +148,9 @@ class ChainStore:
                 f"the chain in {self._where} has store version {version}, and this program knows versions "
                 f"up to {STORE_VERSION}; upgrade ledgerfed"
             )
+
+    def _failed(self, error: Exception, otherwise: str) -> StoreError:
+        return disk_full(error, self._file) or StoreError(otherwise)
 
     def _explain(self, error: sqlite3.Error) -> str:
         if "locked" in str(error):
@@ -423,7 +429,7 @@ class ChainStore:
                     self._sql.execute("ROLLBACK")
                 raise
         except sqlite3.Error as error:
-            raise StoreError(f"the chain in {self._where} could not be written: {error}") from error
+            raise self._failed(error, f"the chain in {self._where} could not be written: {error}") from error
 
 
 _SELECT_TX = (

@@ -32,7 +32,7 @@ from rlp.sedes import BigEndianInt, Binary, CountableList, List, binary
 from ledgerfed.errors import InvalidValueError, LedgerFedError, StoreError
 from ledgerfed.files import write_whole
 from ledgerfed.ledger.chain import block_number
-from ledgerfed.ledger.rpc import METHOD_NOT_FOUND, JsonRpc, RpcError, data
+from ledgerfed.ledger.rpc import JsonRpc, RpcError, data
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.store.block_copy import BlockCopy
@@ -123,7 +123,7 @@ class ChainCopy:
         try:
             told = self._rpc.batch([("debug_getRawBlock", [hex(number)]) for number in wanted])
         except RpcError as error:  # or the chain has become shorter
-            self._refused = error.number == METHOD_NOT_FOUND
+            self._refused = error.unavailable
             return
         if all(told):
             self._take([data(raw) for raw in told])

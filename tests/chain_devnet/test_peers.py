@@ -12,8 +12,10 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from threading import Event
 
 import pytest
+import requests
 from eth_account import Account
 from support.ports import reserved_port
 from support.waiting import PATIENCE, until
@@ -21,7 +23,7 @@ from web3 import HTTPProvider, Web3
 from web3.exceptions import TransactionNotFound
 from web3.middleware import ExtraDataToPOAMiddleware
 
-from chain_devnet import ChainConfig, DevnetServer, dev_accounts, open_chain, peers
+from chain_devnet import ChainConfig, DevnetServer, cli, dev_accounts, open_chain, peers
 from chain_devnet.authority import Authority
 from chain_devnet.cli import main
 from chain_devnet.errors import InvalidBlockError
@@ -207,6 +209,29 @@ def test_a_peer_with_another_genesis_or_none_is_refused() -> None:
         with pytest.raises(PeerError, match="does not answer"):
             pull(chain, Peer(f"http://127.0.0.1:{port}"))
         assert chain.head.header.number == 0
+
+
+def test_the_program_guards_a_chain_with_signers_and_flushes_its_blocks(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    started, seen = [], []
+
+    def server(*given: object, **named: object) -> DevnetServer:
+        started.append(DevnetServer(*given, **named))
+        return started[0]
+
+    @contextmanager
+    def asked_once() -> Iterator[Event]:
+        call = {"jsonrpc": "2.0", "id": 1, "method": "evm_snapshot"}
+        answer = requests.post(started[0].url, json=call, headers={"via": "1.1 proxy"}, timeout=PATIENCE)
+        seen.extend((answer.json()["error"]["code"], started[0].chain.store._durable))
+        (ended := Event()).set()
+        yield ended
+
+    monkeypatch.setattr(cli, "DevnetServer", server)
+    monkeypatch.setattr(cli, "_signalled", asked_once)
+    assert main(["--dir", str(tmp_path), "--port", "0", "--signer", f"0x{SIGNERS[0].hex()}"]) == 0
+    assert seen == [-32601, True]
 
 
 def test_wrong_options_are_one_clear_line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
