@@ -34,7 +34,7 @@ from ledgerfed.store.lock import locked
 if TYPE_CHECKING:
     from ledgerfed.network import InProcessTransport
 
-TOPIC: Final = "chain place"
+TOPIC: Final = "aside chain place"
 AFTER_FOUNDERS_NODE, AFTER_PARTNERS_NODE = 1, 2
 """How far after its node's port a host serves the chain by default; a partner's door lies between."""
 SHORTEST_PAUSE, VOTING_PAUSE, LONGEST_PAUSE = 1.0, 4.0, 32.0

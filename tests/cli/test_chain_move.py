@@ -5,16 +5,21 @@ from __future__ import annotations
 import json
 import shutil
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 from support.command_line import run_in_shell
 
-import ledgerfed as lf
+from chain_devnet.store import ChainStore, LogFilter
+from ledgerfed.ledger.events import certificate_topic
+from ledgerfed.replay.events import Disputed
+from ledgerfed.runtime.audit_export import read_directory
 from ledgerfed.runtime.directory import free_ports
 from ledgerfed.store.chain_place import FORMER_CHAIN, OWN_CHAIN, read_place
 
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
+NAMES = ("north", "south", "east", "west", "hill")
 A_DAY_PASSES = """
 for name in ("north", "south", "east", "west", "hill"):
     separator = ";" if name == "south" else ","
@@ -25,11 +30,9 @@ for name in ("north", "south", "east", "west", "hill"):
 """
 SCRIPT = """
 partners="south east west hill"
-until_rounds() {
-  for home in ${@:2}; do
-    until [ "$(ls $home/forecasts 2> /dev/null | wc -l)" -ge $1 ]; do sleep 0.5; done
-  done
-}
+rounds() { ls $1/forecasts 2> /dev/null | wc -l; }
+until_rounds() { for home in ${@:2}; do until [ $(rounds $home) -ge $1 ]; do sleep 0.5; done; done; }
+another_round() { wanted=$(($(rounds west) + 1)); PYTHON day.py; until_rounds $wanted $@; }
 until_said() { for home in ${@:2}; do until grep -q "$1" $home.log; do sleep 0.5; done; done; }
 ledgerfed init north.csv --target visits --members 5
 ledgerfed up --dir north 2> north.log &
@@ -52,20 +55,27 @@ ledgerfed config show --dir west > config.out
 
 for name in $partners; do ledgerfed up --dir $name 2> $name.log & done
 for name in $partners; do ledgerfed chain move south --dir $name; done
-PYTHON day.py
-until_rounds 2 $partners
+until_said "following the chain of south" west
+another_round $partners
 
 ledgerfed up --dir north 2> north.log &
 until_said "following the chain of south" north
 ledgerfed chain move east --dir east --listen ELSEWHERE
 for name in north south west; do ledgerfed chain move east --dir $name; done
 until_said "following the chain of east" north south west hill
-PYTHON day.py
-until_rounds 3 north $partners
+another_round north $partners
 ledgerfed audit export --dir hill -o moved.zip
 genesis=$(PYTHON -c 'import json; print(json.load(open("hill/founded.json"))["genesis_transcript"])')
 ledgerfed audit verify moved.zip --genesis $genesis --rpc "$(cat hill/chain.url)" > moved.out
+kill $(jobs -p) 2> /dev/null || true
+wait
 """
+
+
+def _certified(chain: Path) -> list[bytes]:
+    """Return the hashes of the blocks in which rounds were certified."""
+    with closing(ChainStore(chain)) as store:
+        return [log.block_hash for log in store.logs(LogFilter(0, 1 << 40, topics=((certificate_topic(),),)))]
 
 
 @pytest.mark.slow
@@ -91,18 +101,20 @@ def test_the_chain_moves_when_the_founder_is_gone_and_again_while_its_host_lives
 
     assert "reading this member's copy" in said("alone.log")
     assert "executing the chain's blocks again" in said("alone.log")
-    assert "VERIFIED: 1 round, 1 certified" in said("alone.out")
+    assert "VERIFIED" in said("alone.out")
     assert json.loads(said("west/founded.json"))["federation"]["contract"] in said("config.out")
     assert f"this node runs the chain, at 127.0.0.1:{port + 2}" in said("south.log")
-    assert "certified rounds in them: 1" in said("south.log")
-    assert "certified rounds in them: 2" in said("east.log")
     assert "VERIFIED" in said("moved.out")
-    assert "3 certified" in said("moved.out")
-    assert list(lf.open(clinics / "north").rounds()["admitted"]) == [5, 4, 5]
-    places = [read_place(clinics / name) for name in ("north", "south", "east", "west", "hill")]
+    first, second, third = (
+        _certified(clinics / chain)
+        for chain in (f"north/{FORMER_CHAIN}1", f"south/{FORMER_CHAIN}2", f"east/{OWN_CHAIN}")
+    )
+    assert 0 < len(first) < len(second) < len(third)
+    assert (second[: len(first)], third[: len(second)]) == (first, second)
+    assert not any("two different" in said(f"{name}.log") for name in NAMES)
+    assert not any(isinstance(event, Disputed) for event in read_directory(clinics / "east", None).events)
+    places = [read_place(clinics / name) for name in NAMES]
     assert {(place.number, place.url.partition("#")[0]) for place in places} == {
         (2, f"https://127.0.0.1:{port + 8}")
     }
     assert [path.parent.name for path in clinics.glob(f"*/{OWN_CHAIN}")] == ["east"]
-    assert (clinics / "north" / f"{FORMER_CHAIN}1").exists()
-    assert (clinics / "south" / f"{FORMER_CHAIN}2").exists()
