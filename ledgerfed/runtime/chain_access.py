@@ -109,6 +109,9 @@ class ChainAccess:
             keep(self._home, self._place)
         try:
             yield self._await_host(own, self._place)
+        except ChainAwayError:  # its host stopped while this node connected, such as for a move
+            self._control.pause(LOOK_SECONDS)
+            raise Again from None
         finally:
             self._close_copy()
 
