@@ -7,7 +7,7 @@ import signal
 import socket
 import threading
 import webbrowser
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import lru_cache
 from pathlib import Path
@@ -127,7 +127,17 @@ def _listen_again(kept: Path) -> socket.socket:
 
 @contextmanager
 def page_of_node(directory: Path, rpc: str | None, tell: Teller, *, browser: bool) -> Iterator[None]:
-    """Show a node's page on this machine while the node runs, and open it in the `browser` if asked to.
+    """Show a node's page on this machine while the node runs, and open it in the `browser` if asked to."""
+    with silent_page(directory, rpc, tell, browser=browser) as announce:
+        announce()
+        yield
+
+
+@contextmanager
+def silent_page(
+    directory: Path, rpc: str | None, tell: Teller, *, browser: bool
+) -> Iterator[Callable[[], None]]:
+    """Serve a node's page; yield the function that tells its address, and opens it in the `browser`.
 
     The server begins when somebody first asks for the page, so it costs nothing where nobody does.
     """
@@ -148,15 +158,17 @@ def page_of_node(directory: Path, rpc: str | None, tell: Teller, *, browser: boo
                 tell.once("page", f"the page cannot be shown yet: {error}")
                 over.wait(ASKED_SECONDS)
 
+    def announce() -> None:
+        address = f"http://127.0.0.1:{listener.getsockname()[1]}"
+        tell("page", f"this member's page: {address}", url=address)
+        if browser:
+            webbrowser.open(address)
+
     thread = threading.Thread(target=attend, daemon=True)
     with closing(listener):
         thread.start()
         try:
-            address = f"http://127.0.0.1:{listener.getsockname()[1]}"
-            tell("page", f"this member's page: {address}", url=address)
-            if browser:
-                webbrowser.open(address)
-            yield
+            yield announce
         finally:
             over.set()
             for server in servers:

@@ -12,6 +12,8 @@ from pathlib import Path
 from shutil import disk_usage
 from typing import Any, Final
 
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.membership.ballot_box import in_words, open_motions
 from ledgerfed.replay.words import Names, namer
 from ledgerfed.runtime.chain_watch import ChainSight
 from ledgerfed.runtime.standing import NodeSight, Standing, read_sight
@@ -52,7 +54,13 @@ def concerns_in(
 
     `chain` and `standing` are what a server knows by itself, besides what the node has noted down.
     """
-    found = concerns(read_sight(home), chain, standing, (), namer(read_names(home)), time.time())
+    motions, unread = list[dict[str, Any]](), list[Concern]()
+    try:
+        motions = open_motions(home)
+    except LedgerFedError as error:
+        unread.append(Concern(CHANGE_WAITS, "The votes here cannot be read.", f"{error}."))
+    name = namer(read_names(home))
+    found = (*concerns(read_sight(home), chain, standing, motions, name, time.time()), *unread)
     if disk_usage(home).free >= FULL_BYTES:
         return found
     remedy = (
@@ -136,5 +144,8 @@ def _changes(standing: Standing | None, motions: Sequence[Mapping[str, Any]]) ->
         what = f"Epoch {standing.epoch + 1} is announced, with other members or rules, and not in force yet."
         yield Concern(CHANGE_WAITS, what, "It begins between two rounds; keep the members' nodes running.")
     for motion in motions:
-        what = f"A motion has {motion['votes']} of {motion['needed']} votes: {motion['what']}."
-        yield Concern(CHANGE_WAITS, what, f"Committee members vote for it with `{motion['command']}`.")
+        is_carried = motion["votes"] >= motion["needed"]
+        remedy = (
+            "Keep the members' nodes running." if is_carried else f"To vote for it: `{motion['command']}`."
+        )
+        yield Concern(CHANGE_WAITS, f"A motion waits: {in_words(motion)}.", remedy)

@@ -23,7 +23,7 @@ STOPPED_SECONDS: Final = 4 * NOTE_SECONDS
 class Standing:
     """A federation on its ledger. Members are registry indices; `committee` are those that may still sign.
 
-    `owner` is an address, None if there is none. `announced`: the next epoch waits for the end of the round.
+    `owner` is an address, None if nobody is. `announced`: the next epoch waits for the end of the round.
     `last_certified` is the number of the newest certified round.
     """
 
@@ -56,7 +56,7 @@ class Standing:
             state.active_validators,
             state.epoch.quorum,
             state.epoch.min_updates,
-            None if state.owner == VACANT else to_hex(state.owner),
+            None if state.owner in (VACANT, state.federation.contract) else to_hex(state.owner),
             state.proposed is not None,
         )
 

@@ -34,6 +34,7 @@ def test_every_route_needs_a_key_except_health_and_descriptions(private) -> None
         "/readyz",
         "/v1/node/health",
         "/metrics",
+        "/openapi.json",
         "/problems/1",
     }
     assert all(map(is_open, answered))

@@ -73,7 +73,8 @@ def test_a_node_tells_that_its_chain_hangs_and_that_a_quorum_is_missing(
     with closing(Federation(chain.expect(lambda line: "url" in line, 120)["url"], tmp_path)) as members:
         members.found(1.0)
         chain.process.send_signal(signal.SIGSTOP)
-        page = members.start(1).expect(lambda line: line["event"] == "page", 120)["url"]
+        members.start(1).expect(lambda line: line["event"] == "waiting", 120)
+        page = f"http://127.0.0.1:{(members.home(1) / 'page.port').read_text()}"
 
         def comes_to(*concerns: str) -> None:
             def failing() -> set[str]:
@@ -81,7 +82,11 @@ def test_a_node_tells_that_its_chain_hangs_and_that_a_quorum_is_missing(
                 return {check["name"] for check in checks if not check["ok"]}
 
             until(lambda: time.sleep(0.5) or failing() == {*concerns})
-            until(lambda: time.sleep(0.5) or kinds(members.home(1), "concerns") == {*concerns})
+            until(
+                lambda: (
+                    time.sleep(0.5) or kinds(members.home(1), "concerns") - {"change-waits"} == {*concerns}
+                )
+            )
 
         comes_to("chain-away")
         chain.process.send_signal(signal.SIGCONT)
@@ -89,10 +94,13 @@ def test_a_node_tells_that_its_chain_hangs_and_that_a_quorum_is_missing(
         members.start(2)
         members.start(3)
         comes_to()
+        assert called("remove", members.names[0], "--dir", str(members.home(1))).code == 0
+        until(lambda: time.sleep(0.5) or "ledgerfed_change_waits 1.0" in httpx.get(f"{page}/metrics").text)
+        assert f"ledgerfed remove {members.names[0]}" in called("status", "--dir", str(members.home(1))).out
         members.nodes[3].kill()
         comes_to("quorum-missing")
         chain.process.send_signal(signal.SIGSTOP)
         comes_to("quorum-missing", "chain-away")
         chain.end(signal.SIGKILL)
         members.nodes[1].end()
-        assert kinds(members.home(1), "concerns") == {"node-stopped"}
+        assert kinds(members.home(1), "concerns") == {"node-stopped", "change-waits"}

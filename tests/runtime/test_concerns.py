@@ -61,6 +61,7 @@ def test_node_and_server_each_can_find_the_chain_away(change: dict, words: str) 
 def test_an_announced_epoch_and_a_motion_wait_and_stop_nothing() -> None:
     node = replace(NODE, standing=replace(STANDING, announced=True))
     motion = {"what": "remove isle", "votes": 1, "needed": 3, "command": "ledgerfed remove isle"}
+    motion |= {"note": None, "voters": ["north"], "away": [], "awaited": ["south", "east"]}
     epoch, voted = concerns(node, None, None, [motion], NAME, 100.0)
     assert (epoch.kind, voted.kind, epoch.stops, voted.stops) == (
         "change-waits",
@@ -69,7 +70,7 @@ def test_an_announced_epoch_and_a_motion_wait_and_stop_nothing() -> None:
         False,
     )
     assert "Epoch 1 is announced" in epoch.what
-    assert "1 of 3 votes: remove isle" in voted.what
+    assert "remove isle: 1 of 3 votes (north); south, east must run" in voted.what
     assert "`ledgerfed remove isle`" in voted.remedy
 
 
