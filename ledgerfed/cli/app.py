@@ -25,7 +25,7 @@ from ledgerfed.cli.init import init
 from ledgerfed.cli.invite import invite
 from ledgerfed.cli.join import join
 from ledgerfed.cli.key import key_app
-from ledgerfed.cli.members import approve, remove
+from ledgerfed.cli.members import approve, motions, remove
 from ledgerfed.cli.models import models
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.peers import peers
@@ -67,7 +67,7 @@ app.add_typer(config_app, name="config")
 app.add_typer(owner_app, name="owner")
 app.add_typer(statement_app, name="statement")
 for command in (
-    *(init, up, invite, join, approve, remove),
+    *(init, up, invite, join, approve, remove, motions),
     *(status, peers, relay, backup, restore, upgrade),
     *(forecast, accuracy, models, predict, model, pretrained, serve),
     *(simulate, compare, evaluate, demo),

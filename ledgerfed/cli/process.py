@@ -11,7 +11,7 @@ from functools import partial
 from typing import Final
 
 from ledgerfed.cli.progress import Teller, log_as_json
-from ledgerfed.cli.serve import page_of_node
+from ledgerfed.cli.serve import silent_page
 from ledgerfed.runtime.control import Control, Stopped
 
 INTERRUPTED: Final = 130
@@ -21,7 +21,7 @@ def run_in_terminal(node: Callable[[Control], None], tell: Teller, *, browser: b
     """Run a node with its dashboard until it ends or a signal stops it; return the exit code."""
     if tell.as_json:
         log_as_json()
-    control = Control(tell, running=until_told, dashboard=partial(page_of_node, tell=tell, browser=browser))
+    control = Control(tell, running=until_told, dashboard=partial(silent_page, tell=tell, browser=browser))
     try:
         with private_files():
             node(control)

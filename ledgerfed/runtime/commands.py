@@ -16,7 +16,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError, VerificationError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.invitation import Invitation
 from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.runtime.admission import approve_partners
@@ -107,24 +107,18 @@ def approve(
     file: Place = DEFAULT_FILE,
     directory: Place = DEFAULT_NODE,
 ) -> None:
-    """Admit an invitee if it asks to join with the `key`, the fingerprint that it has told the founder.
+    """Admit an invitee if it asks to join with the `key`, the fingerprint that it has told you.
 
-    It waits until the invitee asks: for `timeout` seconds, or for ever.
+    It waits until the invitee asks: for `timeout` seconds, or for ever. Called for a committee member that is
+    not the owner, it is that member's vote.
     Raises:
         VerificationError: the invitee asks with another key; it is not admitted.
         NotFoundError: nobody of that name was invited.
         ConflictError: the federation is immutable, or the key is another member's.
         WaitTimeoutError: the invitee did not ask in time.
     """
-
-    def compare(_: str, shown: str) -> None:
-        if shown != key:
-            raise VerificationError(
-                f"{name} asks with the key {shown}, not {key}; compare again, or invite it anew"
-            )
-
     with _file_errors():
-        approve_partners(Path(directory), Path(file), [name], compare, timeout=timeout)
+        approve_partners(Path(directory), Path(file), [name], lambda *_: None, timeout=timeout, key=key)
 
 
 def join(

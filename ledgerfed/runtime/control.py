@@ -12,6 +12,7 @@ from ledgerfed.runtime.progress import Reporter
 
 Pause = Callable[[float], None]
 """Waits for so many seconds, in a loop that waits for something else."""
+Announce = Callable[[], None]
 
 
 class Stopped(BaseException):
@@ -24,13 +25,13 @@ class Control:
 
     The node ends when `stop` is set. `running` is entered with that event before any link is opened. The
     command line installs its signal handlers there: a KeyboardInterrupt would leave a link half open.
-    `dashboard` is entered with the directory and the chain's URL.
+    `dashboard` is entered with the directory and the chain's URL, and yields what tells its address.
     """
 
     tell: Reporter
     stop: threading.Event = field(default_factory=threading.Event)
     running: Callable[[threading.Event], AbstractContextManager[object]] = nullcontext
-    dashboard: Callable[[Path, str], AbstractContextManager[object]] = lambda *_: nullcontext()
+    dashboard: Callable[[Path, str], AbstractContextManager[Announce]] = lambda *_: nullcontext(lambda: None)
 
     def pause(self, seconds: float) -> None:
         """Wait for so many seconds.

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Collection, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import AbstractContextManager, ExitStack, nullcontext, suppress
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
@@ -29,7 +29,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import CONTRACT_1
 from ledgerfed.runtime.chain_access import ChainAccess
 from ledgerfed.runtime.condition import Condition
-from ledgerfed.runtime.control import Control, Stopped
+from ledgerfed.runtime.control import Announce, Control, Stopped
 from ledgerfed.runtime.directory import Startup
 from ledgerfed.runtime.door import door_duty
 from ledgerfed.runtime.equipment import Equipment, Run
@@ -38,7 +38,7 @@ from ledgerfed.runtime.member import continued, signed_statement
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.risk_record import RiskRecord
 from ledgerfed.runtime.roster import Roster
-from ledgerfed.runtime.running import Again, Duty, Running
+from ledgerfed.runtime.running import Again, Duty, Look, Running
 from ledgerfed.store import Store, open_store
 from ledgerfed.store.kept_history import KeptHistory
 
@@ -70,8 +70,11 @@ def run_node(
         stack.enter_context(pausing_by(control.pause))
         access = chain or stack.enter_context(ChainAccess(home, control))
         condition = stack.enter_context(Condition(home, own, control))
-        if own.data is not None:
-            stack.enter_context(control.dashboard(home, own.rpc))
+        if own.data is not None:  # health must answer while the chain is awaited
+            duties = (
+                *duties,
+                partial(_announcing, cache(stack.enter_context(control.dashboard(home, own.rpc)))),
+            )
         while True:
             with suppress(Again):
                 _run(home, own, run, control, access, condition, duties)
@@ -144,6 +147,11 @@ def _run(
         if stop.is_set():
             raise Stopped
         stop.wait(LINGER_SECONDS)
+
+
+def _announcing(announce: Announce, _: Running) -> AbstractContextManager[Look]:
+    """Tell the dashboard's address at the first look, so that the line of the start stays the first."""
+    return nullcontext(announce)
 
 
 def _require_same_federation(home: Path, store: Store, file: FederationFile) -> None:
