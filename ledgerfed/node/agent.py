@@ -262,9 +262,12 @@ class NodeAgent:
             return
         self._task.renew()
         if node.chain.head >= node.chain.view.deadline:
-            if self._news.reopens():
+            is_idle = node.timing.is_idle()
+            if (self._recovery.sits_out or not is_idle) and self._news.reopens():
                 self._give_up()
-            return
+                return
+            if not is_idle:
+                return
         on_committee = (
             (self._relayer.acknowledge, self._relayer.while_open) if node.chain.is_validator else ()
         )
@@ -272,7 +275,7 @@ class NodeAgent:
 
     def _train(self) -> None:
         if self._news.joins():
-            self._trainer.while_open()
+            self._trainer.while_open(self._news.occasion() if self.node.timing.is_idle() else None)
 
     def _take_parts(self, *parts: Callable[[], None]) -> None:
         """Run each part; skip one that would sign something new while the journal may be incomplete."""
@@ -290,7 +293,10 @@ class NodeAgent:
         node, view = self.node, self.node.chain.view
         seen = self.witnesses.confirm(settled_transcript(view, node.chain.head))
         patience = 0 if seen else view.window // 4
-        if view.next_epoch is not None and node.chain.head >= view.end + patience + node.index:
+        due_since = view.end
+        if view.proposed is not None and node.timing.is_idle():
+            due_since = max(view.deadline, view.proposed.at.block_number)
+        if view.next_epoch is not None and node.chain.head >= due_since + patience + node.index:
             number = view.epoch.number + 1
             mined = node.ports.ledger.open_epoch(node.ports.signer, number, view.next_epoch)
             node.reporter.sent("open epoch", mined)

@@ -117,8 +117,8 @@ class Notebook:
         return {s: self.certificates[s][subject] for s in signers if subject in self.certificates[s]}
 
     def sealable(self) -> tuple[SignedLeaf, ...]:
-        """Return the leaves whose signatures last until the end of the commit window, by index."""
-        return tuple(item for item in _ascending(self.leaves) if item.deadline >= self.view.deadline)
+        """Return the leaves whose signatures last as long as the round can be sealed, by index."""
+        return tuple(item for item in _ascending(self.leaves) if item.deadline >= self.view.leaf_deadline)
 
     def _is_signed(self, item: Signed) -> bool:
         """Return whether the member that a leaf, score commitment or receipt names has signed it."""

@@ -1,7 +1,8 @@
 """Publishes a node's messages, and repeats them.
 
 The network may lose any message, so each is sent again after 1, 2, 4, ... blocks while the phase lasts, and
-at once when a peer has started.
+at once when a peer has started. An idle round has no end, so there a leaf is repeated every quarter of the
+commit window.
 """
 
 from __future__ import annotations
@@ -17,6 +18,9 @@ from ledgerfed.protocol.hashing import to_hex
 
 if TYPE_CHECKING:
     from ledgerfed.network import InProcessTransport
+
+LEAF = "leaf"
+"""The key of a node's own leaf."""
 
 
 class Publisher:
@@ -63,6 +67,8 @@ class Publisher:
     def put_off(self, key: str) -> None:
         """Make `key` due again after 1, 2, 4, ... blocks."""
         _, pause = self._published.get(key, (0, 1))
+        if key == LEAF and self._chain.view.is_idle(self._chain.head + pause):
+            pause = min(pause, max(1, self._chain.view.window // 4))
         self._published[key] = (self._chain.head + pause, 2 * pause)
 
     def repeat_for(self, peer: int) -> None:

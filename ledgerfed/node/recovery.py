@@ -47,7 +47,10 @@ if TYPE_CHECKING:
 
 
 class Recovery:
-    """Finds out what the node's key has signed in this round, from its journal and its peers."""
+    """Finds out what the node's key has signed in this round, from its journal and its peers.
+
+    `sits_out`: the node stays silent until another round begins, whoever answers.
+    """
 
     def __init__(
         self,
@@ -68,6 +71,7 @@ class Recovery:
         self._reporter = reporter
         self._transport = transport
         self._witnesses = witnesses
+        self.sits_out = False
         self._asked_in: int | None = None
         self._unsure_in: bytes | None = None
         self._restored: Restored | None = None
@@ -78,14 +82,14 @@ class Recovery:
         opened_at = self._chain.view.opened_at
         if self._unsure_in is None or not self._witnesses.confirm_epoch():
             if not self._have_peers_answered():
-                self._signing.silent = True
+                self._signing.silent, self.sits_out = True, False
                 return
             self._witnesses.remember()
         if self._unsure_in is None:
             self._unsure_in = opened_at if self._has_forgotten_an_update() else EMPTY
             self._restored = self._signing.restored()
         committed = self._signing.recalled(COMMIT, opened_at) is not None
-        self._signing.silent = (
+        self._signing.silent = self.sits_out = (
             any(self._signing.recalled(step, about) is None for step, about in self._signed())
             or self._may_replay_rounds()
             or (opened_at == self._unsure_in and not committed)

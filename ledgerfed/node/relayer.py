@@ -4,7 +4,8 @@ Nobody has to trust it. Rules:
 - a receipt for a leaf is signed only after the leaf is in the journal, where a restarted relayer finds it; so
   an acknowledged leaf is in the set that this member seals. Once that set is in the journal, no more are
   acknowledged;
-- the set of leaves behind a root is written to the journal before the transaction and published after it;
+- the set of leaves behind a root is written to the journal and published before the transaction, so that the
+  round goes on if the relayer dies after it;
 - if a relayer misses its turn, the next committee member acts in the second half of the window.
 """
 
@@ -96,18 +97,19 @@ class Relayer:
         if patient and len(leaves) < sum(member != VACANT for member in view.members):
             return
         fragment = RoundEvidence.from_bytes(self._signing.remembered(SEAL, view.opened_at, self._all_leaves))
+        self._show(SEAL, view.opened_at, "sealed set")
         self._reporter.sent("seal", self._seal(fragment))
 
     def _is_patient(self) -> bool:
-        """Return whether to wait for more leaves: for a quarter of the window since more than f members
-        had published theirs, as a round can begin late in it. The window's last eighth is left for the
-        seal."""
-        view = self._chain.view
+        """Return whether to wait for more leaves: for a quarter of the window since more than f members,
+        and enough for a seal, had published theirs, as a round can begin at any time. Where the round must
+        be sealed within the window, its last eighth is left for that."""
+        view, config = self._chain.view, self._chain.config
         if self._called_for is None or self._called_for[0] != view.opened_at:
-            if len(self._inbox.notebook.leaves) <= self._chain.config.faults:
+            if len(self._inbox.notebook.leaves) < max(config.faults + 1, config.min_updates):
                 return True
             self._called_for = view.opened_at, max(self._chain.head, view.end)
-        late = view.deadline - max(1, view.window // 8)
+        late = view.leaf_deadline - max(1, view.window // 8)
         return self._chain.head < min(self._called_for[1] + view.window // 4, late)
 
     def _seal(self, fragment: RoundEvidence) -> MinedTransaction:
@@ -134,6 +136,7 @@ class Relayer:
         fragment = RoundEvidence.from_bytes(
             self._signing.remembered(ANCHOR, view.sealed_transcript, lambda: anchored)
         )
+        self._show(ANCHOR, view.sealed_transcript, "anchored set")
         root = score_root(self._chain.config, fragment)
         self._reporter.sent(
             "scores", self._ledger.scores(self._signing.signer, view.round, view.transcript, root)

@@ -5,8 +5,11 @@ Rules (ADR 24):
   part;
 - a node with news publishes its leaf; one without joins in once f + 1 others have published theirs in this
   round, so that f hostile members cannot make the others spend gas;
-- a round that nobody sealed in time stays open until a node has news. That node aborts it, so that the next
-  round begins with a full window; the same news does so once;
+- since contract 3, a round that nobody sealed in time is idle: leaves wait in it until it can be sealed.
+
+On earlier contracts such a round must be aborted first. So must one in which a restored node may not sign:
+- it stays open until a node has news. That node aborts it, so that the next round begins with a full window;
+  the same news does so once;
 - if more than f members had published leaves, the round failed for another reason: it is repeated after a
   pause that grows with each failure;
 - an announced epoch begins between two rounds, so it is a reason to abort an idle one.
@@ -50,6 +53,11 @@ class News:
             return False
         self._reporter.note("no news", self._task.without_news(), EVER)
         return True
+
+    def occasion(self) -> object:
+        """Return a value that changes with further news, and when the others call for the round."""
+        others = self._inbox.notebook.leaves.keys() - {self._chain.index}
+        return self._found, len(others) > self._chain.config.faults
 
     def reopens(self) -> bool:
         """Return whether the node now aborts a round that nobody sealed in time, because it has news.

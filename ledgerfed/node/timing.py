@@ -1,7 +1,7 @@
 """Decides when it is a member's turn to act, and how long a node waits for slow members.
 
 The relayer of the turn acts first; the other committee members only in the second half of a window, one after
-the other, so that none of them can stall a round.
+the other, so that none of them can stall a round. In an idle round the turn goes round instead.
 """
 
 from __future__ import annotations
@@ -23,6 +23,10 @@ class Timing:
         self.quorum_since = 0
         self._receives: tuple[tuple[bytes, Phase], int] | None = None
 
+    def is_idle(self) -> bool:
+        """Return whether a transaction sent now finds the round idle."""
+        return self._chain.view.is_idle(self._chain.head + 1)
+
     def may_relay(self) -> bool:
         """Return whether this member may now send the transaction that ends the phase.
 
@@ -35,6 +39,8 @@ class Timing:
             return False
         end, window = chain.view.end, chain.view.window
         rank = chain.rank()
+        if self.is_idle():
+            return rank == 0
         wait = 0 if rank == 0 else min(window // 2 + rank - 1, window - 1)
         return end + wait <= chain.head < end + window
 
@@ -56,14 +62,16 @@ class Timing:
         `ahead`: whether that will still hold so many blocks later. A node that joined the phase late waits as
         much longer, but at most half a window: what it waits for must reach the ledger in time. With `spare`
         it waits as much longer as a quorum of validators was late, until one block and 1/`spare` of the
-        window are left.
+        window are left. In an idle round the wait begins when the node first asks.
         """
         chain = self._chain
         scored = chain.view.phase is Phase.SCORED
         begun = self._scored_in() if scored else chain.view.end
         window = chain.config.windows.certify if scored else chain.view.window
         late, patience = self._receives_since() - begun, window * eighths // 8
-        if spare is None:
+        if self.is_idle():
+            over = late + patience
+        elif spare is None:
             over = min(max(0, late), window // 2) + patience
         else:
             over = min(max(0, late, self.quorum_since - begun) + patience, window - 1 - window // spare)

@@ -14,7 +14,7 @@ from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.evidence_pool import UNSIGNED
 from ledgerfed.node.inbox import Inbox
 from ledgerfed.node.messages import PAYLOAD
-from ledgerfed.node.publishing import Publisher
+from ledgerfed.node.publishing import LEAF, Publisher
 from ledgerfed.node.reporting import Reporter
 from ledgerfed.node.signing import Signing
 from ledgerfed.node.statements import Statements
@@ -60,29 +60,33 @@ class Trainer:
     _task: NodeTask
     _witnesses: Witnesses
     _statements: Statements
-    _sat_out: bytes = b""
+    _sat_out: object = None
 
-    def while_open(self) -> None:
-        """Fit, commit and publish the signed leaf; a node without an update sits the round out."""
+    def while_open(self, occasion: object = None) -> None:
+        """Fit, commit and publish the signed leaf.
+
+        A node without an update sits the round out, unless it gets another `occasion` to try.
+        """
         opened_at = self._chain.view.opened_at
-        if self._sat_out == opened_at:
+        if self._sat_out == (opened_at, occasion):
             return
         try:
             fragment = RoundEvidence.from_bytes(self._signing.remembered(COMMIT, opened_at, self._commit))
         except (FitError, InvalidValueError) as error:  # no fit, or one that the gates would refuse
-            self._sat_out = opened_at
+            self._sat_out = opened_at, occasion
             self._reporter.report("sit out", str(error))
             return
         leaf = fragment.leaves[0]
-        if leaf.deadline < self._chain.view.deadline:
+        if leaf.deadline < self._chain.view.leaf_deadline:
             # on another branch of the chain the round opened later; signing a leaf twice is no equivocation
             leaf = self._signed(leaf.leaf)
-        if self._publisher.publish_evidence("leaf", self._inbox.notebook.fragment(leaves=(leaf,))):
+        if self._publisher.publish_evidence(LEAF, self._inbox.notebook.fragment(leaves=(leaf,))):
             self._reporter.report("commit", to_hex(leaf.leaf))
 
     def _signed(self, leaf: bytes) -> SignedLeaf:
-        """Return a leaf of this node with its signature, valid until the end of the window."""
-        return self._signing.signed(SignedLeaf(self._chain.index, leaf, self._chain.view.deadline, UNSIGNED))
+        """Return a leaf of this node with its signature, valid while the round can be sealed."""
+        deadline = self._chain.view.leaf_deadline
+        return self._signing.signed(SignedLeaf(self._chain.index, leaf, deadline, UNSIGNED))
 
     def while_sealed(self) -> None:
         """Force the leaf in if the seal lacks it; open it once the force window is over."""

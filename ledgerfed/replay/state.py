@@ -31,6 +31,8 @@ from ledgerfed.replay.events import (
 )
 from ledgerfed.replay.rounds import CertifiedRound, DisputeTrace, RoundTrace
 
+NO_DEADLINE = (1 << 40) - 1
+"""The last block that the contract can count."""
 UNFOUNDED = Epoch(0, EMPTY, (), 0, (), 0, 0, EMPTY)
 
 
@@ -206,6 +208,11 @@ class FederationState:
     def deadline(self) -> int:
         """The last block of the phase's window; after it the round is idle, or can only be aborted."""
         return self.end + self.window
+
+    @property
+    def leaf_deadline(self) -> int:
+        """The last block in which the open round can be sealed; a leaf's signature must last until then."""
+        return NO_DEADLINE if self.contract.rounds_idle else self.deadline
 
     def is_idle(self, block: int) -> bool:
         """Return whether in `block` the round is open beyond its commit window, and can still be sealed."""
