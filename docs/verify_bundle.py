@@ -38,6 +38,7 @@ MemberLeft(uint256 *index,address *member,uint256 epoch)
 OwnershipProposed(address *owner,address *successor)
 OwnershipTransferred(address *previous,address *owner)
 EpochProposed(uint256 *epoch,bytes change)
+QuorumSigned(uint256 nonce,bytes signatures)
 Sealed(uint256 *round,bytes32 root,uint256 n,address relayer,bytes32 transcript)
 Forced(uint256 *round,uint256 *index,bytes32 leaf,bytes32 transcript)
 Scored(uint256 *round,bytes32 root,address relayer,bytes32 transcript)
@@ -55,6 +56,10 @@ NOT_IN_TRANSCRIPT = {"round", "relayer", "contested", "config_hash", "transcript
 LEAF = b"Leaf(uint32 round,uint32 index,bytes32 leaf,bytes32 transcript,uint64 deadline)"
 SCORES = b"ScoreCommitment(uint32 round,uint32 index,bytes32 commitment,bytes32 transcript)"
 CERTIFICATE = b"Certificate(uint32 round,bytes32 transcript)"
+DECISIONS = {  # what a quorum signs for the event that follows its signatures
+    "EpochProposed": b"EpochChange(uint16 epoch,uint256 nonce,bytes32 change)",
+    "OwnershipTransferred": b"OwnerChange(uint16 epoch,uint256 nonce,address owner)",
+}
 HALF_ORDER = 0x7FFFFFFFFFFFFFFFFFFFFFFFFFFFFFFF5D576E7357A4501DDFE92F46681B20A0
 ONE, EMPTY = 1 << 16, bytes(32)  # 1.0 in Q16, and the hash where there is nothing
 NOT_SCORED = {-(1 << 31), -(1 << 31) + 1}  # the first: never held
@@ -234,7 +239,7 @@ def log_of(event):
     topics, head, tail = [H(f"{event['name']}({','.join(kind for kind, _ in layout)})".encode())], b"", b""
     size = sum(160 if kind == "uint256[5]" else 32 for kind, name in layout if name[0] != "*")
     for kind, name in layout:
-        value = event[name.strip("*")]
+        value = b"".join(event[name]) if name == "signatures" else event[name.strip("*")]
         need(isinstance(value, bool) == (kind == "bool"), f"{name} is no {kind}")
         if name[0] == "*":
             topics.append(words(value))
@@ -294,11 +299,18 @@ def step(event):
     return words(TRANSITIONS.index(event["name"]) + 1, event["round"], *values)
 
 
+def quorum(who, committee, removed, what):
+    """Check that these indices are a quorum, in ascending order."""
+    need(who == sorted({*who} & {*committee} - removed), f"{who} signed for {what}")
+    need(len(who) >= 2 * len(committee) // 3 + 1, f"only {who} signed for {what}")
+
+
 def follow(events, home):
-    """Return the rounds whose certificate stands, the epochs, and the last transcript; check certificates."""
+    """Return the rounds whose certificate stands, the epochs, and the last transcript; check quorums."""
     rounds, epochs, now, since, t = [], [], None, [], EMPTY
     members, removed, faulted = [], set(), set()
-    for event in events:
+    nonces = dict.fromkeys(DECISIONS, 0)
+    for event, following in pairwise([*events, None]):
         name, before = event["name"], t
         if name == "MemberRegistered" and t == EMPTY:
             members.append(event["member"])
@@ -311,6 +323,14 @@ def follow(events, home):
             epochs.append((rules, committee, least))
         elif name == "EpochProposed":
             change = event["change"]
+        elif name == "QuorumSigned":
+            kind = following["name"]
+            same("the nonce of a quorum's decision", event["nonce"], nonces[kind])
+            subject = H(following["change"]) if kind == "EpochProposed" else following["owner"]
+            signed = words(len(epochs) - 1, event["nonce"], subject)
+            who = [members.index(signer(home, DECISIONS[kind], signed, item)) for item in event["signatures"]]
+            quorum(who, committee, removed, kind)
+            nonces[kind] += 1
         if name not in TRANSITIONS:
             continue
         t = H(t + step(event))
@@ -331,8 +351,7 @@ def follow(events, home):
         elif name == "Certified":
             signed = words(event["round"], t)
             who = [members.index(signer(home, CERTIFICATE, signed, item)) for item in event["signatures"]]
-            need(who == sorted({*who} & {*committee} - removed), f"{who} signed for round {event['round']}")
-            need(len(who) >= 2 * len(committee) // 3 + 1, f"only {who} signed for round {event['round']}")
+            quorum(who, committee, removed, f"round {event['round']}")
             rounds.append(now | {"end": event, "faulted": faulted, "signers": who})
             now, since, faulted = None, [], set()
         elif name == "Aborted":
@@ -639,6 +658,8 @@ def verify(path, genesis="", block="", code=""):
     rounds, epochs, t = follow(events, home)
     same("the last transcript", t, head["transcript"])
     yield "PASS", f"a quorum signed the outcome of {len(rounds)} rounds"
+    if decided := sum(event["name"] == "QuorumSigned" for event in events):
+        yield "PASS", f"a quorum, not the owner, signed {decided} changes of epoch or owner"
     same("the configuration", H(files["config.json"]), first["config_hash"])
     base, configs, documents = first["model"], {}, {first["config_hash"]: files["config.json"], **blobs}
     for name, *seats in epochs:

@@ -327,16 +327,22 @@ def _check_configuration(case: Case, before: Epoch, after: Epoch) -> None:
 
 
 def _told(replay: Replay) -> str:
-    """Return a sentence with the numbers of rounds, disputes and epochs."""
-    phases = [trace.phase.name.lower() for trace in replay.rounds]
+    """Return a sentence with the numbers of rounds, disputes and epochs, and what quorums decided."""
+    phases = ["idle" if trace.idle else trace.phase.name.lower() for trace in replay.rounds]
     counts = ", ".join(f"{phases.count(phase)} {phase}" for phase in sorted(set(phases)))
     found = [f"{len(phases)} rounds ({counts})" if phases else "no rounds"]
     others = {
         "disputes": len(replay.state.disputes),
         "void certificates": sum(len(trace.fell) for trace in replay.rounds),
         "later epochs": len(replay.state.epochs) - 1,
+        "owners chosen by a quorum": replay.state.owner_nonce,
     }
     found += [f"{what}: {count}" for what, count in others.items() if count]
+    found += [
+        f"epoch {epoch.number} was decided by a quorum ({', '.join(map(str, epoch.signers))}), not the owner"
+        for epoch in replay.state.epochs
+        if epoch.signers
+    ]
     return "; ".join(found)
 
 

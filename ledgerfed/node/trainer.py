@@ -61,6 +61,7 @@ class Trainer:
     _witnesses: Witnesses
     _statements: Statements
     _sat_out: object = None
+    _told: tuple[bytes, str] | None = None
 
     def while_open(self, occasion: object = None) -> None:
         """Fit, commit and publish the signed leaf.
@@ -74,7 +75,9 @@ class Trainer:
             fragment = RoundEvidence.from_bytes(self._signing.remembered(COMMIT, opened_at, self._commit))
         except (FitError, InvalidValueError) as error:  # no fit, or one that the gates would refuse
             self._sat_out = opened_at, occasion
-            self._reporter.report("sit out", str(error))
+            if self._told != (opened_at, str(error)):
+                self._told = opened_at, str(error)
+                self._reporter.report("sit out", str(error))
             return
         leaf = fragment.leaves[0]
         if leaf.deadline < self._chain.view.leaf_deadline:

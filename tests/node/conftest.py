@@ -6,6 +6,7 @@ import shutil
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -15,6 +16,7 @@ from support.lossy_network import Fault, LossyTransport, deliver
 
 from chain_devnet import DevnetServer
 from ledgerfed.exchange import Basis
+from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import DemoSigner, demo_key
@@ -31,6 +33,7 @@ from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.reputation import Evidence, Reputation, reputation_tree
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 from ledgerfed.replay import FederationState
 from ledgerfed.series import Panel, split
 from ledgerfed.store import Store, open_store
@@ -134,6 +137,7 @@ class World:
     families: Sequence[str | Family] = ("ar", "arx", "ar", "arx", "ar", "arx", "ar")
     nodes: int = NODES
     owner: bytes | None = None
+    contract: Contract = NEWEST_CONTRACT
     keys: dict[int, DemoSigner] = field(default_factory=dict)
     tables: dict[int, Callable[[], Reading]] = field(default_factory=dict)
     tasks: dict[int, TaskMaker] = field(default_factory=dict)
@@ -148,6 +152,10 @@ class World:
 
     def found(self) -> World:
         """Deploy the contract."""
+        with patch("ledgerfed.ledger.deployment.round_ledger", lambda: round_ledger(self.contract)):
+            return self._deploy()
+
+    def _deploy(self) -> World:
         reputations = (self.config.genesis_reputation,) * self.nodes
         deployment = deploy(
             self.rpc.url,
@@ -173,7 +181,8 @@ class World:
 
     def gateway(self, store: Store | None = None) -> LedgerGateway:
         outbox = store.outbox if store else None
-        return LedgerGateway(self.rpc, self.federation, outbox, mine_on_demand=True, poll_interval=0.01)
+        options = {"contract_version": self.contract, "mine_on_demand": True, "poll_interval": 0.01}
+        return LedgerGateway(self.rpc, self.federation, outbox, **options)
 
     def store(self, index: int) -> Store:
         directory = self.directory / str(index)

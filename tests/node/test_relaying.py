@@ -54,10 +54,13 @@ def test_takeovers_come_one_after_the_other_and_within_the_window(world) -> None
     end, window = nodes[0].chain.view.end, nodes[0].chain.view.window
     turns = []
     for node in nodes:
-        heads = range(end - 2, end + window + 2)
+        heads = range(end - 2, end + window)
         turns.append([h for h in heads if setattr(node.chain, "head", h) is None and node.timing.may_relay()])
     assert [turn[0] - end for turn in turns] == [0, window // 2, window // 2 + 1, window // 2 + 2]
     assert {turn[-1] for turn in turns} == {end + window - 1}, "what is sent then is mined in the last block"
+    for node in nodes:
+        node.chain.head, node.chain.view = end + window, node.chain.view.seen(end + window, bytes(32))
+    assert [node.timing.may_relay() for node in nodes] == [False, True, False, False], "the round is idle"
 
 
 @pytest.mark.parametrize("commit", [2, 3, 5])

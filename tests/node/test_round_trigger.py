@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from node.conftest import BASIS, NODES, OWNER, panel
 
+from ledgerfed.protocol.versions import CONTRACT_2, CONTRACT_3
 from ledgerfed.series import split
 from ledgerfed.training.local import Reading, prepare
 
@@ -72,7 +73,7 @@ def test_without_new_rows_nobody_sends_anything_and_new_rows_bring_the_next_roun
         growing.tables[index].rows += 1
     run_to_certificate(growing, 2)
     assert growing.reasons(growing.view().certified[-1].round) == ["admitted"] * NODES
-    assert growing.steps().count("abort") == 1
+    assert ("abort" in growing.steps(), growing.view().certified[-1].round) == (False, 2)
     told = [p for p in growing.seen if p.step == "no news"]
     assert [p.index for p in told] == [3], "the member whose data stopped is told so, once"
     assert told[0].detail.startswith("no new rows since 2020-01-11T")
@@ -80,7 +81,8 @@ def test_without_new_rows_nobody_sends_anything_and_new_rows_bring_the_next_roun
     assert transactions(growing, IDLE) == 0
 
 
-def test_a_member_that_alone_has_news_asks_once_and_is_heard_when_others_have_some(growing: Any) -> None:
+def test_on_contract_2_a_member_that_alone_has_news_asks_once(new_world: Callable[..., Any]) -> None:
+    growing = resting(new_world(news_rows=1, contract=CONTRACT_2))
     pass_blocks(growing, 15)
     growing.tables[2].rows += 1
     pass_blocks(growing, IDLE)
@@ -101,10 +103,10 @@ def test_news_late_in_an_open_window_leave_the_others_time_to_join(growing: Any)
     assert not {"abort", "force"} & set(growing.steps())
 
 
-def test_a_round_that_failed_for_another_reason_is_tried_again_ever_more_seldom(
+def test_on_contract_2_a_round_that_failed_for_another_reason_is_tried_again_ever_more_seldom(
     new_world: Callable[..., Any],
 ) -> None:
-    world = resting(new_world(news_rows=1, config={"min_updates": 3}))
+    world = resting(new_world(news_rows=1, contract=CONTRACT_2, config={"min_updates": 3}))
     for table in world.tables.values():
         table.rows += 1
     last = world.gateway().block_number() + 100
@@ -114,15 +116,69 @@ def test_a_round_that_failed_for_another_reason_is_tried_again_ever_more_seldom(
     assert world.reasons(world.view().certified[-1].round) == ["admitted"] * NODES
 
 
-def test_an_announced_epoch_begins_although_nobody_has_news(new_world: Callable[..., Any]) -> None:
-    world = resting(new_world(news_rows=1, owner=OWNER.address))
+@pytest.mark.parametrize(("contract", "before"), [(CONTRACT_2, ["abort"]), (CONTRACT_3, [])])
+def test_an_announced_epoch_begins_although_nobody_has_news(
+    new_world: Callable[..., Any], contract: Any, before: list[str]
+) -> None:
+    world = resting(new_world(news_rows=1, owner=OWNER.address, contract=contract))
     pass_blocks(world, 15)
     world.announce(replace(world.config, min_updates=3), {})
     world.run(99, until=lambda: world.view().epoch.number == 1)
-    assert world.steps() == ["abort", "open epoch"]
+    assert world.steps() == [*before, "open epoch"]
 
 
 def test_a_node_remembers_after_a_restart_what_the_federation_has_learnt_from_it(growing: Any) -> None:
     growing.start()
     pass_blocks(growing, IDLE)
     assert transactions(growing, IDLE) == 0
+
+
+def test_a_lone_leaf_waits_for_free_and_reaches_a_node_that_restarts_twice(growing: Any) -> None:
+    growing.tables[2].rows += 1
+    pass_blocks(growing, 15)
+    for _ in range(2):
+        growing.start(1)
+        pass_blocks(growing, 20)
+    assert growing.agents[1].heard() == [2]
+    assert transactions(growing, IDLE) == 0
+    growing.tables[0].rows += 1
+    run_to_certificate(growing, 2)
+    assert growing.reasons(2) == ["admitted"] * NODES
+    assert not {"abort", "force"} & set(growing.steps())
+
+
+def test_after_a_pause_a_round_takes_the_force_window_and_three_blocks(growing: Any) -> None:
+    pass_blocks(growing, 30)
+    begun = growing.gateway().block_number()
+    for table in growing.tables.values():
+        table.rows += 1
+    growing.start()  # they read their tables at once
+    run_to_certificate(growing, 2)
+    assert growing.view().certified[-1].block - begun == growing.config.windows.force + 3
+
+
+def test_after_a_pause_a_slow_member_is_waited_for(growing: Any) -> None:
+    pass_blocks(growing, 30)
+    for table in growing.tables.values():
+        table.rows += 1
+    slow = growing.view().turns[-1]
+    growing.run(99, asleep={slow}, until=lambda: len(growing.agents[slow - 1 if slow else 1].heard()) == 3)
+    late = growing.gateway().block_number() + 2
+    growing.run(99, asleep={slow}, until=lambda: growing.gateway().block_number() >= late)
+    run_to_certificate(growing, 2)
+    assert growing.reasons(2) == ["admitted"] * NODES
+    assert "force" not in growing.steps()
+
+
+def test_after_a_pause_a_dead_relayer_is_passed_over(growing: Any) -> None:
+    pass_blocks(growing, 32)
+    dead, begun = growing.view().turns[0], growing.gateway().block_number()
+    growing.stop(dead)
+    for table in growing.tables.values():
+        table.rows += 1
+    growing.start(*growing.agents)
+    growing.run(99, until=lambda: growing.view().seal is not None)
+    assert growing.view().seal.at.block_number - begun <= growing.config.windows.commit // 4 + 2
+    run_to_certificate(growing, 2)
+    assert growing.reasons(2).count("admitted") == NODES - 1
+    assert "abort" not in growing.steps()

@@ -16,6 +16,7 @@ from ledgerfed.protocol.manifest import Drift
 from ledgerfed.protocol.payload import decode_update
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.versions import CONTRACT_2
 from ledgerfed.series import split
 from ledgerfed.training.local import Reading, prepare
 from ledgerfed.training.update import honest_update
@@ -142,7 +143,9 @@ def test_more_than_f_silent_validators_abort_the_round_and_nothing_is_lost(world
     assert world.reasons(3) == ["admitted"] * 4
 
 
-def test_too_few_leaves_abort_the_round(world) -> None:
+def test_too_few_leaves_abort_the_round_on_an_earlier_contract(new_world) -> None:
+    world = new_world(contract=CONTRACT_2)
+    world.start()
     world.run(1, asleep={1, 2, 3})
     world.run(2)
     assert [done.round for done in world.view().certified] == [2]

@@ -96,4 +96,4 @@ def test_risk_sites_whose_steps_are_too_large_say_so_and_spend_no_gas(new_world)
     pass_blocks(world, IDLE)
     assert "V4:undecodable" in said(world, 3, "sit out")[0]
     assert "commit" not in world.steps()
-    assert (world.view().round, transactions(world, IDLE // 2)) == (2, 0)
+    assert (world.view().round, transactions(world, IDLE // 2)) == (1, 0)
