@@ -20,6 +20,7 @@ from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.merkle import build_tree
+from ledgerfed.protocol.signature import split_signatures
 from ledgerfed.protocol.transcript import Phase, registry_hash
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.replay.epochs import enrolments
@@ -36,6 +37,7 @@ from ledgerfed.replay.events import (
     OwnershipProposed,
     OwnershipTransferred,
     Place,
+    QuorumSigned,
     RoundEvent,
     Scored,
     Sealed,
@@ -134,7 +136,7 @@ class AuditedPlay(CheckedPlay):
                 return [Scored(at, number, *arguments[1:], sender, LATER)]
             case "certify":
                 number, *outcome, joined = arguments
-                signatures = tuple(joined[k : k + 65] for k in range(0, len(joined), 65))
+                signatures = split_signatures(joined)
                 return [Certified(at, number, *outcome, LATER, signatures)]
             case "abort":
                 return [Aborted(at, *arguments, state.phase, LATER)]
@@ -142,6 +144,12 @@ class AuditedPlay(CheckedPlay):
                 if sender != state.owner:
                     raise VerificationError("it is not the owner's")
                 return [EpochProposed(at, state.epoch.number + 1, Change(*arguments[0]))]
+            case "propose_by_quorum":
+                signed = QuorumSigned(at, state.change_nonce, split_signatures(arguments[1]))
+                return [signed, EpochProposed(at, state.epoch.number + 1, Change(*arguments[0]))]
+            case "replace_owner":
+                signed = QuorumSigned(at, state.owner_nonce, split_signatures(arguments[1]))
+                return [signed, OwnershipTransferred(at, state.owner, arguments[0])]
             case "open_epoch":
                 return self.opening(Change(*arguments[0]))
             case "propose_owner":
@@ -194,7 +202,7 @@ class AuditedPlay(CheckedPlay):
             "epoch": model.epoch,
             "committee": model.committee,
             "min_updates": model.min_updates,
-            "notice": model.notice,
+            "notice": 2 if model.is_due(state.block) else model.notice,
             "removed": model.removed,
             "may fall": model.phase is Phase.OPEN and bool(model.signers),
             "members": model.members,

@@ -19,8 +19,8 @@ from ledgerfed.protocol.transition import Certify, Force, Seal
 def require_same_progress(ledger: Ledger, model: Model) -> None:
     """Transcript, state, and whose turn it is."""
     assert ledger.view("transcript") == model.t
-    assert ledger.state() == model.state()
-    assert ledger.view("relayer") == _hex(model.relayer())
+    assert ledger.state() == model.state(ledger.evm.viewed)
+    assert ledger.view("relayer") == _hex(model.relayer(ledger.evm.viewed))
 
 
 def require_same_terms(ledger: Ledger, model: Model) -> None:
@@ -30,6 +30,7 @@ def require_same_terms(ledger: Ledger, model: Model) -> None:
     assert ledger.view("config_hash") == model.config_hash
     assert (ledger.view("owner"), ledger.view("successor")) == (_hex(model.owner), _hex(model.successor))
     assert ledger.view("proposal") == (model.proposal.hash() if model.proposal else EMPTY)
+    assert ledger.view("nonces") == (model.change_nonce, model.owner_nonce)
     assert bool(model.notice) == (model.proposal is not None)
 
 

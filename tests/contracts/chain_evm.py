@@ -55,6 +55,11 @@ class ChainEvm:
                 hashes.append(self._chain.rpc("eth_sendRawTransaction", _signed(sender, to, data, nonce)))
         return self._sent(hashes)
 
+    @property
+    def viewed(self) -> int:
+        """The block in which a view runs."""
+        return self._head
+
     def call(self, sender: bytes, to: bytes, data: bytes) -> bytes:
         """What a view returns after the newest block."""
         (answer,) = self._chain.exchange(("eth_call", (_request(sender, to, data), "latest")))

@@ -11,7 +11,7 @@ from agreement import (
     require_same_progress,
     require_same_terms,
 )
-from contract_model import DUE, Model
+from contract_model import Model
 from deployed_ledger import OWNER, Ledger
 from faults import (
     SUBJECTS,
@@ -33,7 +33,7 @@ from ledgerfed.protocol.score import lower_median
 from ledgerfed.protocol.signature import address_of, sign_digest
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Certify, Fault, Force, Seal, tail_of
-from ledgerfed.protocol.typed_data import certificate_digest
+from ledgerfed.protocol.typed_data import certificate_digest, change_digest, owner_digest
 
 NODES, COMMITTEE, DEPTH = 7, (0, 1, 3, 4, 6), 4
 TERMS = {"windows": (6, 4, 5, 4, 6), "min_updates": 2, "depth": DEPTH}
@@ -46,6 +46,10 @@ OUTSIDER = len(KEYS) - 1
 
 # Calls that change neither the registry nor what the owner decides.
 OF_A_ROUND = frozenset({"seal", "seal_leaves", "scores", "certify", "abort"})
+
+
+def _signed(digest: bytes, signing: Sequence[int]) -> bytes:
+    return b"".join(sign_digest(KEYS[who], digest) for who in signing)
 
 
 class CheckedPlay(History):
@@ -156,7 +160,7 @@ class CheckedPlay(History):
         digest = certificate_digest(
             self.ledger.federation, number, Certify(max(number, 1), *scored.outcome).after(self.t)
         )
-        signatures = b"".join(sign_digest(KEYS[who], digest) for who in signing)
+        signatures = _signed(digest, signing)
         place = len(self.steps)
         addresses = [ADDRESSES[who] for who in signing]
         allowed = self.model.certify(self.block, number, scored.outcome, addresses)
@@ -175,7 +179,7 @@ class CheckedPlay(History):
         if model.phase is Phase.SCORED:
             return self.certify(lie=lie)
         self.wait_for_the_end(1)
-        if model.phase is Phase.OPEN and model.notice == DUE:
+        if model.phase is Phase.OPEN and model.is_due(self.block):
             return self.open_epoch()
         return self.seal() if model.phase is Phase.OPEN else self.scores()
 
@@ -248,7 +252,24 @@ class CheckedPlay(History):
         """Announce a change, as the owner if nobody else is named."""
         address = self.model.owner if sender is None else sender
         possible = change if self.model.changed(change) is not None else None
-        return self._send(self.model.propose(address, possible), "propose", as_tuple(change), sender=address)
+        return self._send(self.model.propose(address, self.block, possible), "propose", as_tuple(change), sender=address)
+
+    def propose_by_quorum(self, change: Change, signers: Sequence[int] | None = None, used: int = 0) -> bool:
+        """Announce a change that all who stand have signed if nobody is named, `used` decisions ago."""
+        model, signing = self.model, self.standing if signers is None else signers
+        nonce = abs(model.change_nonce - used)
+        digest = change_digest(self.ledger.federation, model.epoch, nonce, change.hash())
+        possible = change if model.changed(change) is not None and nonce == model.change_nonce else None
+        allowed = model.propose_by_quorum(self.block, possible, [ADDRESSES[who] for who in signing])
+        return self._send(allowed, "propose_by_quorum", as_tuple(change), _signed(digest, signing))
+
+    def replace_owner(self, successor: bytes, signers: Sequence[int] | None = None, used: int = 0) -> bool:
+        """Choose an owner, as `propose_by_quorum` announces."""
+        model, signing = self.model, self.standing if signers is None else signers
+        nonce = abs(model.owner_nonce - used)
+        digest = owner_digest(self.ledger.federation, model.epoch, nonce, successor if any(successor) else OWNER)
+        allowed = nonce == model.owner_nonce and model.replace_owner(successor, [ADDRESSES[w] for w in signing])
+        return self._send(allowed, "replace_owner", successor, _signed(digest, signing))
 
     def open_epoch(self, change: Change | None = None) -> bool:
         """Open the epoch that was announced, or another."""
@@ -268,7 +289,7 @@ class CheckedPlay(History):
         return keccak(self.t) if offset else self.t
 
     def _relayer(self, sender: int | None) -> bytes:
-        return self.model.relayer() if sender is None else ADDRESSES[sender]
+        return self.model.relayer(self.block) if sender is None else ADDRESSES[sender]
 
     def _accuse(self, proof: Proof, culprit: int, holds: bool) -> bool:
         """Bring a proof against one node, which `holds` if that node can be removed at all."""

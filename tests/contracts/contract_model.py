@@ -69,6 +69,9 @@ class Model:
     transcripts: list[bytes] = field(default_factory=list)
     ended: dict[int, Phase] = field(default_factory=dict)
     fallen: int = 0
+    by_quorum: bool = False
+    change_nonce: int = 0
+    owner_nonce: int = 0
 
     def __post_init__(self) -> None:
         self.nodes = {address: Member(index) for index, address in enumerate(self.members)}
@@ -88,13 +91,33 @@ class Model:
             return None
         return self.committee.index(member.index)
 
-    def relayer(self) -> bytes:
-        """Whose turn it is: round by round the next one that has turns, in SEALED the one after it.
+    def idle_blocks(self, block: int) -> range:
+        """The blocks up to `block` in which the round was still open after its commit window."""
+        return range(self.end + self.windows[0] + 1, block + 1) if self.phase is Phase.OPEN else range(0)
+
+    def is_due(self, block: int) -> bool:
+        """Whether the round of an announcement has ended, or is idle."""
+        return self.notice == DUE or (self.notice == ANNOUNCED and bool(self.idle_blocks(block)))
+
+    def is_quorum(self, signers: Sequence[bytes]) -> bool:
+        """Whether these are enough members of the committee, in its order, and none was removed."""
+        seats = [self.seat(address) for address in signers]
+        return (
+            None not in seats
+            and seats == sorted(set(seats))
+            and len(seats) >= self.quorum
+            and not self.removed & set(seats)
+        )
+
+    def relayer(self, block: int) -> bytes:
+        """Whose turn it is: round by round the next one that has turns, in SEALED the one after it; in an
+        idle round the next one every quarter of the commit window and a block.
 
         If nobody has turns, which takes so many removals that no quorum is left, the contract names the seat
         that it looked at last.
         """
-        seats = [(self.round + self.phase + place) % len(self.committee) for place in range(MAX_COMMITTEE)]
+        first = self.round + self.phase + len(self.idle_blocks(block)[:: self.windows[0] // 4 + 1])
+        seats = [(first + place) % len(self.committee) for place in range(MAX_COMMITTEE)]
         active = [seat for seat in seats if seat not in self.removed | self.suspended]
         return self.members[self.committee[(active or seats[-1:])[0]]]
 
@@ -119,7 +142,7 @@ class Model:
         allowed = (
             t == self.t
             and self.phase is Phase.OPEN
-            and self.notice != DUE
+            and not self.is_due(block)
             and self._may_relay(sender, block, self.windows[0])
             and on_chain == self.leaves_on_chain
             and self.min_updates <= n <= 1 << self.depth
@@ -163,10 +186,7 @@ class Model:
             number == self.round
             and self.phase is Phase.SCORED
             and block <= self.end
-            and None not in seats
-            and seats == sorted(set(seats))
-            and len(seats) >= self.quorum
-            and not self.removed & set(seats)
+            and self.is_quorum(signers)
         )
         if allowed:
             self._happened(Certify(number, *outcome))
@@ -222,11 +242,25 @@ class Model:
 
     # epochs and the owner
 
-    def propose(self, sender: bytes, change: Change | None) -> bool:
+    def propose(self, sender: bytes, block: int, change: Change | None) -> bool:
         """`change` is None when it is none: see `changed`."""
-        allowed = sender == self.owner and self.notice != DUE and change is not None
+        allowed = sender == self.owner and not self.by_quorum and not self.is_due(block) and change is not None
         if allowed:
             self.proposal, self.notice = change, ANNOUNCED
+        return allowed
+
+    def propose_by_quorum(self, block: int, change: Change | None, signers: Sequence[bytes]) -> bool:
+        allowed = self.owner != VACANT and self.is_quorum(signers) and not self.is_due(block) and bool(change)
+        if allowed:
+            self.proposal, self.notice, self.by_quorum = change, ANNOUNCED, True
+            self.change_nonce += 1
+        return allowed
+
+    def replace_owner(self, successor: bytes, signers: Sequence[bytes]) -> bool:
+        allowed = VACANT not in (self.owner, successor) and self.is_quorum(signers)
+        if allowed:
+            self.owner, self.successor = successor, VACANT
+            self.owner_nonce += 1
         return allowed
 
     def changed(self, change: Change) -> list[bytes] | None:
@@ -249,7 +283,7 @@ class Model:
 
     def open_epoch(self, block: int, change: Change) -> bool:
         allowed = (
-            self.notice == DUE and self.phase is Phase.OPEN and block > self.end and change == self.proposal
+            self.is_due(block) and self.phase is Phase.OPEN and block > self.end and change == self.proposal
         )
         if allowed:
             self.epoch += 1
@@ -261,7 +295,7 @@ class Model:
                 if address != VACANT:
                     self.nodes[address] = Member(index, joined=self.epoch)
             self.members, self.committee, self.min_updates = members, change.committee, change.min_updates
-            self.config_hash, self.proposal = change.config_hash, None
+            self.config_hash, self.proposal, self.by_quorum = change.config_hash, None, False
             self.end = block
             self.attempt, self.notice, self.sealer = 0, 0, 0
             self.signers, self.suspended, self.removed = set(), set(), set()
@@ -281,7 +315,7 @@ class Model:
 
     # what the contract must say
 
-    def state(self) -> dict[str, int]:
+    def state(self, block: int) -> dict[str, int]:
         """The fields of state()."""
         return {
             "round": self.round,
@@ -291,7 +325,7 @@ class Model:
             "attempt": self.attempt,
             "committee": len(self.committee),
             "min_updates": self.min_updates,
-            "notice": self.notice,
+            "notice": DUE if self.is_due(block) else self.notice,
             "sealer": self.sealer,
             "answerable": sum(1 << seat for seat in self.signers | self.relayers),
             "suspended": sum(1 << seat for seat in self.suspended),
@@ -313,9 +347,11 @@ class Model:
 
     def _may_relay(self, sender: bytes, block: int, window: int) -> bool:
         seat, idle = self.seat(sender), self.suspended | self.removed
-        if seat is None or seat in idle or not self.end < block <= self.end + window:
+        if seat is None or seat in idle or block <= self.end:
             return False
-        return block > self.end + window // 2 or sender == self.relayer()
+        if block > self.end + window:
+            return self.phase is Phase.OPEN and sender == self.relayer(block)
+        return block > self.end + window // 2 or sender == self.relayer(block)
 
     def _ended(self, how: Phase, end: int) -> None:
         assert self.round not in self.ended, f"round {self.round} ended twice"

@@ -38,9 +38,11 @@ HASHES = tuple(keccak(name) for name in (b"configuration", b"model", b"reputatio
 
 
 class Evm(Protocol):
-    """Where a contract runs; `block` is the number of the block that the next transaction stands in."""
+    """Where a contract runs; `block` is the number of the block that the next transaction stands in,
+    `viewed` that in which a view runs."""
 
     block: int
+    viewed: int
     chain_id: int
 
     def transact(self, sender: bytes, to: bytes, data: bytes) -> Receipt:

@@ -45,7 +45,7 @@ def a_round_is_sealed_scored_and_certified(found):
 @history
 def a_relayer_that_sleeps_is_replaced_in_the_second_half_of_its_window(found):
     play = found()
-    turn = play.committee.index(ADDRESSES.index(play.model.relayer()))
+    turn = play.committee.index(ADDRESSES.index(play.model.relayer(play.block)))
     other = play.committee[turn - 1]
     play.wait_for_the_end(3)
     assert not play.seal(other)
@@ -82,7 +82,7 @@ def a_round_that_stands_still_is_given_up_in_every_phase(found):
         play.wait_for_the_end(patience)
         assert not play.abort(), "the deadline is the last block of the window"
         play.wait(1)
-        assert not play.go_on(), "it is too late"
+        assert phase is Phase.OPEN or not play.go_on(), "it is too late"
         assert not play.abort(offset=1)
         assert play.abort()
     assert set(play.model.ended.values()) == {Phase.ABORTED}
@@ -206,6 +206,71 @@ def an_owner_hands_over_to_whom_it_has_named(found):
     assert not play.accept_ownership(OWNER)
     assert play.accept_ownership(successor)
     assert not play.propose_owner(OWNER, OWNER)
+
+
+@history
+def an_idle_round_is_sealed_by_whoever_has_the_turn(found):
+    play = found()
+    play.wait_for_the_end(play.model.windows[0] + 1)
+    had = []
+    for _ in range(12):
+        had.append(ADDRESSES.index(play.model.relayer(play.block)))
+        block = play.block
+        assert not play.seal(next(who for who in play.committee if who != had[-1]))
+        play.ledger.evm.block = block + 1
+    assert had == [3, 3, 4, 4, 6, 6, 0, 0, 1, 1, 3, 3]
+    for _ in ("seal", "scores", "certify"):
+        assert play.go_on()
+    assert play.model.ended == {1: Phase.CERTIFIED}
+
+
+@history
+def an_epoch_begins_in_an_idle_round_without_an_abort(found):
+    play = found()
+    new = Change(keccak(b"configuration"), 3, (1, 2, 3))
+    assert play.propose(new)
+    play.wait_for_the_end(play.model.windows[0])
+    assert not play.open_epoch(), "the round may still be sealed"
+    play.wait_for_the_end(play.model.windows[0] + 1)
+    assert not play.seal()
+    assert not play.propose(new)
+    assert play.open_epoch()
+    play.wait(20)
+    assert play.propose_by_quorum(Change(new.config_hash, 1, (0,)))
+    assert play.open_epoch()
+    assert (play.round, play.model.epoch) == (1, 2)
+
+
+@history
+def a_quorum_announces_what_the_owner_cannot_replace(found):
+    play = found()
+    own, voted = (Change(keccak(b"configuration"), least, (1, 2, 3)) for least in (1, 2))
+    assert play.go_on()
+    assert play.propose(own)
+    assert play.challenge_statements(Fault.TWO_LEAVES, 6)
+    for wrong in ((0, 1, 3), (0, 1, 3, 6), (0, 1, UNSEATED, 3), (1, 0, 3, 4), (0, 1, 1, 3)):
+        assert not play.propose_by_quorum(voted, wrong)
+    assert play.propose_by_quorum(voted)
+    assert not play.propose(own)
+    assert not play.propose_by_quorum(voted, used=1)
+    assert play.propose_by_quorum(voted)
+    play.wait(20)
+    assert play.abort()
+    assert play.go_on()
+    assert play.model.min_updates == 2
+    assert play.propose(own)
+
+
+@history
+def a_quorum_replaces_the_owner_and_its_successor(found):
+    play = found()
+    assert play.propose_owner(OWNER, ADDRESSES[OUTSIDER])
+    assert not play.replace_owner(VACANT)
+    assert not play.replace_owner(ADDRESSES[SEATED], (0, 1, 3))
+    assert play.replace_owner(ADDRESSES[SEATED])
+    assert not play.accept_ownership(ADDRESSES[OUTSIDER])
+    assert not play.propose_owner(OWNER, OWNER)
+    assert not play.replace_owner(ADDRESSES[SEATED], used=1)
 
 
 def tell(told, begin):

@@ -75,6 +75,11 @@ class LocalEvm:
         self.block += 1
         return receipts
 
+    @property
+    def viewed(self) -> int:
+        """The block in which a view runs."""
+        return self.block
+
     def call(self, sender: bytes, to: bytes, data: bytes) -> bytes:
         """What a view returns."""
         return self._apply(sender, to, data).output

@@ -1,7 +1,6 @@
 """Random walks over all calls and states of the contract: they look for what nobody has thought of."""
 
 from checked_play import ADDRESSES, KEYS, NODES, OUTSIDER
-from contract_model import DUE
 from deployed_ledger import OWNER
 from faults import SUBJECTS
 from hypothesis import HealthCheck, settings
@@ -29,6 +28,7 @@ offsets = st.sampled_from([0, 0, 0, 0, 0, 0, 1, -1])
 steps = st.sampled_from([0, 1, 1, 1, 2, 3, 4, 7])
 people = st.integers(0, len(KEYS) - 1)
 relayers = st.one_of(st.none(), st.none(), people)  # None is whoever has the turn
+mostly_all = st.one_of(st.none(), st.none(), st.lists(people, max_size=5))
 rarely = st.sampled_from([False] * 5 + [True])
 leaves = st.integers(1, 5).map(leaf_of)
 lies = st.sampled_from([0, 0, 0, 1, -1])
@@ -185,13 +185,13 @@ class Walk(RuleBasedStateMachine):
 
     # epochs and the owner
 
-    @precondition(lambda self: self.play.model.notice != DUE)
+    @precondition(lambda self: not self.play.model.is_due(self.play.block))
     @rule(data=st.data(), outsider=rarely)
     def propose(self, data, outsider):
         change = data.draw(changes(self.play.model))
         self.play.propose(change, ADDRESSES[OUTSIDER] if outsider else None)
 
-    @precondition(lambda self: self.play.model.notice == DUE)
+    @precondition(lambda self: self.play.model.is_due(self.play.block))
     @rule(other=rarely)
     def open_epoch(self, other):
         self.play.open_epoch(Change(keccak(b"never announced"), 1, (0,)) if other else None)
@@ -202,6 +202,14 @@ class Walk(RuleBasedStateMachine):
             self.play.accept_ownership(sender)
         else:
             self.play.propose_owner(sender, successor)
+
+    @rule(data=st.data(), signers=mostly_all, used=offsets)
+    def propose_by_quorum(self, data, signers, used):
+        self.play.propose_by_quorum(data.draw(changes(self.play.model)), signers, used)
+
+    @rule(successor=st.sampled_from([*OWNERS, VACANT]), signers=mostly_all, used=offsets)
+    def replace_owner(self, successor, signers, used):
+        self.play.replace_owner(successor, signers, used)
 
     def teardown(self):
         self.play.compare_everything()

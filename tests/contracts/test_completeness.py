@@ -28,11 +28,13 @@ def recorded(tmp_path_factory):
 
 
 def refusals(source):
-    """The reasons of all asserts and raises of a source; None for one without words."""
+    """The reasons of all asserts, raises and calls of `checks.require` in a source; None for one without words."""
     tree = parse_to_ast(source.read_text("utf-8"))
     words = [n.msg for n in tree.get_descendants(nodes.Assert)]
     words += [n.exc for n in tree.get_descendants(nodes.Raise)]
-    return [word and word.value for word in words]
+    calls = tree.get_descendants(nodes.Call, {"func.attr": "require"})
+    words += [call.args[1] for call in calls]
+    return [word and word.value for word in words if not isinstance(word, nodes.Name)]
 
 
 @pytest.mark.slow

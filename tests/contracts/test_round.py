@@ -149,13 +149,14 @@ def test_half_of_an_odd_window_is_rounded_down(deploy_ledger, reverts):
 
 
 @pytest.mark.threat("N8")
-def test_a_round_is_not_sealed_after_the_commit_window(ledger, reverts):
-    end = ledger.state()["end"]
+def test_after_the_commit_window_only_the_next_in_turn_seals(ledger, reverts):
+    end, first = ledger.state()["end"], ledger.relayer()
     ledger.evm.block = end + 11
-    with reverts("the window has ended"):
-        ledger.transact("seal", NOW, ROOT, 3, sender=ledger.relayer())
-    ledger.evm.block = end + 10
-    ledger.transact("seal", NOW, ROOT, 3, sender=ledger.relayer())
+    with reverts("another relayer's turn"):
+        ledger.transact("seal", NOW, ROOT, 3, sender=first)
+    ledger.evm.block = end + 12
+    assert first == ledger.members[1]
+    ledger.transact("seal", NOW, ROOT, 3, sender=ledger.members[2])
 
 
 @pytest.mark.parametrize("sender", ["outsider", "node"])
