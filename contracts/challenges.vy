@@ -128,11 +128,11 @@ def challenge_receipt(
     packed: uint256 = history.packed
     round: uint256 = self._sealed_round(packed)
     self._replay(keccak256(abi_encode(opened_at, history.SEAL, round, root, n)), tail, index, False)
-    checks.require(sealed != receipted, "the receipt was honoured")
+    assert sealed != receipted, "the receipt was honoured"
     checks.require(tree.root_from_path(sealed, index, path, history.DEPTH) == root, "the path leads to another root")
     digest: bytes32 = statements.receipt_digest(round, index, receipted, opened_at)
     signer: address = statements.signer_of(digest, signature)
-    checks.require(registry.seat_of(registry.words[signer]) == history.sealer(packed) + 1, "the sealer has not signed this")
+    assert registry.seat_of(registry.words[signer]) == history.sealer(packed) + 1, "the sealer has not signed this"
     self._remove_one(packed, round, BROKEN_RECEIPT, signer, keccak256(abi_encode(digest, sealed)))
 
 

@@ -198,7 +198,8 @@ def _seal(transcript: bytes32, root: bytes32, n: uint256, on_chain: bool):
     packed: uint256 = history.packed
     history.require_transcript(transcript)
     history.require_phase(packed, history.OPEN)
-    history.require_not_due(packed)
+    if (packed >> history.NOTICE_AT) & (2**8 - 1) != 0:
+        history.require_not_due(packed)
     seat: uint256 = turns.require_turn(packed, history.OPEN, history.WINDOWS[history.COMMIT_WINDOW])
     assert on_chain == history.LEAVES_ON_CHAIN, "seal as leaves_on_chain says"
     assert n >= (packed >> history.MIN_UPDATES_AT) & (2**16 - 1), "fewer leaves than min_updates"

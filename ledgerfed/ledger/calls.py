@@ -8,8 +8,8 @@ from functools import cache
 from typing import Any
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.ledger.abi import decode, encode
 from ledgerfed.ledger.artifact import round_ledger
-from ledgerfed.protocol.abi import decode, encode
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.versions import CONTRACTS, NEWEST_CONTRACT, Contract
 from ledgerfed.replay.logs import abi_type

@@ -7,6 +7,7 @@ from functools import cache
 from typing import Any
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.ledger.abi import decode
 from ledgerfed.ledger.artifact import event_layouts
 from ledgerfed.ledger.rpc import data, quantity
 from ledgerfed.replay.events import Certified, LedgerEvent, Place
@@ -48,7 +49,7 @@ def _decode(
         raise ConfigurationError(
             f"log {log['logIndex']} of block {log['blockNumber']} is no event of RoundLedger; wrong address?"
         )
-    fields = layout.read(topics, data(log["data"]))
+    fields = layout.read(topics, data(log["data"]), decode)
     at = Place(
         block_number=quantity(log["blockNumber"]),
         block_hash=data(log["blockHash"]),

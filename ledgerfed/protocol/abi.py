@@ -5,7 +5,7 @@ Rules:
 - an address is 20 bytes, an array or a struct a tuple;
 - data is read as the contract reads it: extra bytes between and after the values are ignored.
 
-eth-abi supports every type, but importing it takes a quarter of a second at every start of a node.
+The offline verifier reads calls and logs with this, so it needs no Ethereum library; nodes use `ledger.abi`.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -11,6 +11,9 @@ from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.signature import split_signatures
 from ledgerfed.replay.events import EVENTS, LedgerEvent
+
+Decoder = Callable[[Sequence[str], bytes], tuple[Any, ...]]
+"""Returns the values of these ABI types from their encoding."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,12 +26,12 @@ class LogLayout:
     indexed: tuple[tuple[str, str], ...]
     plain: tuple[tuple[str, str], ...]
 
-    def read(self, topics: Sequence[bytes], data: bytes) -> dict[str, Any]:
+    def read(self, topics: Sequence[bytes], data: bytes, decoder: Decoder = decode) -> dict[str, Any]:
         """Return the fields of a log by name."""
-        values = decode([kind for _, kind in self.indexed], b"".join(topics[1:]))
-        values += decode([kind for _, kind in self.plain], data)
+        values = decoder([kind for _, kind in self.indexed], b"".join(topics[1:]))
+        values += decoder([kind for _, kind in self.plain], data)
         named = zip(self.indexed + self.plain, values, strict=True)
-        return {name: field_value(name, value) for (name, _), value in named}
+        return {name: _field(name, value) for (name, _), value in named}
 
     def write(self, event: LedgerEvent) -> tuple[tuple[bytes, ...], bytes]:
         """Return the topics and the data that the contract logs for an event."""
@@ -37,7 +40,7 @@ class LogLayout:
         return (self.topic, *topics), encode([kind for _, kind in self.plain], values)
 
 
-def field_value(name: str, logged: Any) -> Any:
+def _field(name: str, logged: Any) -> Any:
     """Return an event's field from its decoded ABI value; a change and signatures are logged as bytes."""
     if name == "change":
         return Change.from_bytes(logged)

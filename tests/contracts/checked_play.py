@@ -252,7 +252,9 @@ class CheckedPlay(History):
         """Announce a change, as the owner if nobody else is named."""
         address = self.model.owner if sender is None else sender
         possible = change if self.model.changed(change) is not None else None
-        return self._send(self.model.propose(address, self.block, possible), "propose", as_tuple(change), sender=address)
+        return self._send(
+            self.model.propose(address, self.block, possible), "propose", as_tuple(change), sender=address
+        )
 
     def propose_by_quorum(self, change: Change, signers: Sequence[int] | None = None, used: int = 0) -> bool:
         """Announce a change that all who stand have signed if nobody is named, `used` decisions ago."""
@@ -267,8 +269,12 @@ class CheckedPlay(History):
         """Choose an owner, as `propose_by_quorum` announces."""
         model, signing = self.model, self.standing if signers is None else signers
         nonce = abs(model.owner_nonce - used)
-        digest = owner_digest(self.ledger.federation, model.epoch, nonce, successor if any(successor) else OWNER)
-        allowed = nonce == model.owner_nonce and model.replace_owner(successor, [ADDRESSES[w] for w in signing])
+        digest = owner_digest(
+            self.ledger.federation, model.epoch, nonce, successor if any(successor) else OWNER
+        )
+        allowed = nonce == model.owner_nonce and model.replace_owner(
+            successor, [ADDRESSES[w] for w in signing]
+        )
         return self._send(allowed, "replace_owner", successor, _signed(digest, signing))
 
     def open_epoch(self, change: Change | None = None) -> bool:

@@ -244,7 +244,9 @@ class Model:
 
     def propose(self, sender: bytes, block: int, change: Change | None) -> bool:
         """`change` is None when it is none: see `changed`."""
-        allowed = sender == self.owner and not self.by_quorum and not self.is_due(block) and change is not None
+        allowed = (
+            sender == self.owner and not self.by_quorum and not self.is_due(block) and change is not None
+        )
         if allowed:
             self.proposal, self.notice = change, ANNOUNCED
         return allowed

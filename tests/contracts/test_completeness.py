@@ -28,7 +28,7 @@ def recorded(tmp_path_factory):
 
 
 def refusals(source):
-    """The reasons of all asserts, raises and calls of `checks.require` in a source; None for one without words."""
+    """The reasons of all asserts, raises and calls of `checks.require`; None for one without words."""
     tree = parse_to_ast(source.read_text("utf-8"))
     words = [n.msg for n in tree.get_descendants(nodes.Assert)]
     words += [n.exc for n in tree.get_descendants(nodes.Raise)]

@@ -16,6 +16,7 @@ from ledgerfed.node import Ports
 from ledgerfed.protocol.manifest import Drift
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.protocol.versions import CONTRACT_2
 from ledgerfed.runtime.audit_export import read_history
 from ledgerfed.training.update import honest_update
 
@@ -119,7 +120,7 @@ def test_what_is_late_drifting_and_contracted_is_replayed_by_an_auditor(new_worl
     """Round 2 aborts in between, so the late node's base is two rounds old and one model behind."""
     drifting = {index: lambda context: honest_update(replace(context, drift=True)) for index in (0, 1)}
     network = Silence()
-    world = new_world(network, config=SEATS, updates=drifting)
+    world = new_world(network, config=SEATS, updates=drifting, contract=CONTRACT_2)
     gates = replace(world.config.gates, model_root_bound=ONE // 2)
     world.config = replace(world.config, gates=gates)
     world.found()

@@ -163,7 +163,7 @@ def test_after_a_pause_a_slow_member_is_waited_for(growing: Any) -> None:
         table.rows += 1
     slow = growing.view().turns[-1]
     growing.run(99, asleep={slow}, until=lambda: len(growing.agents[slow - 1 if slow else 1].heard()) == 3)
-    late = growing.gateway().block_number() + 2
+    late = growing.view().block + 2
     growing.run(99, asleep={slow}, until=lambda: growing.gateway().block_number() >= late)
     run_to_certificate(growing, 2)
     assert growing.reasons(2) == ["admitted"] * NODES
