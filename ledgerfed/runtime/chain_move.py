@@ -16,6 +16,7 @@ from urllib.parse import urlsplit
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.network.in_process import ASIDE
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.runtime.chain_votes import (
@@ -34,7 +35,7 @@ from ledgerfed.store.lock import locked
 if TYPE_CHECKING:
     from ledgerfed.network import InProcessTransport
 
-TOPIC: Final = "aside chain place"
+TOPIC: Final = f"{ASIDE}chain place"
 AFTER_FOUNDERS_NODE, AFTER_PARTNERS_NODE = 1, 2
 """How far after its node's port a host serves the chain by default; a partner's door lies between."""
 SHORTEST_PAUSE, VOTING_PAUSE, LONGEST_PAUSE = 1.0, 4.0, 32.0
