@@ -156,7 +156,8 @@ def _announcing(announce: Announce, _: Running) -> AbstractContextManager[Look]:
 
 def _require_same_federation(home: Path, store: Store, file: FederationFile) -> None:
     link = file.config.predecessor
-    if store.journal.federations() - {file.federation, link and link.federation}:
+    upgraded = {read_federation_file(path).federation for path in home.glob("founded-*.json")}
+    if store.journal.federations() - {file.federation, link and link.federation, *upgraded}:
         raise ConfigurationError(
             f"the node of {home} has signed for another federation than {FOUNDED} names; bring that file "
             "back, or choose another directory with --dir"
