@@ -144,8 +144,5 @@ def _changes(standing: Standing | None, motions: Sequence[Mapping[str, Any]]) ->
         what = f"Epoch {standing.epoch + 1} is announced, with other members or rules, and not in force yet."
         yield Concern(CHANGE_WAITS, what, "It begins between two rounds; keep the members' nodes running.")
     for motion in motions:
-        is_carried = motion["votes"] >= motion["needed"]
-        remedy = (
-            "Keep the members' nodes running." if is_carried else f"To vote for it: `{motion['command']}`."
-        )
+        remedy = "Members vote with the same command, and keep their nodes running until it is in force."
         yield Concern(CHANGE_WAITS, f"A motion waits: {in_words(motion)}.", remedy)

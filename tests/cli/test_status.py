@@ -94,9 +94,9 @@ def test_a_node_tells_that_its_chain_hangs_and_that_a_quorum_is_missing(
         members.start(2)
         members.start(3)
         comes_to()
-        assert called("remove", members.names[0], "--dir", str(members.home(1))).code == 0
+        assert called("owner", "replace", members.names[2], "--dir", str(members.home(1))).code == 0
         until(lambda: time.sleep(0.5) or "ledgerfed_change_waits 1.0" in httpx.get(f"{page}/metrics").text)
-        assert f"ledgerfed remove {members.names[0]}" in called("status", "--dir", str(members.home(1))).out
+        assert "1 of 3 votes" in called("status", "--dir", str(members.home(1))).out
         members.nodes[3].kill()
         comes_to("quorum-missing")
         chain.process.send_signal(signal.SIGSTOP)

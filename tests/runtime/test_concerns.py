@@ -71,7 +71,7 @@ def test_an_announced_epoch_and_a_motion_wait_and_stop_nothing() -> None:
     )
     assert "Epoch 1 is announced" in epoch.what
     assert "remove isle: 1 of 3 votes (north); south, east must run" in voted.what
-    assert "`ledgerfed remove isle`" in voted.remedy
+    assert voted.what.endswith("ledgerfed remove isle.")
 
 
 def test_a_sound_federation_has_no_single_point_of_failure() -> None:
