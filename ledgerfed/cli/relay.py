@@ -1,7 +1,7 @@
 """`ledgerfed relay`: a place where members meet that is trusted for nothing.
 
-It lets in whoever has a TLS key that the federation file vouches for, and reads the file again and again.
-Until there is one, it lets in nobody.
+It lets in whoever has a TLS key that the federation file vouches for, and follows the members' changes.
+Until there is a file, it lets in nobody.
 """
 
 from __future__ import annotations
@@ -40,17 +40,19 @@ def relay(
 
     Example: ledgerfed relay --listen relay.example:9100
     """
-    from ledgerfed.membership.federation_file import read_federation_file
     from ledgerfed.network.tls import TlsKey
     from ledgerfed.network.wire import Plan, Wire
+    from ledgerfed.runtime.relay_members import RelayMembers
 
-    key, parts, relay = TlsKey(own_signer(directory)), urlsplit(peer_url(listen)), Wire()
+    key, parts = TlsKey(own_signer(directory)), urlsplit(peer_url(listen))
+    admitted = RelayMembers(directory, federation)
+    relay = Wire(hear=admitted.hear)
     place, known = f"{parts.scheme}://{listening(parts.netloc)}", f"{parts.netloc}#0x{key.public.hex()}"
     trusted, told, tell = list[bytes](), "", Teller(as_json=as_json)
     try:
         while True:
             try:
-                members = read_federation_file(federation).members
+                members = admitted.file().members
                 trusted = [member.tls for member in members if member.tls is not None]
                 found = f"letting {len(trusted)} members in"
             except NotFoundError:

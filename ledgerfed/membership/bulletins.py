@@ -12,18 +12,21 @@ Rules:
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final
 
 from ledgerfed.membership.federation_file import FederationFile, is_name
 from ledgerfed.network import Peer
+from ledgerfed.network.in_process import ASIDE
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.document import Document, Record
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash, MemberIndex, Signature
 from ledgerfed.protocol.typed_data import typed_digest
 
+BULLETIN: Final = f"{ASIDE}bulletin"
+"""The topic on which they are published."""
 HANDOVER_TYPE: Final = b"Handover(bytes32 transcript)"
 
 
@@ -107,8 +110,8 @@ def with_peer(file: FederationFile, index: int, peer: Peer) -> FederationFile:
     return replace(file, members=(*file.members[:index], peer, *file.members[index + 1 :]))
 
 
-def agreed_on(file: FederationFile, told: Mapping[int, Bulletin]) -> Sequence[Bulletin]:
-    """Return the bulletins of the newest epoch on which f + 1 validators of the file agree, or none.
+def agreed_on(file: FederationFile, told: Mapping[int, Bulletin]) -> Bulletin | None:
+    """Return a bulletin of the newest epoch on which f + 1 validators of the file agree, or None.
 
     It is for who has no chain to ask, as a relay. `told` are the newest bulletins by their senders' index.
     """
@@ -117,4 +120,4 @@ def agreed_on(file: FederationFile, told: Mapping[int, Bulletin]) -> Sequence[Bu
         if sender in file.config.committee and said.file.federation == file.federation:
             groups.setdefault((said.epoch, said.file.config.hash(), said.file.addresses), []).append(said)
     enough = [key for key, group in groups.items() if len(group) > file.config.faults]
-    return groups[max(enough)] if enough else ()
+    return groups[max(enough)][0] if enough else None

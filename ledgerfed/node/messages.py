@@ -25,6 +25,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from ledgerfed.network.in_process import ASIDE
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.hashing import Hash, Signature, require_range
 
@@ -34,7 +35,7 @@ TOPICS = (EVIDENCE, PAYLOAD, PROPOSAL, RECEIPT, SIGNATURE)
 """The topics a node subscribes to, processed in this order: an opening must come before its payload."""
 SETTLED = "settled"
 STATEMENT = "statement"
-BULLETIN, BALLOT, INQUIRY = "bulletin", "ballot", "inquiry"
+BALLOT, INQUIRY = f"{ASIDE}ballot", f"{ASIDE}inquiry"
 BLOB, WORD, HELD = "blob", "word", "held"
 ANYBODY = b"?"
 SHORT_BYTES = 2048

@@ -15,10 +15,10 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
-from ledgerfed.membership.bulletins import Bulletin, completed, filled_in, with_peer
+from ledgerfed.membership.bulletins import BULLETIN, Bulletin, completed, filled_in, with_peer
 from ledgerfed.membership.epochs import as_registered, resized
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.node.messages import BULLETIN, INQUIRY
+from ledgerfed.node.messages import INQUIRY
 from ledgerfed.node.witnesses import settled_transcript
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.replay.epochs import Epoch

@@ -82,8 +82,8 @@ class Voting:
             self._box.change(lambda own: (*own, *self._approved(own, file)))
         powers = view.epoch, view.proposed, view.removed, view.owner, view.successor, view.owner_nonce
         if (seen := (file, self._own, dict(self._heard), powers)) != self._seen:
+            self._seen = seen  # first: a damaged file is an error once, and holds up no round
             self._recount(file, view)
-            self._seen = seen
         if is_asked:
             self._ballots.again()
         if self._ballot:

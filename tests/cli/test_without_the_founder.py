@@ -19,7 +19,7 @@ from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.runtime.directory import own_signer
 
-pytestmark = [pytest.mark.slow, pytest.mark.integration]
+pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(900)]
 
 PATIENCE = 300
 

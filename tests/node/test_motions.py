@@ -14,7 +14,7 @@ from support.node_processes import called
 
 from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError
 from ledgerfed.membership.ballot_box import Ballot, BallotBox, Vote, open_motions
-from ledgerfed.membership.bulletins import Bulletin, with_peer
+from ledgerfed.membership.bulletins import BULLETIN, Bulletin, with_peer
 from ledgerfed.membership.federation_file import (
     FOUNDED,
     FederationFile,
@@ -25,7 +25,8 @@ from ledgerfed.membership.invitation import fingerprint
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.motions import Admission, Removal
 from ledgerfed.network import Peer
-from ledgerfed.node.messages import BALLOT, BULLETIN
+from ledgerfed.node.messages import BALLOT
+from ledgerfed.protocol.versions import CONTRACT_1, CONTRACT_2, NEWEST_CONTRACT
 from ledgerfed.runtime import admission, governance, owner, repeating
 from ledgerfed.runtime.directory import KEY, PASSWORD
 from ledgerfed.runtime.equipment import Run
@@ -117,10 +118,16 @@ class Members:
 
 
 @pytest.fixture
-def members(new_world: Callable[..., World], monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Members:
+def members(
+    new_world: Callable[..., World],
+    monkeypatch: pytest.MonkeyPatch,
+    tmp_path: Path,
+    request: pytest.FixtureRequest,
+) -> Members:
+    contract = getattr(request, "param", NEWEST_CONTRACT)
     windows = replace(WINDOWS, commit=4)
     rules = {"depth": 3, "committee": tuple(range(5)), "min_updates": 3, "windows": windows}
-    world = new_world(config=rules, nodes=5, owner=key(0).address)
+    world = new_world(config=rules, nodes=5, owner=key(0).address, contract=contract)
     world.transport.sights, world.transport.url, world.transport.set_members = tuple, None, lambda _: None
     for module in (owner, admission):
         monkeypatch.setattr(module, "own_signer", lambda home: world.key(int(home.name)))
@@ -197,6 +204,9 @@ def test_a_lost_key_is_replaced_and_the_ownership_follows_it(members: Members) -
     assert (members.world.gateway().owner(), members.file(1).config) == (key(6).address, members.world.config)
 
 
+@pytest.mark.parametrize(
+    "members", [pytest.param(CONTRACT_1, marks=pytest.mark.slow), CONTRACT_2, NEWEST_CONTRACT], indirect=True
+)
 def test_the_owner_alone_changes_it_twice_in_a_row_and_a_node_that_was_away_catches_up(
     members: Members,
 ) -> None:
@@ -211,6 +221,29 @@ def test_the_owner_alone_changes_it_twice_in_a_row_and_a_node_that_was_away_catc
     members.start(3)
     members.until_known([3], *now)
     assert members.file(3) == members.file(1)
+
+
+@pytest.mark.parametrize("members", [CONTRACT_2], indirect=True)
+def test_an_earlier_contract_takes_no_votes_and_keeps_its_owner(members: Members) -> None:
+    for index, why in (
+        (1, "after `ledgerfed upgrade`, a quorum"),
+        (0, "alm is the owner, and would stay it"),
+    ):
+        with pytest.raises(ConflictError, match=why):
+            governance.remove_member(members.home(index), "elm" if index else "alm", members.world.rpc.url)
+    members.ask(1, "fir", Peer(key(5).address))
+    assert [(one["votes"], one["awaited"]) for one in members.approve(1, "fir")] == [(0, ["alm"])]
+
+
+def test_the_owner_admits_although_too_few_validators_are_left_to_confirm_it(members: Members) -> None:
+    members.stop(2, 3, 4)
+    members.ask(0, "fir", Peer(key(5).address))
+    for index in (0, 1):
+        members.approve(index, "fir")
+        members.turn()
+    members.until_known(range(2), *NAMES, "fir")
+    members.start(5, members.file(0))
+    members.until(lambda: all(agent.witnesses.confirm_epoch() for agent in members.world.agents.values()))
 
 
 def test_an_owner_whose_file_lacks_a_late_joiner_removes_a_member(members: Members) -> None:
