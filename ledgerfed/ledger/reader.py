@@ -139,8 +139,18 @@ class LedgerReader:
         return read_code(self._rpc, self.federation)
 
     def read_events(self, from_block: int, to_block: int) -> tuple[LedgerEvent, ...]:
-        """Return the events of the blocks `from_block` to `to_block`, both included, in chain order."""
-        return tuple(e for found in self.ranges(from_block, to_block) for _, events in found for e in events)
+        """Return the events of the blocks `from_block` to `to_block`, both included, in chain order.
+
+        Blocks that the chain has not reached have none.
+        """
+        if to_block < from_block:
+            return ()
+        try:
+            header = patiently(partial(self.block, to_block), f"block {to_block}")
+        except NotFoundError:
+            header = self.head()
+        ranges = self.ranges(from_block, min(to_block, header.number))
+        return tuple(e for found in ranges for _, events in found for e in events)
 
     def ranges(self, first: int, last: int) -> Iterator[list[tuple[BlockHeader, tuple[LedgerEvent, ...]]]]:
         """Yield for each range from `first` to `last` its blocks with events, and its last block in any case.

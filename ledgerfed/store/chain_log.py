@@ -123,6 +123,15 @@ def canonical_up_to(connection: Connection, federation: int, number: int) -> Blo
     return None if row is None else BlockHeader(row.number, row.hash, row.parent_hash, row.timestamp)
 
 
+def block_of(connection: Connection, tx_hash: bytes) -> bytes | None:
+    """Return the hash of the canonical block with a transaction that has emitted events, or None."""
+    c = audit_trail.c
+    found = connection.execute(
+        select(c.block_hash).where(c.tx_hash == tx_hash, c.canonical).limit(1)
+    ).scalar()
+    return None if found is None else bytes(found)
+
+
 def highest_block(connection: Connection, federation: int) -> int:
     """Return the highest number of a stored block, canonical or not; -1 if there is none."""
     found = connection.execute(select(func.max(blocks.c.number)).where(blocks.c.federation == federation))

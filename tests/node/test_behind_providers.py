@@ -21,16 +21,19 @@ from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.errors import NotFoundError
+from ledgerfed.ledger.anchors import AnchorChain, found_anchors
 from ledgerfed.ledger.calls import TransactionKind
 from ledgerfed.ledger.reader import LedgerReader
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.node.history import History
 from ledgerfed.observer import Finality, follow, observe
+from ledgerfed.protocol.anchor import Anchor
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.events import Certified, OwnershipTransferred
 from ledgerfed.runtime.audit_export import read_history
+from ledgerfed.store.chain_log import block_of
 from ledgerfed.store.kept_history import KeptHistory
 
 pytestmark = pytest.mark.integration
@@ -86,7 +89,9 @@ def test_node_index_and_export_read_a_history_behind_a_hosted_provider(world, pr
 
     proxy.switch(lag_every=0)
     at = next(e.at for e in ledger.read_events(world.deployed_in, truth.block) if isinstance(e, Certified))
-    seen = ledger.observe(at.block_hash, at.tx_hash)
+    assert ledger.read_events(at.block_number, 10**9)[0].at == at
+    with world.store(0).database.read() as connection:
+        seen = ledger.observe(block_of(connection, at.tx_hash), at.tx_hash)
     assert proxy.odd["indexed_blocks"]
     assert seen == world.gateway().observe(at.block_hash, at.tx_hash)
     assert seen.kind is TransactionKind.CERTIFY
@@ -174,6 +179,18 @@ def test_logs_that_were_once_left_out_are_read_again(world, devnet) -> None:
         empty.append(True)
         assert _export(world, url).head.transcript == world.gateway().transcript()
         assert not empty
+
+
+def test_anchors_are_read_in_the_ranges_that_are_taken(new_world, devnet, proxy) -> None:
+    world = new_world()
+    place, anchor = found_anchors(devnet.url, world.key(0), 1), Anchor(1, bytes(32), (bytes(65),))
+    _mine(world, 12)
+    AnchorChain(devnet.url, place, world.store(0).outbox).write(world.key(0), anchor)
+    _mine(world, 3)
+    proxy.switch(log_range=5, lag_every=3, lag=6)
+    anchors = AnchorChain(proxy.url, place)
+    assert [*anchors.read(), *anchors.read(), *anchors.read()] == [anchor]
+    assert proxy.odd["log_range"]
 
 
 def test_the_index_waits_out_errors_and_tells_them(new_world, proxy, caplog) -> None:
