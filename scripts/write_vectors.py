@@ -390,6 +390,23 @@ def _spell(value: int | bytes) -> int | str:
     return to_hex(value) if isinstance(value, bytes) else int(value)
 
 
+def decision_vectors() -> dict[str, Any]:
+    owner = address_of(KEYS[1])
+    subjects = {"EpochChange": {"change": to_hex(change().hash())}, "OwnerChange": {"owner": to_hex(owner)}}
+    digests = {
+        "EpochChange": typed_data.change_digest(FEDERATION, 2, 5, change().hash()),
+        "OwnerChange": typed_data.owner_digest(FEDERATION, 2, 5, owner),
+    }
+    return {
+        "chain_id": FEDERATION.chain_id,
+        "contract": to_hex(FEDERATION.contract),
+        "decisions": [
+            {"type": name, "message": {"epoch": 2, "nonce": 5, **subjects[name]}, "digest": to_hex(digest)}
+            for name, digest in digests.items()
+        ],
+    }
+
+
 def typed_data_vectors() -> dict[str, Any]:
     leaf, commitment = keccak(b"a leaf"), keccak(b"a commitment")
     digests = {
@@ -644,6 +661,7 @@ VECTORS: dict[str, Callable[[], dict[str, Any]]] = {
     "transcript": transcript_vectors,
     "tail": tail_vectors,
     "typed_data": typed_data_vectors,
+    "decisions": decision_vectors,
     "payload": payload_vectors,
     "predictions": predictions_vectors,
     "model": model_vectors,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
@@ -31,7 +32,7 @@ def upgrade(
     ] = None,
     keystore: Annotated[
         Path | None,
-        typer.Option(help="The key that pays for the new contract; default: LEDGERFED_PRIVATE_KEY."),
+        typer.Option(help="Pays for the new contract; default: LEDGERFED_PRIVATE_KEY, or the node's key."),
     ] = None,
     password_file: Annotated[
         Path | None, typer.Option(help="A file with the keystore's password; default: ask the terminal.")
@@ -40,10 +41,10 @@ def upgrade(
 ) -> None:
     """Move a federation from an earlier contract to today's.
 
-    Members, model and reputations come along, linked to the old transcript. Stop the nodes first. One member
-    runs this and hands the new federation file to the others, whose nodes check it against the chain.
+    Members, model and reputations come along, linked to the old transcript. Stop the nodes first. The owner
+    runs this and hands the new federation file to the others, who run it with --federation FILE.
 
-    Example: ledgerfed upgrade --rpc http://127.0.0.1:8545 --keystore key.json
+    Example: ledgerfed upgrade --federation federation-5fbdb231.json
     """
     from ledgerfed.protocol.versions import NEWEST_CONTRACT
     from ledgerfed.runtime.upgrade import upgrade_directory
@@ -62,16 +63,23 @@ def upgrade(
     lines = _lines(document, directory)
     if bundle is not None and path is not None:
         copy = path.with_name(bundle.name)
-        lines.append(f"give {path} and {copy} to every member; the old file is {done.kept} now")
+        then = f"each runs `ledgerfed upgrade --federation {path.name}` while the chain is up"
+        lines.append(
+            f"give {path} and {copy} to every member; "
+            + (then if done.kept is None else f"the old file is {done.kept} now")
+        )
     emit(document, as_json=as_json, lines=lines)
 
 
-def _payer(directory: Path, keystore: Path | None, password_file: Path | None) -> Signer:
-    """Return who pays for the new contract; a demonstration has keys of its own."""
-    from ledgerfed.cli.signing import open_signer
+def _payer(directory: Path, keystore: Path | None, password_file: Path | None) -> Signer | None:
+    """Return who pays for the new contract, None for the node's key; a demonstration has keys of its own."""
+    from ledgerfed.cli.signing import KEY_VARIABLE, open_signer
     from ledgerfed.ledger.keys import demo_key
+    from ledgerfed.runtime.directory import KEY
     from ledgerfed.runtime.upgrade import demo_seed
 
+    if keystore is None and KEY_VARIABLE not in os.environ and (directory / KEY).exists():
+        return None
     seed = demo_seed(directory)
     return (
         demo_key(seed, 0) if keystore is None and seed is not None else open_signer(keystore, password_file)

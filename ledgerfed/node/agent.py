@@ -132,7 +132,16 @@ class NodeAgent:
             chain, inbox, timing, signing, publisher, node.fetcher, reporter, ports.blobs, task
         )
         self._relayer = Relayer(
-            chain, inbox, timing, signing, publisher, node.listener, reporter, ports.ledger, self._validator
+            chain,
+            inbox,
+            timing,
+            signing,
+            publisher,
+            node.listener,
+            reporter,
+            ports.ledger,
+            self._validator,
+            self.witnesses.seeing,
         )
         self._challenger = Challenger(
             chain, inbox, signing, node.archive, reporter, ports.ledger, self._validator

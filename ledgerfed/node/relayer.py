@@ -11,7 +11,7 @@ Nobody has to trust it. Rules:
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Collection, Iterator
 from typing import TYPE_CHECKING
 
 from ledgerfed.consensus.authenticate import score_root, seal_root
@@ -57,7 +57,10 @@ class Relayer:
         reporter: Reporter,
         ledger: LedgerGateway,
         validator: Validator,
+        seeing: Callable[[bytes], Collection[int]] | None = None,
     ) -> None:
+        """`seeing` returns the validators that have confirmed a transcript; without it, all count as here."""
+        self._seeing = seeing
         self._chain = chain
         self._inbox = inbox
         self._timing = timing
@@ -128,8 +131,7 @@ class Relayer:
         if not self._timing.may_relay() or len(committed) < self._chain.config.quorum:
             return
         # validators wait 2/8 of the window for openings; longer than that, so that all can still commit
-        due = set(view.active_validators) - view.discredited
-        if self._timing.should_wait(eighths=3, spare=16) and len(committed) < len(due):
+        if self._timing.should_wait(eighths=3, spare=16) and self._scorers() - committed:
             return
         commitments = tuple(item for _, item in sorted(self._inbox.notebook.commitments.items()))
         anchored = self._inbox.notebook.fragment(commitments=commitments).to_bytes()
@@ -141,6 +143,17 @@ class Relayer:
         self._reporter.sent(
             "scores", self._ledger.scores(self._signing.signer, view.round, view.transcript, root)
         )
+
+    def _scorers(self) -> set[int]:
+        """Return the validators whose scores are worth waiting for.
+
+        One that has sent no leaf and has not confirmed the seal either was waited for before the seal.
+        """
+        view, notebook = self._chain.view, self._inbox.notebook
+        due = set(view.active_validators) - view.discredited
+        if self._seeing is None:
+            return due
+        return due & {*notebook.leaves, *notebook.effective_leaves(), *self._seeing(view.sealed_transcript)}
 
     def while_scored(self) -> None:
         """Publish the sealed leaves and anchored commitments; propose evidence; send the certificate."""

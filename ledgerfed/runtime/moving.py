@@ -41,22 +41,30 @@ def move(
     files: Sequence[FederationFile],
     signer: Signer,
     tell: Callable[[str], None],
+    *,
+    stopped: bool = False,
 ) -> FederationFile:
     """Deploy the successor of the federation on `ledger`, and return its federation file.
 
     The first of `files` is the federation's; the others add names and URLs of members who joined later.
+    `stopped`: the chain runs only for this call, so no block comes by itself and nobody can challenge.
     Raises:
         NotFoundError: the store lacks a document of the history.
         VerificationError: the history does not verify.
         ConflictError: the old federation went on meanwhile.
     """
     old, url = files[0], ledger.endpoint
+    if old.config.exchange is Exchange.NEWTON:
+        raise ConfigurationError(
+            f"{old.config.name!r} is a risk federation, whose nodes would forget which cases they have "
+            "disclosed, so it cannot move; it goes on running on its contract"
+        )
     if old.config.exchange is not Exchange.INFORMATION:
         raise ConfigurationError(
             f"{old.config.name!r} exchanges {old.config.exchange}, which today's nodes do not send, so it "
             "cannot move; keep its audit bundle, and found a federation with `ledgerfed init`"
         )
-    state = _settled(ledger, old, tell)
+    state = _settled(ledger, old, tell, stopped=stopped)
     tell(f"verifying the {state.round - 1} rounds on the old contract")
     export(store, ledger, old)
     due = succession(state, store.blobs.get)
@@ -153,12 +161,14 @@ def require_link(url: str, old: FederationFile, new: FederationFile, fetch: Fetc
         raise VerificationError(f"the federation {address} is no successor: {error}") from error
 
 
-def _settled(ledger: LedgerGateway, file: FederationFile, tell: Callable[[str], None]) -> FederationState:
+def _settled(
+    ledger: LedgerGateway, file: FederationFile, tell: Callable[[str], None], *, stopped: bool
+) -> FederationState:
     """Return the federation's state once no challenge can overturn its last certificate."""
     state = unread = _unread(ledger, file)
     while True:
         state, _ = read_new(ledger, state, unread)
-        if state.contestable(state.block + 1) is None:
+        if stopped or state.contestable(state.block + 1) is None:
             return state
         tell(f"waiting for block {state.end}: until then, round {state.round - 1} can be challenged")
         ledger.wait_for_block(state.end)

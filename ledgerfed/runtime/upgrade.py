@@ -16,10 +16,11 @@ from ledgerfed.membership.federation_file import FederationFile, read_federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import NEWEST_CONTRACT
 from ledgerfed.runtime import moving
-from ledgerfed.runtime.directory import SEED_FILE, held, require_founded
+from ledgerfed.runtime.directory import KEY, PASSWORD, SEED_FILE, held, own_signer, require_founded
 from ledgerfed.runtime.first_directory import FIRST_LOCK, first_lock
 from ledgerfed.runtime.workspace import chain_of
 from ledgerfed.store import open_store
+from ledgerfed.store.chain_place import OWN_CHAIN
 
 DEFAULT_FEDERATION: Final = Path("federation.json")
 
@@ -30,6 +31,7 @@ class Upgraded:
 
     `path` is the members' federation file, if there is one. `bundle` holds the old history, if this upgrade
     deployed the new contract; then `kept` is the old file at `path`, and a copy of the bundle lies beside it.
+    Where the members had no such file, `path` is a new one beside `bundle`.
     """
 
     file: FederationFile
@@ -44,10 +46,12 @@ def upgrade_directory(
     rpc: str | None,
     federation: Path | None,
     following: Sequence[Path],
-    payer: Callable[[], Signer],
+    payer: Callable[[], Signer | None],
     tell: Callable[[str], None],
 ) -> Upgraded:
     """Bring a directory to today's contract; `payer` is asked for a key only if one has to be deployed.
+
+    If it has none, the member's own key pays, but only for one member, so that no two deploy by mistake.
 
     Raises:
         ConfigurationError: the node runs, or `federation` is another federation's file.
@@ -67,14 +71,34 @@ def upgrade_directory(
             return Upgraded(old, moved=False)
         new, bundle, kept = given, None, None
         if not moving.continues(given, old):
-            new = moving.move(store, ledger, [old, given, *later], payer(), tell)
+            signer = payer() or _own_payer(directory, old, ledger)
+            stopped = rpc is None and not is_demo and (directory / OWN_CHAIN).exists()
+            new = moving.move(store, ledger, [old, given, *later], signer, tell, stopped=stopped)
             bundle = moving.export(store, ledger, old)
             if path is not None:
                 write_whole(path.with_name(bundle.name), bundle.read_bytes())
                 kept = moving.keep_original(path, old)
+            elif not is_demo:
+                path = bundle.with_name(f"federation-{new.federation.contract.hex()[:8]}.json")
+            if path is not None:
                 write_federation_file(path, new)
         moving.follow(store, url, old, new, path)
     return Upgraded(new, moved=True, path=path, bundle=bundle, kept=kept)
+
+
+def _own_payer(directory: Path, old: FederationFile, ledger: LedgerGateway) -> Signer:
+    """Return the directory's key if it is the owner's, or without an owner among the members the first's."""
+    signer, owner = own_signer(directory), ledger.owner()
+    members = [member for member in ledger.members() if any(member)]
+    chosen = owner if owner in members else members[0]
+    if signer.address != chosen:
+        name = dict(zip(old.addresses, old.names, strict=True)).get(chosen, to_hex(chosen))
+        raise ConfigurationError(
+            f"{name!r} moves this federation; name the file that its `ledgerfed upgrade` writes with "
+            f"--federation. To move it yourself: --keystore {directory / KEY} --password-file "
+            f"{directory / PASSWORD}"
+        )
+    return signer
 
 
 def _given(path: Path | None, old: FederationFile, directory: Path) -> tuple[Path | None, FederationFile]:

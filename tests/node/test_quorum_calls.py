@@ -6,12 +6,16 @@ from dataclasses import replace
 
 import pytest
 from node.conftest import NODES, OWNER, key
+from support.second_verifier import verify_bundle
 
+from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.errors import TransactionRevertedError
 from ledgerfed.protocol.change import Change
+from ledgerfed.replay.events import QuorumSigned
+from ledgerfed.runtime.audit_export import read_history
 
 
-def test_a_quorum_opens_an_epoch_and_replaces_the_owner(new_world) -> None:
+def test_a_quorum_opens_an_epoch_and_replaces_the_owner(new_world, tmp_path) -> None:
     world = new_world(owner=OWNER.address)
     world.start()
     after = replace(world.config, min_updates=3)
@@ -32,3 +36,14 @@ def test_a_quorum_opens_an_epoch_and_replaces_the_owner(new_world) -> None:
     assert view.change_digest(change) == ledger.change_digest(change)
     assert view.owner_digest(OWNER.address) == ledger.owner_digest(OWNER.address)
     assert world.reasons(2) == ["admitted"] * NODES
+
+    history, path = read_history(ledger, world.deployed_in, world.store(0).blobs.get), tmp_path / "bundle.zip"
+    write_bundle(history, path)
+    report = verify_bundle(path)
+    assert report.passed, report.verdict
+    assert "chosen by a quorum: 1; epoch 1 was decided by a quorum (0, 1, 3)" in str(report.steps[5])
+    fewer = [
+        replace(e, signatures=e.signatures[1:]) if isinstance(e, QuorumSigned) else e for e in history.events
+    ]
+    write_bundle(replace(history, events=tuple(fewer), proofs={}), path)
+    assert "signed by 2, 3 are needed" in verify_bundle(path).verdict

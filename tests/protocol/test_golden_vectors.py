@@ -191,6 +191,23 @@ def test_digests_are_those_of_eth_account(pinned):
         assert recover_address(raw(statement["digest"]), signed.signature) == raw(v["address"])
 
 
+def test_what_a_quorum_signs_has_the_digests_of_eth_account(pinned):
+    v = pinned("decisions")
+    domain = {
+        "name": "ledgerfed",
+        "version": "1",
+        "chainId": v["chain_id"],
+        "verifyingContract": v["contract"],
+    }
+    subjects = {"EpochChange": ("change", "bytes32"), "OwnerChange": ("owner", "address")}
+    assert [decision["type"] for decision in v["decisions"]] == list(subjects)
+    for decision in v["decisions"]:
+        fields = (("epoch", "uint16"), ("nonce", "uint256"), subjects[decision["type"]])
+        types = {decision["type"]: [{"name": name, "type": kind} for name, kind in fields]}
+        signable = encode_typed_data(domain, types, decision["message"])
+        assert _hash_eip191_message(signable) == raw(decision["digest"])
+
+
 def test_the_payload_follows_the_table_of_fields(pinned):
     v = pinned("payload")
     d, bits = len(v["exponents"]), v["bits"]

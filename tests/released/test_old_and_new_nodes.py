@@ -7,6 +7,7 @@ import shutil
 import pytest
 from released.clinics import FOUNDER, NAMES, TODAY, released, running
 from released.stored_clinics import BACKED_UP, answers, relocate, unpack
+from support.node_processes import called
 
 import ledgerfed as lf
 from ledgerfed.store.directory_version import MARKER
@@ -69,6 +70,27 @@ def test_the_stored_federation_goes_on_from_its_backups(tmp_path):
         rounds = audited(clinics)
     require_stored_rounds(rounds)
     assert rounds[number]["admitted"] == [0, 1, 2, 3]
+
+
+def test_the_stored_federation_moves_to_todays_contract(tmp_path):
+    unpack(tmp_path)
+    moved = TODAY("upgrade", "--dir", tmp_path / FOUNDER)
+    with running(tmp_path) as clinics:
+        clinics.start(FOUNDER, TODAY)
+        clinics.await_started()
+        partners = [name for name in NAMES if name != FOUNDER]
+        refused = called("upgrade", "--dir", str(tmp_path / partners[0]))
+        assert f"'{FOUNDER}' moves this federation" in refused.err
+        for name in partners:
+            followed = TODAY("upgrade", "--dir", tmp_path / name, "--federation", moved["federation"])
+            assert followed["contract"] == moved["contract"]
+            clinics.start(name, TODAY)
+        round_of_all(clinics, 0)
+        bundle = tmp_path / "bundle.zip"
+        TODAY("audit", "export", "--dir", tmp_path / FOUNDER, "-o", bundle)
+    report = TODAY("audit", "verify", bundle, "--predecessor", moved["bundle"])
+    assert (report["passed"], report["contract"]) == (True, moved["contract"])
+    assert "contract version 3" in str(report["steps"][2])
 
 
 def test_nodes_are_upgraded_one_at_a_time(tmp_path):
