@@ -4,7 +4,7 @@ Rules:
 - only a history that verifies is taken along (`consensus.succession` says what of it);
 - nothing on the old contract changes, and no file changes before the new contract stands and was checked;
 - a member's directory follows only after its own check of the link against the chain. It keeps the old
-  federation file, index and documents.
+  federation file, index, documents and forecasts.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.consensus.succession import Fetch, Succession, require_succession, succession
 from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError, VerificationError
 from ledgerfed.files import write_whole
+from ledgerfed.forecasting.accuracy import FOLDER as FORECASTS
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
@@ -128,6 +129,9 @@ def follow(store: Store, url: str, old: FederationFile, new: FederationFile, giv
     for document in (new.config.to_bytes(), encode_model(new.config.genesis_model())):
         store.blobs.put(document)
     keep_original(store.directory / FOUNDED, old)
+    forecasts = store.directory / FORECASTS
+    if forecasts.is_dir():  # they are stored by round, and rounds count from 1 again
+        forecasts.rename(forecasts.with_name(f"{FORECASTS}-{old.federation.contract.hex()[:8]}"))
     write_federation_file(store.directory / FOUNDED, new)
 
 

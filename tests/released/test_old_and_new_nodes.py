@@ -74,6 +74,7 @@ def test_the_stored_federation_goes_on_from_its_backups(tmp_path):
 
 def test_the_stored_federation_moves_to_todays_contract(tmp_path):
     unpack(tmp_path)
+    stored = {path.name: path.read_bytes() for path in (tmp_path / FOUNDER / "forecasts").iterdir()}
     moved = TODAY("upgrade", "--dir", tmp_path / FOUNDER)
     with running(tmp_path) as clinics:
         clinics.start(FOUNDER, TODAY)
@@ -90,6 +91,8 @@ def test_the_stored_federation_moves_to_todays_contract(tmp_path):
         TODAY("audit", "export", "--dir", tmp_path / FOUNDER, "-o", bundle)
     report = TODAY("audit", "verify", bundle, "--predecessor", moved["bundle"])
     assert (report["passed"], report["contract"]) == (True, moved["contract"])
+    (aside,) = (tmp_path / FOUNDER).glob("forecasts-*")
+    assert {path.name: path.read_bytes() for path in aside.iterdir()} == stored
     assert "contract version 3" in str(report["steps"][2])
 
 

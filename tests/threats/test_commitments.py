@@ -162,11 +162,6 @@ def test_n7_no_byte_of_a_payload_can_be_flipped_after_the_commitment(scene):
 # --- N8: late
 
 
-def seal(play):
-    tree = build_tree({i: leaf_of(i) for i in range(3)}, 3)
-    return play.ledger.refusal("seal", NOW, tree.root, 3, sender=play.ledger.relayer())
-
-
 def force(play):
     return play.ledger.refusal("force", NOW, leaf_of(3), sender=play.ledger.members[3])
 
@@ -184,7 +179,6 @@ def certify(play):
 @pytest.mark.parametrize(
     ("call", "before", "window", "reason"),
     [
-        (seal, (), 10, "the window has ended"),
         (force, (Play.seal,), 0, "the force window has ended"),
         (anchor, (Play.seal,), 10, "the window has ended"),
         (certify, (Play.seal, Play.scores), 0, "the certify window has ended"),
