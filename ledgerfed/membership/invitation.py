@@ -4,8 +4,8 @@ Rules:
 - the invitation holds a secret that only inviter and partner know. The partner never sends it again: each of
   its questions carries an HMAC (RFC 2104) made with it;
 - the inviter signs each answer with its node key, whose address stands in the invitation;
-- an invitation to a door with TLS has a second word, `lf2.…`, with other members' doors. Earlier releases
-  cannot reach such a door; they read the last word only, and say that it needs an upgrade;
+- an invitation to a door with TLS has a second word, with other members' doors. Earlier releases cannot
+  reach such a door; they refuse that word at once and quote its beginning, which tells why;
 - somebody who intercepted the invitation could still ask to join with a key of his own. So before approving,
   the inviter compares the key's fingerprint with the partner, by telephone for instance.
 """
@@ -29,7 +29,7 @@ from ledgerfed.protocol.hashing import from_hex, keccak
 from ledgerfed.protocol.signature import require_signer
 
 MARK: Final = "lf1."
-_DOORS_MARK: Final = "lf2."
+_DOORS_MARK: Final = "for-newer-ledgerfed."
 _LATER_MARK: Final = re.compile(r"lf(?:[2-9]|[1-9]\d+)\.")
 SECRET_BYTES: Final = 16
 _PLAIN: Final = re.compile(r"[\w-]+")

@@ -317,6 +317,7 @@ def require_home(home: Path) -> None:
     from ledgerfed.store.directory_version import require_known
 
     require_known(home)
-    require_key_kept(home)
+    if not (home / SEED_FILE).exists():
+        require_key_kept(home)
     if not (home / KEY).exists():
         raise NotFoundError(f"no node has been started in {home}; name its directory with --dir")

@@ -111,7 +111,7 @@ def _founders_door(founder: Founder):
 def test_a_new_federation_is_private_and_its_door_is_the_pinned_one(founder: Founder) -> None:
     invitation = _invite("south", "north")
     assert is_private(Path("north"))
-    assert invitation.to_text().rpartition(":")[2].startswith("lf2."), "released programs say: upgrade"
+    assert invitation.to_text().rpartition(":")[2].startswith("for-newer-"), "released programs quote it"
     other = invitation.url.partition("#")[0] + TlsKey(demo_key(8, 9)).pin
     with _founders_door(founder) as warnings:
         assert (ask(invitation).chain_url, warnings) == ("http://a,http://b", [])
