@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from ledgerfed_api import Settings
     from uvicorn import Server
 
+    from ledgerfed.ledger.transactions import ObservedTransaction
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.runtime.indexing import Indexing
     from ledgerfed.store import Store
@@ -184,11 +185,13 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
     """
     from ledgerfed_api import create_app
 
+    from ledgerfed.ledger.reader import LedgerReader
     from ledgerfed.ledger.rpc import JsonRpc
-    from ledgerfed.ledger.transactions import observe_transaction
     from ledgerfed.network.web_server import web_server
+    from ledgerfed.protocol.hashing import EMPTY
     from ledgerfed.runtime.balances import Balances
     from ledgerfed.runtime.workspace import chain_of
+    from ledgerfed.store.chain_log import block_of
 
     file = require_founded(settings.workspace)
     with ExitStack() as stack:
@@ -201,13 +204,18 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
         def asked() -> JsonRpc:
             return JsonRpc(indexing.source.url, attempts=1, timeout=ASK_SECONDS)
 
+        def observed(transaction: bytes) -> ObservedTransaction:
+            with store.database.read() as connection:
+                block = block_of(connection, transaction)
+            return LedgerReader(asked(), file.federation).observe(block or EMPTY, transaction)
+
         def report(ending: str) -> bytes:
             live = None if indexing.watch.sight().is_away else indexing.source.url
             with chain_of(store.directory, live, or_copy=True) as url:
                 return report_for_page(url, store, file, ending)
 
         app.state.balances = Balances(asked)
-        app.state.observe = lru_cache(maxsize=KEPT_TRANSACTIONS)(lambda tx: observe_transaction(asked(), tx))
+        app.state.observe = lru_cache(maxsize=KEPT_TRANSACTIONS)(observed)
         app.state.report = report
         from_copy = not of_node and indexing.source.movable and indexing.watch.sight().is_away
         stack.enter_context(indexing.running(FOLLOW_SECONDS, app.state.bell.ring, from_copy=from_copy))

@@ -26,8 +26,6 @@ GRACE_SECONDS: Final = 5.0
 ASK_SECONDS: Final = 3.0
 """The watch waits so long for an answer, and so long between two questions."""
 _BLOCKS_MISSED: Final = 2.5
-_IDLE_PACE: Final = 17.0
-"""A development chain skips no slot, and the embedded one slows down to 15 s while it is idle."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,19 +47,20 @@ class ChainSight:
 class ChainWatch:
     """Watches the chain at `url`, which may be changed; safe to use from several threads.
 
-    A chain that mines `on_demand` makes blocks only for transactions, so it just has to answer.
+    A chain that mines `on_demand` makes blocks only for transactions, so it just has to answer. One that
+    `is_embedded` skips no slot, and slows down to 15 s while it is idle.
     """
 
     def __init__(
         self,
         url: str | None,
         *,
-        is_development: bool = False,
+        is_embedded: bool = False,
         on_demand: bool = False,
         clock: Callable[[], float] = time.time,
     ) -> None:
         self.url = url
-        self._is_development, self._on_demand, self._clock = is_development, on_demand, clock
+        self._is_embedded, self._on_demand, self._clock = is_embedded, on_demand, clock
         self._lock = threading.Lock()
         self._gaps = deque[float](maxlen=15)
         self._block: int | None = None
@@ -126,6 +125,6 @@ class ChainWatch:
 
     def _patience(self) -> float:
         pace = median_low(self._gaps) if self._gaps else 0.0
-        if self._is_development and pace <= _IDLE_PACE:
+        if self._is_embedded and pace < STILL_SECONDS:
             return STILL_SECONDS
         return max(STILL_SECONDS, _BLOCKS_MISSED * pace)

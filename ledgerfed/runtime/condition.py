@@ -15,11 +15,11 @@ from pathlib import Path
 from typing import Any, Final, Self
 
 from ledgerfed.errors import ChainUnreachableError, LedgerFedError
-from ledgerfed.ledger.keys import DEMO_CHAIN_IDS
 from ledgerfed.network.peers_note import PeersNote
 from ledgerfed.network.zenoh_transport import LONGEST_PAUSE, MANY
 from ledgerfed.runtime.chain_watch import ChainWatch
 from ledgerfed.runtime.control import Control
+from ledgerfed.runtime.embedded_chain import BLOCK_SECONDS
 from ledgerfed.runtime.equipment import Equipment
 from ledgerfed.runtime.running import Look, Running
 from ledgerfed.runtime.standing import Standing, read_sight
@@ -34,7 +34,7 @@ class Condition:
 
     def __init__(self, home: Path, own: Equipment, control: Control) -> None:
         self._control, self._stack = control, ExitStack()
-        self._watch = ChainWatch(own.rpc, is_development=own.file.federation.chain_id in DEMO_CHAIN_IDS)
+        self._watch = ChainWatch(own.rpc, is_embedded=own.file.federation.chain_id in BLOCK_SECONDS)
         self._note, self._lock, self._over = PeersNote(home, None), threading.Lock(), threading.Event()
         before = read_sight(home)
         self._standing = None if before is None else before.standing

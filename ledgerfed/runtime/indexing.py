@@ -17,6 +17,7 @@ from ledgerfed.observer import Finality, Observer, follow, observe
 from ledgerfed.runtime.chain_source import ChainSource
 from ledgerfed.runtime.chain_watch import STILL_SECONDS, ChainWatch
 from ledgerfed.runtime.directory import KEY
+from ledgerfed.runtime.embedded_chain import BLOCK_SECONDS
 from ledgerfed.runtime.workspace import chain_of, connect
 from ledgerfed.store import Store
 from ledgerfed.store.chain_log import find_federation
@@ -31,9 +32,9 @@ class Indexing:
 
     def __init__(self, store: Store, file: FederationFile, source: ChainSource, finality: Finality) -> None:
         self._store, self._file, self.source, self._finality = store, file, source, finality
-        is_development = file.federation.chain_id in DEMO_CHAIN_IDS
-        on_demand = is_development and not (store.directory / KEY).exists()  # a demo, or a simulation
-        self.watch = ChainWatch(source.url or None, is_development=is_development, on_demand=on_demand)
+        chain = file.federation.chain_id
+        on_demand = chain in DEMO_CHAIN_IDS and not (store.directory / KEY).exists()  # a demo, a simulation
+        self.watch = ChainWatch(source.url or None, is_embedded=chain in BLOCK_SECONDS, on_demand=on_demand)
         self._began, self._caught_up = time.time(), threading.Event()
         self._observer: Observer | None = None
 

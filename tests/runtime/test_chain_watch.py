@@ -30,12 +30,12 @@ def watched(pace: float, **options: bool) -> tuple[ChainWatch, Clock]:
 
 
 @pytest.mark.parametrize(
-    ("pace", "is_development", "patience"), [(1, False, 20), (15, True, 20), (12, False, 30), (60, True, 150)]
+    ("pace", "is_embedded", "patience"), [(1, False, 20), (15, True, 20), (12, False, 30), (60, True, 150)]
 )
 def test_a_chain_that_answers_without_new_blocks_is_away_after_its_patience(
-    pace: int, is_development: bool, patience: int
+    pace: int, is_embedded: bool, patience: int
 ) -> None:
-    watch, clock = watched(pace, is_development=is_development)
+    watch, clock = watched(pace, is_embedded=is_embedded)
     clock.now += pace
     assert not watch.is_due()
     clock.now += patience - pace
