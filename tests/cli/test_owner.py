@@ -147,3 +147,7 @@ def test_a_partner_joins_after_the_founding_and_leaves_again(members: Federation
     left = called("remove", "west", "--dir", str(members.home(0)), "--output", str(after), "--json")
     assert (left.code, left.document["epoch"], left.document["indices"]) == (0, 2, [4]), left.err
     assert read_federation_file(after).members[4].address == VACANT
+    for index in range(4):
+        members.nodes[index].expect(lambda line: line["event"] == "members" and line["epoch"] == 2, 120)
+        assert read_federation_file(members.home(index) / FOUNDED).names[4] == "west"
+    members.certified(1, _ledger(members).state().round)

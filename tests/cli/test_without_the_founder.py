@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -43,7 +43,20 @@ def _knows(node: Running, names: list[str]) -> None:
     node.expect(lambda line: line["event"] == "members" and line["members"] == names, PATIENCE)
 
 
-def test_the_others_remove_a_lost_founder_and_admit_another(members: Federation, tmp_path: Path) -> None:
+def _joins(members: Federation, index: int, *options: str, approved_by: Sequence[int]) -> Running:
+    """Invite at the door of the first who approves, and join in a new directory."""
+    name = members.names[index]
+    line = _run(members, approved_by[0], "invite", name, *options)["invitations"][name].split()[1:]
+    write_tables(members.directory, [name])
+    home = ("--data", str(members.table(index)), "--dir", str(members.home(index)))
+    node = members.nodes[index] = Running(*PROGRAM, *line, *home, "--poll", "0.3", "--json")
+    key = node.expect(lambda line: line["event"] == "key", PATIENCE)["key"]
+    for voter in approved_by:
+        _run(members, voter, "approve", name, "--key", key)
+    return node
+
+
+def test_the_others_remove_a_lost_founder_admit_another_and_replace_a_lost_key(members: Federation) -> None:
     rest, place = range(1, 5), read_federation_file(members.file).federation
     for index in range(5):
         members.certified(index, 1, PATIENCE)
@@ -55,14 +68,9 @@ def test_the_others_remove_a_lost_founder_and_admit_another(members: Federation,
     for index in (2, 3, 4):
         _run(members, index, "remove", "east")
 
-    door = f"127.0.0.1:{reserved_port()}"
-    line = _run(members, 2, "invite", "west", "--door", door)["invitations"]["west"].split()[1:]
-    write_tables(tmp_path, ["west"])
-    home = ("--data", str(tmp_path / "west.csv"), "--dir", str(tmp_path / "west"))
-    west = members.nodes[5] = Running(*PROGRAM, *line, *home, "--poll", "0.3", "--json")
-    key = west.expect(lambda line: line["event"] == "key", PATIENCE)["key"]
-    for index in (2, 1, 3):
-        _run(members, index, "approve", "west", "--key", key)
+    _run(members, 2, "invite", "west", "--door", f"127.0.0.1:{reserved_port()}")
+    members.names = [*members.names, "west"]
+    west = _joins(members, 5, approved_by=(2, 1, 3))
 
     names = ["far", "high", "low", "mid", "west"]
     for index in rest:
@@ -79,8 +87,14 @@ def test_the_others_remove_a_lost_founder_and_admit_another(members: Federation,
         VACANT,
         place.contract,
     )
-    for directory in (*map(members.home, rest), tmp_path / "west"):
+    for directory in map(members.home, range(1, 6)):
         file = read_federation_file(directory / FOUNDED)
         assert (file.names, file.config.hash()) == (("east", *names), ledger.config_hash())
-        assert file.members[5].address == own_signer(tmp_path / "west").address
+        assert file.members[5].address == own_signer(members.home(5)).address
     assert _run(members, 1, "motions") == {"motions": []}
+
+    shutil.rmtree(members.home(4))
+    renewed = _joins(members, 4, "--new-key", approved_by=(2, 1, 3, 5))
+    assert renewed.expect(lambda line: line["event"] == "started", PATIENCE)["node"] == 4
+    members.certified(4, ledger.state().round, PATIENCE)
+    assert ledger.members()[4] == own_signer(members.home(4)).address
