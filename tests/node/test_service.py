@@ -92,8 +92,8 @@ def test_an_endpoint_that_fails_is_waited_for(new_world: Callable, devnet) -> No
 
     def refuse(method: str, params: list, forward: Forward) -> dict:
         nonlocal looks
-        looks += method == "eth_blockNumber"
-        if method == "eth_blockNumber" and looks == 2:  # the first look is for whoever started the node
+        looks += params[:1] == ["latest"]
+        if params[:1] == ["latest"] and looks == 2:  # the first look is for whoever started the node
             return {"error": {"code": -32000, "message": "internal error"}}
         return forward()
 
