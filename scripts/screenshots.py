@@ -9,8 +9,9 @@ from pathlib import Path
 from support.browser import browsing
 from support.command_line import PROGRAM
 from support.node_processes import Running, called
+from support.waiting import until
 
-WIDTH, HEIGHT = 900, 1_040
+WIDTH, HEIGHT = 1_100, 1_200
 
 
 def main(target: Path) -> None:
@@ -22,8 +23,9 @@ def main(target: Path) -> None:
         try:
             url = str(served.expect(lambda line: "url" in line)["url"])
             with browsing(Path(home)) as browser:
-                browser.set_window_size(WIDTH, HEIGHT)
+                browser.show_as_wide_as(WIDTH, HEIGHT)
                 browser.get(url)
+                until(lambda: browser.find_elements("css selector", ".chart canvas"))
                 browser.save_screenshot(str(target))
         finally:
             served.end()

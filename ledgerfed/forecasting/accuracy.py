@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
-from ledgerfed.files import write_whole
+from ledgerfed.files import disk_full, write_whole
 from ledgerfed.forecasting.frame import MODEL, SERIES, TIME, band, forecast_columns
 from ledgerfed.forecasting.result import Forecast
 from ledgerfed.measures.gain import Gain, Losses, gain_over_time, standing_out
@@ -73,7 +73,9 @@ def keep(directory: Path, manifest: Manifest, found: Sequence[Forecast]) -> None
         path.parent.mkdir(exist_ok=True)
         write_whole(path, table.to_csv(index=False, float_format="%.7g", quoting=quoting).encode())
     except OSError as error:
-        raise ConfigurationError(f"cannot write {path}: {error.strerror}") from error
+        raise disk_full(error, path) or ConfigurationError(
+            f"cannot write {path}: {error.strerror}"
+        ) from error
 
 
 def is_kept(directory: Path, manifest: Manifest) -> bool:

@@ -5,8 +5,9 @@ from __future__ import annotations
 import shutil
 import socket
 import threading
+import time
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 import pytest
@@ -20,6 +21,8 @@ from support.simulated_federation import SimulatedFederation
 from support.waiting import until
 
 from ledgerfed.network.web_server import web_server
+from ledgerfed.runtime.chain_watch import ChainSight
+from ledgerfed.runtime.standing import Standing
 from ledgerfed.store import Store, open_store
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
@@ -185,6 +188,19 @@ def test_an_open_page_says_that_a_change_waits_and_that_its_server_is_gone(site,
     site.start()
     until(lambda: not text(browser, "#gone"))
     assert browser.execute_script("return window.untouched")
+
+
+def test_an_open_page_says_what_its_node_notes_of_chain_and_quorum(site, browser):
+    def says(words: str, **facts) -> bool:
+        note_peers(site.store.directory, {}, standing=asdict(Standing.of(site.chain.now)), **facts)
+        return words in text(browser, "body")
+
+    browser.get(site.url)
+    gone = ChainSight(time.time() - 20, 9, time.time() - 20, 15, "refused", is_away=True)
+    until(lambda: says("The chain has not answered", chain=asdict(gone)))
+    until(lambda: says("see the warning above", chain=asdict(gone)))
+    until(lambda: says(f"Not heard: {NAMES[1]}, East.", away=[1, 2]))
+    until(lambda: says("It works") and not text(browser, "#banner").strip())
 
 
 @pytest.mark.parametrize(("operation", "answer"), [("getRound", '"CERTIFIED"'), ("predictRisks", '"risk"')])

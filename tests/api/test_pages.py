@@ -128,7 +128,7 @@ def test_idle_pauses_are_no_trouble_and_failed_rounds_are(serve):
 
 
 def test_a_round_says_so_if_the_chain_does_not_tell_what_it_cost(served, show):
-    def away(_: bytes) -> None:
+    def away(*_: bytes) -> None:
         raise ChainUnreachableError("the chain does not answer")
 
     state = served.client.app.state

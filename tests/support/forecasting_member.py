@@ -65,7 +65,7 @@ def visits(days: np.ndarray) -> np.ndarray:
     return 1200.0 + 3 * days + 40 * (days % 7) + days * days % 23
 
 
-def note_peers(directory: Path, peers: Mapping[int, Mapping[str, Any]], url: str | None = None) -> None:
+def note_peers(directory: Path, peers: Mapping[int, Mapping[str, Any]], **facts: Any) -> None:
     """Write a node's note of its peers, by what differs from a direct link to a member that only dials."""
     usual = {
         "name": "",
@@ -77,7 +77,7 @@ def note_peers(directory: Path, peers: Mapping[int, Mapping[str, Any]], url: str
         "bytes": 9,
     }
     seen = [{"index": index, **usual, **peer} for index, peer in peers.items()]
-    note = {"at": int(time.time()), "url": url, "peers": seen, "under_way": {}}
+    note = {"at": int(time.time()), "url": None, "peers": seen, "under_way": {}, **facts}
     (directory / "peers.json").write_text(json.dumps(note), "utf-8")
 
 

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from markupsafe import Markup
 
+from ledgerfed.display.text import without_middle
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.measures.figures import risk_round
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -65,6 +66,7 @@ def reputation_chart(view: View, name: Names, members: Sequence[int], numbers: S
     lowest = sorted(members, key=lambda node: 1.0 if (now := values[node][-1]) is None else now)[:COLOURS]
     kinds = {node: f"line{place}" for place, node in enumerate(sorted(lowest))}
     curves = [Curve(name(node), kinds.get(node, FAINT), values[node]) for node in members]
+    curves.sort(key=lambda curve: curve.kind != FAINT)  # the grey ones lie beneath
     return figure("reputations", "Reputation after each round", Axis(places), curves, ends=(0, 1))
 
 
@@ -80,7 +82,8 @@ def _row(
     node: int, name: str, rounds: Sequence[RoundRecord], decisions: Mapping[int, _Decision]
 ) -> dict[str, Any]:
     cells = [(found.number, *_cell(found, decisions[found.number].reasons, node)) for found in rounds]
-    return {"node": node, "name": name, "cells": cells, "counts": Counter(kind for _, kind, _ in cells)}
+    names = {"name": name, "broad": without_middle(name, 32), "narrow": without_middle(name, 16)}
+    return {"node": node, **names, "cells": cells, "counts": Counter(kind for _, kind, _ in cells)}
 
 
 def _cell(found: RoundRecord, reasons: Sequence[Reason], node: int) -> tuple[str, str]:

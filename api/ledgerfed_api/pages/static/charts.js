@@ -166,7 +166,7 @@ class Chart {
       };
       return kind === "faint" ? [] : [button];
     });
-    const rest = faint ? [entry("span", "faint", `${faint} more, with a higher reputation`)] : [];
+    const rest = faint ? [entry("span", "faint", `${faint} more`)] : [];
     this.legend.replaceChildren(...toggles, ...rest, ...bands.map(({ name }, at) => entry("span", at ? "shade" : "shade inner", name)));
     this.legend.children[focused]?.focus({ preventScroll: true });
   }

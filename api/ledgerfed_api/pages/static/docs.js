@@ -26,4 +26,4 @@ new MutationObserver(() => {
   for (const field of place.querySelectorAll(":is(select, textarea):not([aria-label])")) field.ariaLabel = field.closest("[data-param-name]")?.dataset.paramName ?? "Request body";
 }).observe(place, { childList: true, subtree: true });
 
-SwaggerUIBundle({ domNode: place, spec, plugins: [withoutStreams, withoutNestedLinks], validatorUrl: null, deepLinking: true, defaultModelsExpandDepth: 0 });
+SwaggerUIBundle({ domNode: place, spec, plugins: [withoutStreams, withoutNestedLinks], validatorUrl: null, syntaxHighlight: false, deepLinking: true, defaultModelsExpandDepth: 0 });
