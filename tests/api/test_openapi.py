@@ -88,6 +88,7 @@ def test_errors_are_described_as_problem_documents(document: dict) -> None:
 def test_every_reference_leads_somewhere(document: dict) -> None:
     names = set(re.findall(r'"#/components/schemas/(\w+)"', json.dumps(document)))
     assert names <= set(document["components"]["schemas"])
+    assert [name for name in names if "__" in name] == [], "generated clients fail on two schemas of one name"
 
 
 def test_the_server_serves_its_description_and_no_page_that_loads_from_elsewhere(served) -> None:

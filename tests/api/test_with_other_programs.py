@@ -46,7 +46,7 @@ def _said(directory: Path, *command: str) -> str:
 def test_a_fuzzer_finds_no_answer_that_differs_from_the_description(url: str, tmp_path: Path) -> None:
     options = ["--checks", "all", "--max-examples", "20", "--seed", "1", "--exclude-path-regex", "/events$"]
     said = _said(tmp_path, str(INSTALLED / "st"), "run", f"{url}/openapi.json", *options)
-    assert "Selected: 32/33" in said
+    assert "Selected: 56/57" in said
 
 
 def test_a_generated_client_learns_who_was_refused_and_the_newest_model(url: str, tmp_path: Path) -> None:

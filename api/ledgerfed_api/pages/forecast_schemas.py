@@ -52,7 +52,7 @@ class SeriesModels(BaseModel):
     models: list[TriedModel]
 
 
-class ModelSummary(BaseModel):
+class TriedModelSummary(BaseModel):
     """A model over all series; the weights are means."""
 
     model: str
@@ -66,4 +66,4 @@ class ForecastModels(BaseModel):
     """The models behind a member's newest forecasts."""
 
     series: list[SeriesModels]
-    summary: list[ModelSummary]
+    summary: list[TriedModelSummary]

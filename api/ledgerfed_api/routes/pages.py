@@ -27,6 +27,8 @@ from ledgerfed_api.view import Desk
 router = APIRouter(route_class=PageRoute)
 _PAGE: dict[str, Any] = {"tags": ["dashboard"], "response_class": HTMLResponse}
 _OWN: dict[str, Any] = {"tags": ["forecasts"], "response_class": JSONResponse}
+_ROUND: dict[str, Any] = {"pattern": "^([0-9]{1,10}|head|latest|finalized|genesis|0x[0-9a-fA-F]{64})$"}
+"""Only described: `View.round` refuses other names, and says which there are."""
 Before = Annotated[int | None, Query(ge=1, lt=1 << 32, description="Only rounds below this number")]
 _WRITING = Lock()
 """One report at a time."""
@@ -84,7 +86,9 @@ def show_rounds(request: Request, desk: DeskOf, before: Before = None) -> Respon
 
 
 @router.get("/rounds/{number}", summary="Page: a round", **_PAGE)
-def show_round(request: Request, desk: DeskOf, number: Annotated[str, Path(examples=["1"])]) -> Response:
+def show_round(
+    request: Request, desk: DeskOf, number: Annotated[str, Path(examples=["1"], json_schema_extra=_ROUND)]
+) -> Response:
     """Who was heard in a round, who was refused and why, who signed, and what it cost."""
     with _page(desk) as page:
         return _rendered(
@@ -101,7 +105,13 @@ def show_member(request: Request, desk: DeskOf, node: str) -> Response:
 
 @router.get("/trail", summary="Page: the audit trail", **_PAGE)
 def show_trail(
-    request: Request, desk: DeskOf, kind: str = "", of_round: str = "", after: str | None = None
+    request: Request,
+    desk: DeskOf,
+    kind: str = "",
+    of_round: Annotated[str, Query(json_schema_extra={"pattern": "^[0-9]{0,9}$"})] = "",
+    after: Annotated[
+        str | None, Query(json_schema_extra={"pattern": "^[0-9]{1,9}-[0-9a-f]{64}-[0-9]{1,9}$"})
+    ] = None,
 ) -> Response:
     """Every event of the ledger in a sentence."""
     if of_round and (not of_round.isdecimal() or len(of_round) > 9):
@@ -158,7 +168,9 @@ def get_forecast_models(request: Request, desk: DeskOf) -> Response:
 
 
 @router.get("/model", summary="Page: the risk model", **_PAGE)
-def show_model(request: Request, desk: DeskOf, of_round: str = "latest") -> Response:
+def show_model(
+    request: Request, desk: DeskOf, of_round: Annotated[str, Query(json_schema_extra=_ROUND)] = "latest"
+) -> Response:
     """A risk model: ROC, calibration, gain by member, odds ratios, convergence and modalities."""
     with _page(desk) as page:
         return _rendered(request, page, "model.html", page.model(page.view.round(of_round)))
