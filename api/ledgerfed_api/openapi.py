@@ -102,7 +102,7 @@ def _describe_problems(operation: dict[str, Any], path: str) -> None:
     if "requestBody" in operation:
         wanted = wanted | {"413": "The request is too large"}
     if path.startswith(_OWN) or operation["tags"] == ["dashboard"]:
-        wanted = wanted | {"404": _PROBLEMS["404"]}
+        wanted = wanted | {"404": _PROBLEMS["404"]} | _EVERYWHERE
     if not is_open(path):
         operation["security"] = [{}, {"readerKey": []}]
         wanted = wanted | {"401": "The directory is private, and no reader key was given"}

@@ -16,6 +16,7 @@ from fastapi.testclient import TestClient
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.pages import contexts
 from ledgerfed_api.pages.figures import Axis, Curve, figure
+from ledgerfed_api.readers import admit
 from support.forecasting_member import KNOWN, NAMES, forecasting_member, note_peers, visits
 from support.risk_walk import converged_walk, index
 from support.simulated_federation import SimulatedFederation
@@ -248,6 +249,20 @@ def test_a_browser_is_told_of_an_error_in_a_page_and_a_program_in_a_problem_docu
     assert (page.status_code, "Round 99 is not known here" in page.text) == (404, True)
     assert "default-src 'self'" in page.headers["content-security-policy"]
     assert member.home.get("/rounds/99").json()["code"] == "not-found"
+
+
+def test_only_the_member_is_told_which_file_of_forecasts_is_damaged(member):
+    damaged = member.directory / "forecasts" / "round-000009.csv"
+    damaged.write_text("no forecasts")
+    key = {"authorization": f"Bearer {admit(member.directory, 'board')}"}
+    try:
+        page = member.home.get("/forecasts", headers=BROWSER)
+        told = member.stranger.get("/v1/forecasts", headers=key)
+    finally:
+        damaged.unlink()
+    assert (page.status_code, told.status_code) == (503, 503)
+    assert "round-000009.csv is damaged" in page.text
+    assert "round-000009" not in told.text
 
 
 def test_every_page_says_that_a_change_waits(serve_with_room):

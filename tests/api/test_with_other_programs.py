@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from support.api_server import online
-from support.simulated_federation import write_names
+from support.forecasting_member import write_federation
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 INSTALLED = Path(sys.prefix) / "api-clients" / "bin"
@@ -31,8 +31,9 @@ print([known.column for known in model.coefficients])
 
 @pytest.fixture
 def url(serve) -> Iterator[str]:
-    workspace = serve().workspace
-    write_names(workspace, ["North", "West", "East", "South"])
+    served = serve()
+    workspace = served.workspace
+    write_federation(workspace, served.chain, ["North", "West", "East", "South"])
     with online(workspace) as found:
         yield found
 
@@ -54,7 +55,6 @@ def test_a_generated_client_learns_who_was_refused_and_the_newest_model(url: str
     _said(tmp_path, str(INSTALLED / "openapi-python-client"), *make)
     (tmp_path / "ask.py").write_text(ASKS_WHO_WAS_REFUSED)
     assert _said(tmp_path, str(INSTALLED / "python"), "ask.py", url).splitlines() == [
-        "North V3:withheld",
         "West V8:low-score",
         "['visits@1', 'visits@7']",
     ]

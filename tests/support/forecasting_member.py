@@ -38,9 +38,7 @@ def forecasting_member(
     Member 1 is refused in every third round, and member 2 is absent in every fourth.
     """
     directory, chain = store.directory, SimulatedFederation(store.blobs, nodes=len(names))
-    peers = tuple(Peer(address, None, name) for address, name in zip(chain.members, names, strict=True))
-    file = FederationFile(chain.federation, FIRST_BLOCK, chain.now.genesis.transcript, chain.config, peers)
-    write_federation_file(directory / FOUNDED, file)
+    write_federation(directory, chain, names)
     for number in range(1, rounds + 1):
         manifest = chain.run_round({1: Reason.OUTLIER} if number % 3 == 0 else {}, [2] * (number % 4 == 0))
         keep(directory, manifest, [forecast := _forecast(KNOWN + number, horizon)])
@@ -53,6 +51,13 @@ def forecasting_member(
     )
     index_anew(store, chain)
     return chain
+
+
+def write_federation(directory: Path, chain: SimulatedFederation, names: Sequence[str]) -> None:
+    """Write the federation file of a simulated chain."""
+    peers = tuple(Peer(address, None, name) for address, name in zip(chain.members, names, strict=True))
+    file = FederationFile(chain.federation, FIRST_BLOCK, chain.now.genesis.transcript, chain.config, peers)
+    write_federation_file(directory / FOUNDED, file)
 
 
 def index_anew(store: Store, chain: SimulatedFederation) -> None:

@@ -18,7 +18,7 @@ from fastapi.routing import APIRoute
 from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescape
 
 from ledgerfed.display.text import on_page
-from ledgerfed.errors import LedgerFedError, NotFoundError, StoreError
+from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError, StoreError
 from ledgerfed.runtime.concerns import Concern
 from ledgerfed_api.access import is_at_home
 from ledgerfed_api.condition import concerns_of
@@ -50,9 +50,12 @@ class PageRoute(APIRoute):
             try:
                 return await handle(request)
             except LedgerFedError as error:
-                if error.code not in CATALOGUE or "text/html" not in request.headers.get("accept", ""):
+                told = _with_its_reason(request, error)
+                if told.code in CATALOGUE and "text/html" in request.headers.get("accept", ""):
+                    return await run_in_threadpool(_problem_page, request, told)
+                if told is error:
                     raise
-                return await run_in_threadpool(_problem_page, request, error)
+                raise told from error
 
         return explained
 
@@ -91,6 +94,14 @@ def _concerns(desk: Desk) -> tuple[Concern, ...]:
         return concerns_of(desk)
     except StoreError as error:
         return (Concern(error.code, f"The index cannot be read: {error}.", "", stops=True),)
+
+
+def _with_its_reason(request: Request, error: LedgerFedError) -> LedgerFedError:
+    """Return the error to tell: the member reads which of its files is damaged, and nobody else does."""
+    if not isinstance(error, ConfigurationError) or error.code in CATALOGUE:
+        return error
+    hidden = "a file of the member's cannot be read; the same address on its machine says which"
+    return StoreError(str(error) if is_at_home(request) else hidden)
 
 
 def _problem_page(request: Request, error: LedgerFedError) -> Response:
