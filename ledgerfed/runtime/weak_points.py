@@ -101,9 +101,10 @@ def _members(layout: Layout, name: Names) -> Iterator[Concern]:
         silent = layout.away.intersection(among)
         if len(there := set(among) - silent) <= needed:
             back = f"Bring back or replace {listed(silent, name)}" if silent else remedy
+            left = listed(there, name) or "nobody"
             yield Concern(
                 kind,
-                f"A round needs {needed} {what}, and none of {listed(there, name) or 'them'} can be spared.",
+                f"A round needs {needed} {what}, and nobody can be spared; it can count on {left}.",
                 f"{back} (`ledgerfed invite`, `ledgerfed config propose`).",
             )
 

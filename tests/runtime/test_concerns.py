@@ -85,7 +85,7 @@ def test_a_sound_federation_has_no_single_point_of_failure() -> None:
         ({"endpoints": 1}, "one-endpoint", "only one endpoint"),
         ({"dialled": ("south",)}, "one-listener", "Only south"),
         ({"standing": replace(STANDING, quorum_governs=False)}, "sole-owner", "Only north"),
-        ({"away": frozenset({3})}, "committee", "none of north, south, east"),
+        ({"away": frozenset({3})}, "committee", "count on north, south, east"),
         ({"standing": replace(STANDING, min_updates=5)}, "min-updates", "5 updates"),
         ({"standing": None}, "unchecked", "not checked"),
         ({"backup_age": None}, "no-backup", "No backup"),
