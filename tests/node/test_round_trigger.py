@@ -182,3 +182,15 @@ def test_after_a_pause_a_dead_relayer_is_passed_over(growing: Any) -> None:
     run_to_certificate(growing, 2)
     assert growing.reasons(2).count("admitted") == NODES - 1
     assert "abort" not in growing.steps()
+
+
+def test_a_restored_node_that_an_idle_round_needs_ends_it_once(new_world: Callable[..., Any]) -> None:
+    world = resting(new_world(news_rows=1, config={"min_updates": NODES}))
+    pass_blocks(world, 15)
+    world.store(1).journal.mark_restored(with_chain=False)
+    for table in world.tables.values():
+        table.rows += 1
+    world.start(1)
+    run_to_certificate(world, 2)
+    assert [p.index for p in world.seen if p.step == "abort"] == [1]
+    assert world.reasons(3) == ["admitted"] * NODES
