@@ -19,9 +19,9 @@ from ledgerfed.runtime.directory import free_ports
 from ledgerfed.store.chain_place import FORMER_CHAIN, OWN_CHAIN, read_place
 
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
-NAMES = ("north", "south", "east", "west", "hill")
+NAMES = ("north", "south", "east", "west", "hill", "vale")
 A_DAY_PASSES = """
-for name in ("north", "south", "east", "west", "hill"):
+for name in ("north", "south", "east", "west", "hill", "vale"):
     separator = ";" if name == "south" else ","
     rows = [line.split(separator) for line in open(f"{name}.csv").read().splitlines()]
     at = next(at for at, row in enumerate(rows) if not row[1])
@@ -30,9 +30,9 @@ for name in ("north", "south", "east", "west", "hill"):
 """
 SCRIPT = """
 partners="south east west hill"
-rounds() { ls $1/forecasts 2> /dev/null | wc -l; }
+rounds() { grep -c "members trained together" $1.log || true; }
 until_rounds() { for home in ${@:2}; do until [ $(rounds $home) -ge $1 ]; do sleep 0.5; done; done; }
-another_round() { wanted=$(($(rounds west) + 1)); PYTHON day.py; until_rounds $wanted $@; }
+another_round() { wanted=$(($(rounds west) + 1)); PYTHON day.py; until_rounds $wanted west; }
 until_said() { for home in ${@:2}; do until grep -q "$1" $home.log; do sleep 0.5; done; done; }
 ledgerfed init north.csv --target visits --members 5
 ledgerfed up --dir north 2> north.log &
@@ -54,16 +54,23 @@ ledgerfed audit report --dir west -o alone.html > alone.out
 ledgerfed config show --dir west > config.out
 
 for name in $partners; do ledgerfed up --dir $name 2> $name.log & done
+hill=$!
 for name in $partners; do ledgerfed chain move south --dir $name; done
 until_said "following the chain of south" west
-another_round $partners
+another_round
 
 ledgerfed up --dir north 2> north.log &
 until_said "following the chain of south" north
+kill $hill
+wait $hill || true
 ledgerfed chain move east --dir east --listen ELSEWHERE
 for name in north south west; do ledgerfed chain move east --dir $name; done
-until_said "following the chain of east" north south west hill
-another_round north $partners
+until_said "following the chain of east" north south west
+ledgerfed up --dir hill 2> hill.log &
+$(ledgerfed invite vale --dir north) --data vale.csv --dir vale 2> vale.log &
+ledgerfed approve vale --yes --dir north
+until_said "following the chain of east" hill vale
+another_round
 ledgerfed audit export --dir hill -o moved.zip
 genesis=$(PYTHON -c 'import json; print(json.load(open("hill/founded.json"))["genesis_transcript"])')
 ledgerfed audit verify moved.zip --genesis $genesis --rpc "$(cat hill/chain.url)" > moved.out
@@ -82,13 +89,15 @@ def _certified(chain: Path) -> list[bytes]:
 @pytest.mark.integration
 @pytest.mark.timeout(1600)
 def test_the_chain_moves_when_the_founder_is_gone_and_again_while_its_host_lives(tmp_path: Path) -> None:
-    """All nodes are killed at once. The founder returns with its old chain after the first move."""
+    """All nodes are killed at once. The founder returns with its old chain after the first move. Hill is
+    away during the second, and Vale joins after it."""
     clinics, port = tmp_path / "clinics", free_ports(9, tmp_path)
     shutil.copytree(TUTORIAL, clinics)
     rows = [line.split(",") for line in (clinics / "north.csv").read_text().splitlines()]
-    for at, row in enumerate(rows[1:]):
-        row[1] = row[1] and str(round(float(row[1])) + at * 7 % 11)
-    (clinics / "hill.csv").write_text("".join(",".join(row) + "\n" for row in rows))
+    for name, period in {"hill": 11, "vale": 13}.items():
+        for at, row in enumerate(rows[1:]):
+            row[1] = row[1] and str(round(float(row[1])) + at * 7 % period)
+        (clinics / f"{name}.csv").write_text("".join(",".join(row) + "\n" for row in rows))
     (clinics / "day.py").write_text(A_DAY_PASSES)
     script = SCRIPT.replace("PYTHON", sys.executable)
     for name, after in {"SOUTH": 0, "EAST": 3, "ELSEWHERE": 8}.items():
@@ -102,7 +111,7 @@ def test_the_chain_moves_when_the_founder_is_gone_and_again_while_its_host_lives
     assert "reading this member's copy" in said("alone.log")
     assert "executing the chain's blocks again" in said("alone.log")
     assert "VERIFIED" in said("alone.out")
-    assert json.loads(said("west/founded.json"))["federation"]["contract"] in said("config.out")
+    assert json.loads(said("west/founded.json"))["contract"] in said("config.out")
     assert f"this node runs the chain, at 127.0.0.1:{port + 2}" in said("south.log")
     assert "VERIFIED" in said("moved.out")
     first, second, third = (
