@@ -28,9 +28,9 @@ _PROBE_BYTES: Final = 1 << 16
 class DiskFullError(StoreError, OSError):
     """There is no room to write. What was stored before is whole; `strerror` is the message, too."""
 
-    def __init__(self, message: str) -> None:
+    def __init__(self, message: str, number: int = errno.ENOSPC) -> None:
         super().__init__(message)
-        self.strerror = message
+        self.errno, self.strerror = number, message
 
     def __str__(self) -> str:
         return str(self.args[0])
@@ -49,12 +49,13 @@ def disk_full(error: BaseException, path: Path | None = None) -> DiskFullError |
         number = errno.ENOSPC
     elif code in (_SQLITE_IOERR, _SQLITE_CANTOPEN) and path is not None:
         number = _why_no_growth(path)
-    if number not in _NO_ROOM:
+    if number is None or number not in _NO_ROOM:
         return None
     what = path or getattr(error, "filename", None) or "a file"
     return DiskFullError(
         f"{_NO_ROOM[number]}, so {what} cannot be written. What was stored before is whole and still needed: "
-        "keep all of ledgerfed's files, make room or enlarge the disk, and run the same command again"
+        "keep all of ledgerfed's files, make room or enlarge the disk, and run the same command again",
+        number,
     )
 
 

@@ -24,7 +24,7 @@ def test_a_write_that_fails_changes_nothing(tmp_path: Path, monkeypatch, step) -
 
     write_whole(tmp_path / "file", b"old")
     monkeypatch.setattr(os, step, full)
-    with pytest.raises(OSError, match="No space"):
+    with pytest.raises(OSError, match="the disk is full"):
         write_whole(tmp_path / "file", b"new")
     assert os.listdir(tmp_path) == ["file"]
     assert (tmp_path / "file").read_bytes() == b"old"

@@ -28,7 +28,7 @@ def no_room() -> Iterator[None]:
             yield
         finally:
             resource.setrlimit(resource.RLIMIT_FSIZE, before)
-    assert raised.value.strerror == str(raised.value)
+    assert (raised.value.errno, raised.value.strerror) == (errno.EFBIG, str(raised.value))
 
 
 def test_a_file_and_a_blob_are_whole_or_absent(tmp_path: Path) -> None:
