@@ -73,7 +73,7 @@ def test_a_failed_write_leaves_the_old_bundle_alone(history, tmp_path, monkeypat
 
     (tmp_path / "bundle.zip").write_bytes(b"old")
     monkeypatch.setattr(os, "fsync", full)
-    with pytest.raises(StoreError, match="No space left on device"):
+    with pytest.raises(StoreError, match="the disk is full"):
         write_bundle(history, tmp_path / "bundle.zip")
     assert os.listdir(tmp_path) == ["bundle.zip"]
     assert (tmp_path / "bundle.zip").read_bytes() == b"old"
