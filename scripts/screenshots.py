@@ -11,7 +11,7 @@ from support.command_line import PROGRAM
 from support.node_processes import Running, called
 from support.waiting import until
 
-WIDTH, HEIGHT = 1_100, 1_200
+WIDTH, HEIGHT = 1_100, 1_290
 
 
 def main(target: Path) -> None:
