@@ -143,7 +143,7 @@ def test_a_follower_takes_a_long_chain_and_hands_over_what_waits() -> None:
         assert isinstance(behind, SealedChain)
         while chain.head.header.number < 200:
             chain.seal()
-        source._running._producer.stop()
+        source._running.producer.stop()
         assert pull(behind, Peer(source.url))
         assert behind.head.hash == chain.head.hash
         assert not pull(behind, Peer(source.url))
@@ -154,7 +154,7 @@ def test_a_follower_takes_a_long_chain_and_hands_over_what_waits() -> None:
 def test_a_peer_s_heavier_branch_is_weighed_as_a_whole() -> None:
     config = ChainConfig(authority=Authority(tuple(SIGNERS[:1])))
     with sealed() as source:
-        source._running._producer.stop()
+        source._running.producer.stop()
         chain, victim = source.chain, open_chain(None, config, PyEvmBackend(), key=KEYS[SIGNERS[0]])
         assert isinstance(chain, SealedChain)
         assert isinstance(victim, SealedChain)

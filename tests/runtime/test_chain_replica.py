@@ -11,7 +11,7 @@ import rlp
 from chain_devnet import DevnetServer
 from chain_devnet.block import encode_block
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.runtime import chain_replica as chain_copy
 from ledgerfed.runtime.chain_replica import ChainCopy, Part, question
@@ -74,7 +74,7 @@ def test_a_copy_is_given_up_for_a_longer_chain_only(
 def test_a_chain_that_hands_out_no_blocks_is_asked_once(
     founder: DevnetServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(chain_copy, "METHOD_NOT_FOUND", -32000)
+    monkeypatch.setattr(RpcError, "unavailable", True)
     copy = ChainCopy(JsonRpc(founder.url), BlockCopy(tmp_path))
     copy.follow(3)  # it has one block
     founder.chain.mine(3)
