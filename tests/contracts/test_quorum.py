@@ -74,3 +74,12 @@ def test_the_views_follow_an_idle_round(ledger):
     ledger.evm.block = end + 15
     ledger.transact("propose", as_tuple(CHANGE), sender=OWNER)
     assert (ledger.relayer(), ledger.state()["notice"]) == (ledger.members[3], 2)
+
+
+def test_a_quorum_removes_one_member_and_admits_another(ledger):
+    change = replace(CHANGE, committee=(1, 2, 3, 4), indices=(0, 4), addresses=(VACANT, ANYBODY))
+    digest = change_digest(ledger.federation, 0, 0, change.hash())
+    ledger.transact("propose_by_quorum", as_tuple(change), signed(ledger, digest), sender=ANYBODY)
+    ledger.evm.block += 20
+    ledger.transact("open_epoch", as_tuple(change), sender=ANYBODY)
+    assert (ledger.view("member", 0), ledger.node(ANYBODY)["seat"]) == ("0x" + VACANT.hex(), 4)
