@@ -176,7 +176,7 @@ def test_the_peer_graph_says_who_is_heard_how_and_only_at_home_where(member):
     assert "The node of East hears 2 of 3 other members, 1 of them directly. It opens no port" in words(home)
     graph = words(home.split("<svg")[1].split("</svg>")[0])
     assert re.search(
-        f"{WEST} directly · listens South South through others North North silent for 9. s", graph
+        f"North silent for 9. s {WEST} {WEST} directly · listens South South through others", graph
     )
     assert ("west.example" in home, "west.example" in elsewhere) == (True, False)
 

@@ -13,7 +13,7 @@ from ledgerfed_api.view import View
 
 ROW: Final = 44
 """The height of a member in the graph."""
-_ORDER: Final = ("direct", "indirect", "silent")
+_ORDER: Final = ("silent", "direct", "indirect")
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +35,7 @@ class Link:
 
 
 def peer_graph(view: View, name: Callable[[int], str], age: int, note: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the links in a node's note of some age, the direct ones first; members that left have none."""
+    """Return the links in a node's note of some age, the silent ones first; members that left have none."""
     members, seen = view.state.members, {peer["index"]: peer for peer in note.get("peers", ())}
     links = [
         Link(node, name(node), *_heard(peer, age), peer["url"], peer["delay"], peer["messages"])
