@@ -97,9 +97,9 @@ def test_a_member_gets_a_new_key_between_rounds(members: Federation, tmp_path: P
     """It starts with the new key in a new directory; the others know of it by the file for the next epoch."""
     members.found()
     new = tmp_path / "new"
-    shutil.copytree(members.home(3), new, ignore=shutil.ignore_patterns(KEY, PASSWORD))
     document = json.loads(members.file.read_text())
     document["members"][3] |= called("key", "show", "--dir", str(new), "--json").document
+    shutil.copytree(members.home(3), new, ignore=shutil.ignore_patterns(KEY, PASSWORD), dirs_exist_ok=True)
     following = tmp_path / "next.json"
     following.write_text(json.dumps(document))
     for index in range(4):
