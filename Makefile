@@ -27,7 +27,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo check test test-all test-timm test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
-.PHONY: bench-accuracy bench-cross-validation
+.PHONY: bench-accuracy bench-cross-validation bench-rounds
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -88,6 +88,10 @@ bench-decide: $(VENV)/installed-test
 # ARGS="ring --members 32" for other cases.
 bench-links: $(VENV)/installed-test
 	@PYTHONPATH=tests $(BIN)/python benchmarks/links.py $(ARGS)
+
+# ARGS="--case four" for four members alone.
+bench-rounds: $(VENV)/installed-test $(CLIENTS)
+	@PYTHONPATH=tests $(BIN)/python benchmarks/round_times.py $(ARGS)
 
 # statsforecast takes about an hour; ARGS="--rival-series 200" gives it a sample.
 bench-series: $(VENV)/installed-test

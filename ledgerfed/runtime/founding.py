@@ -6,6 +6,7 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from math import ceil
 from pathlib import Path
 from typing import Final
 
@@ -30,8 +31,10 @@ from ledgerfed.network import Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.anchor import AnchorPlace
+from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.reputation import reputation_tree
+from ledgerfed.runtime.chain_access import chain_host
 from ledgerfed.runtime.control import Pause
 from ledgerfed.runtime.directory import (
     NODE_PORT,
@@ -43,6 +46,8 @@ PACE: Final = "block.seconds"
 LOOK_SECONDS: Final = 0.5
 TIMED_BLOCKS: Final = 3
 STILL_SECONDS: Final = 120.0
+FORCE_SECONDS, CHALLENGE_SECONDS = 1.5, 3.0
+"""The least on the embedded chain. Every round waits out the first, and only the next round the second."""
 
 
 def found(
@@ -62,6 +67,8 @@ def found(
     url = peer_url(founder.at(NODE_PORT))
     members = (Peer(signer.address, url, founder.member, TlsKey(signer).vouched), *guests)
     config = decisions.configuration(len(members), pace)
+    if chain_host(home) is not None:
+        config = replace(config, windows=with_time_to_object(config.windows, pace))
     addresses = tuple(peer.address for peer in members)
     fund_unpaid(chain, addresses)
     _await_money(chain, members, tell, pause)
@@ -78,6 +85,12 @@ def found(
     contract = f"0x{made.federation.contract.hex()}"
     said = f"founded {config.name!r} with {len(members)} members: contract {contract}"
     tell("founded", said, contract=contract, gas=made.transaction.gas_used)
+
+
+def with_time_to_object(windows: Windows, pace: float) -> Windows:
+    """Return windows that leave a member time to force its leaf or to challenge, however fast blocks are."""
+    force, challenge = ceil(FORCE_SECONDS / pace), ceil(CHALLENGE_SECONDS / pace)
+    return replace(windows, force=max(windows.force, force), challenge=max(windows.challenge, challenge))
 
 
 def trial_payload(members: int) -> bytes:

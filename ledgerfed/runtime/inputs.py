@@ -18,6 +18,7 @@ _FILES: Final = (
     *("chain.url", "chain.behind", "directory.version", "page.port", "seed", BASIS, EXTENT, MODELS),
     *("last-backup", "private", "deployments.sent", "block.seconds", "door.json", "doors.json"),
     *("votes.json", "votes.lock", "motions.json", "handovers.json", "history.cache"),
+    *("chain.place", "chain.vote", "followed.json"),
     *("member.lock", "key.lock", "guests.lock"),
     *("ledgerfed.sqlite", "ledgerfed.sqlite-wal", "ledgerfed.sqlite-shm"),
 )

@@ -25,6 +25,7 @@ def private(serve):
     return served
 
 
+@pytest.mark.threat("D5")
 def test_every_route_needs_a_key_except_health_and_descriptions(private) -> None:
     paths = {re.sub(r"\{\w+\}", "1", path) for path in private.client.get("/openapi.json").json()["paths"]}
     paths |= {"/", "/rounds/1", "/report.pdf", "/a-route-to-come"}
@@ -67,6 +68,7 @@ def test_a_key_opens_it_until_it_is_revoked_also_for_answers_in_memory(private) 
         ("[::1]", 200),
     ],
 )
+@pytest.mark.threat("D5")
 def test_a_host_name_must_be_known_even_with_a_key(private, host: str, status: int) -> None:
     headers = {"Host": host, "Authorization": f"Bearer {admit(private.workspace, 'board')}"}
     assert private.get("/rounds/1", headers=headers).status_code == status
@@ -90,6 +92,7 @@ def test_a_directory_that_is_not_private_stays_open(served) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.threat("D5")
 def test_the_own_account_needs_no_key_and_another_one_does(private, monkeypatch: pytest.MonkeyPatch) -> None:
     with online(private.workspace) as url:
         asked = url + private.path + "/rounds/1/updates"

@@ -104,7 +104,7 @@ def test_members_who_cannot_pay_are_named_and_waited_for(
 
 
 def test_a_key_of_no_member(home: Path) -> None:
-    (home / KEY).unlink()
+    _use_key(home, bytes([7]) * 32)
     _says(_up(home), 4, "is no member of the federation", "use the key of a member")
 
 

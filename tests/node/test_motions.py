@@ -285,6 +285,7 @@ def test_a_node_that_was_away_trusts_a_committee_of_which_it_knows_one_member(me
     members.until(lambda: members.file(4) == after and members.world.agents[4].witnesses.confirm_epoch())
 
 
+@pytest.mark.threat("O4")
 def test_no_single_member_renames_another_or_votes_for_it(members: Members) -> None:
     members.ask(0, "fir", Peer(key(5).address))
     members.approve(0, "fir")
@@ -303,6 +304,7 @@ def test_no_single_member_renames_another_or_votes_for_it(members: Members) -> N
     assert [(one["votes"], one["voters"]) for one in open_motions(members.home(3))] == [(0, [])]
 
 
+@pytest.mark.threat("O4")
 def test_of_two_keys_under_one_name_the_member_must_pick_one(members: Members) -> None:
     for index, invitee in ((1, 5), (2, 6)):
         BallotBox(members.home(index)).cast(Admission(Peer(key(invitee).address, name="fir")))

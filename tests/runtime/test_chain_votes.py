@@ -83,6 +83,7 @@ def moved(number: int, host: int, *voters: int, url: str = "") -> Note:
     )
 
 
+@pytest.mark.threat("C8")
 def test_a_quorum_moves_the_chain_and_a_returning_founder_learns_it_from_any_member(members: Members) -> None:
     members.vote("south", "south", "east")
     assert members.settle("south", "east", "west", "hill") == {(0, "north")}
@@ -153,10 +154,12 @@ def test_nonsense_of_a_member_changes_nothing(members: Members) -> None:
     ],
     ids=["too few", "one twice", "one without a seat", "not the host", "another move", "another federation"],
 )
+@pytest.mark.threat("C8")
 def test_a_false_certificate_moves_nothing(note: Note) -> None:
     assert newest_place(FILE, FOUNDERS, {3: note}) == FOUNDERS
 
 
+@pytest.mark.threat("C8")
 def test_a_node_never_goes_back_to_an_older_host() -> None:
     newest = moved(2, 2, 1, 2, 3, url="http://east:1").place
     notes = {0: Note(FOUNDERS), 1: moved(1, 1, 1, 2, 3, url="http://south:1"), 3: moved(1, 1, 1, 2, 3)}
