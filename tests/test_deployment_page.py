@@ -1,4 +1,4 @@
-"""docs/deployment.md: its commands on five machines, which reach each other by name, with TLS between them.
+"""docs/deployment.md: its commands on six machines, which reach each other by name, with TLS between them.
 
 The machines are network namespaces (Linux, iproute2). Small programs play the parts of `sudo` and systemd:
 they run what the unit file says.
@@ -6,13 +6,16 @@ they run what the unit file says.
 
 from __future__ import annotations
 
+import json
 import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+import numpy as np
+import pandas as pd
 import pytest
 from support.command_line import MAIN
 from support.waiting import until
@@ -20,7 +23,7 @@ from support.waiting import until
 PAGE = Path(__file__).parents[1] / "docs" / "deployment.md"
 UNIT = PAGE.parent / "deployment" / "ledgerfed.service"
 PARTNERS = ("south", "east", "west")
-MACHINES = ("relay", "north", *PARTNERS)
+MACHINES = ("relay", "north", *PARTNERS, "centre")
 INTERNET = """
 mount --bind $1/hosts /etc/hosts
 ip link add internet type bridge && ip link set internet up
@@ -94,8 +97,13 @@ class Machines:
     def journal(self, name: str, pattern: str) -> str:
         """Wait until the service on a machine has said something, and return that."""
         journal = self.place / name / "journal"
-        until(lambda: journal.exists() and re.search(pattern, journal.read_text()))
-        return re.search(pattern, journal.read_text())[0]  # type: ignore[index]
+        return until(lambda: journal.exists() and re.search(pattern, journal.read_text(), re.DOTALL))[0]
+
+    def members(self, name: str) -> list[str]:
+        """Return the present members, as the federation file on a machine has them."""
+        file = self.place / name / "ledgerfed-node" / "founded.json"
+        listed = json.loads(file.read_text())["members"] if file.exists() else []
+        return [one["name"] for one in listed if int(one["address"], 16)]
 
     def _answer(self) -> str:
         assert self.process.stdout is not None
@@ -107,18 +115,39 @@ def machines(tmp_path: Path) -> Iterator[Machines]:
     found = Machines(tmp_path)
     for name in ("north", *PARTNERS):
         shutil.copy(PAGE.parent / "tutorial" / f"{name}.csv", tmp_path / name)
+        (tmp_path / name / "backup.passphrase").write_text(f"the passphrase of {name}\n")
+    _write_table(tmp_path / "centre" / "centre.csv")
     yield found
     found.process.kill()
     found.process.communicate()
 
 
-def _steps() -> Iterator[tuple[str, str]]:
-    """Yield what the page says to do after the installation: on which machine, "" for a file's lines."""
+def _write_table(path: Path) -> None:
+    """Write a generated table like the tutorial's: North's usual week, with noise of its own."""
+    table = pd.read_csv(PAGE.parent / "tutorial" / "north.csv")
+    usual = table.groupby([table.index % 7, "holiday"])["visits"].transform("mean")
+    noisy = usual * np.random.default_rng(0).normal(1, 0.08, len(table))
+    table.assign(visits=noisy.round().where(table["visits"].notna())).to_csv(path, index=False)
+
+
+def _add_a_day(path: Path) -> None:
+    """Give the first day without visits those of a week before."""
+    separator = ";" if ";" in path.read_text() else ","
+    table = pd.read_csv(path, sep=separator)
+    last = table["visits"].last_valid_index()
+    table.loc[last + 1, "visits"] = table["visits"].ffill()[last - 6]
+    table.astype({"visits": "Int64"}).to_csv(path, sep=separator, index=False)
+
+
+def _steps() -> Iterator[tuple[Sequence[str], str]]:
+    """Yield the steps after the installation, and their machines; none for a file's lines."""
     text = PAGE.read_text("utf-8").partition("## 2.")[2]
     for kind, block in re.findall(r"^```(sh|toml)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
-        on = re.match(r"# on (\w+)\.example", block)
-        if kind == "toml" or on is not None:
-            yield (on[1] if on else ""), block
+        on = re.findall(r"(\w+)\.example", block.partition("\n")[0]) if kind == "sh" else []
+        if "join south:" in block or "every other member" in block:
+            on = PARTNERS
+        if kind == "toml" or on:
+            yield on, block
 
 
 def _edit(file: Path, lines: str) -> None:
@@ -129,21 +158,45 @@ def _edit(file: Path, lines: str) -> None:
         file.write_text(text)
 
 
+def _before(machines: Machines, block: str) -> None:
+    """Do what the page's text says before a block, or wait for it."""
+    if "on north.example" in block and "/tmp/founded.json" in block:
+        machines.journal("north", "founded 'visits'")
+    if "a new machine" in block:
+        machines.run("south", "systemctl stop ledgerfed && rm -r ledgerfed-node journal")
+    if "once North is gone" in block:
+        machines.journal("south", "node 1 of 4 in the federation")
+        _require_no_open_port(machines)
+        machines.run("north", "kill -KILL $(cat pid) && rm -r ledgerfed-node federation.toml")
+        machines.journal("east", "chain away")
+    if "remove north" in block:
+        machines.journal("centre", "node 4 of 5 in the federation")
+    if "after the next round" in block:
+        until(lambda: machines.members("centre") == [*PARTNERS, "centre"])
+        for name in (*PARTNERS, "centre"):
+            _add_a_day(machines.place / name / f"{name}.csv")
+        machines.journal("centre", "4 members trained together")
+
+
+def _require_no_open_port(machines: Machines) -> None:
+    for name in PARTNERS:
+        listening = machines.run(name, "cat /proc/net/tcp /proc/net/tcp6")
+        opened = re.search(r"^ *\d+: (?!0100007F:)\S+ \S+ 0A .*$", listening, re.MULTILINE)
+        assert not opened, f"{name} has opened a port to others"  # its page is for its own machine
+
+
 @pytest.mark.slow
 @pytest.mark.timeout(1200)
-def test_the_commands_of_the_page_found_a_federation_whose_partners_open_no_port(machines: Machines) -> None:
-    relay, invitations = "", dict[str, str]()
-    for name, block in _steps():
+def test_the_commands_of_the_page_found_a_federation_that_outlives_its_founder(machines: Machines) -> None:
+    relay, invitations, reports = "", dict[str, str](), list[str]()
+    for names, block in _steps():
         block = block.replace("relay.example:9100#0x…", relay)
-        if not name:
+        if not names:
             _edit(machines.place / "north" / "federation.toml", block)
             continue
-        if "/tmp/founded.json" in block:
-            machines.journal("north", "founded 'visits'")
-        if "a new machine" in block:
-            machines.run(name, "systemctl stop ledgerfed && rm -r ledgerfed-node journal")
-        for machine in PARTNERS if "join" in block or "every other member" in block else (name,):
-            own = block.replace("south:lf1.…", f"{machine}:{invitations.get(machine)}")
+        _before(machines, block)
+        for machine in names:
+            own = re.sub(r"\w+:lf1\.…", f"{machine}:{invitations.get(machine)}", block)
             if "ledgerfed forecast" in block:
                 machines.journal(machine, "`ledgerfed forecast` has more")
             out = machines.run(machine, own.replace("south.csv", f"{machine}.csv"))
@@ -151,9 +204,9 @@ def test_the_commands_of_the_page_found_a_federation_whose_partners_open_no_port
             if "ledgerfed peers" in block:
                 assert "through others" in out, out
                 assert (machines.place / machine / "week.csv").exists()
+            if "audit report" in block:
+                reports.append(out)
         relay = relay or machines.journal("relay", r"relay\.example:9100#0x[0-9a-f]+")
-    machines.journal("south", "node 1 of 4 in the federation")
-    for name in PARTNERS:
-        listening = machines.run(name, "cat /proc/net/tcp /proc/net/tcp6")
-        opened = re.search(r"^ *\d+: (?!0100007F:)\S+ \S+ 0A .*$", listening, re.MULTILINE)
-        assert not opened, f"{name} has opened a port to others"  # its page is for its own machine
+    alone, after = (int(re.search(r"VERIFIED: .*?(\d+) certified", out)[1]) for out in reports)
+    assert 0 < alone < after
+    assert "south" in reports[1].partition("Single points of failure")[2]
