@@ -175,7 +175,7 @@ def _before(machines: Machines, block: str) -> None:
         until(lambda: machines.members("centre") == [*PARTNERS, "centre"])
         for name in (*PARTNERS, "centre"):
             _add_a_day(machines.place / name / f"{name}.csv")
-        machines.journal("centre", "4 members trained together")
+        machines.journal("centre", r"round +[2-9] +\d members trained together")
 
 
 def _require_no_open_port(machines: Machines) -> None:

@@ -183,8 +183,8 @@ class AuditReport:
     `digest` is the SHA-256 of the archive. `pinned`: the federation's origin equals the trust inputs from
     outside the bundle; `complete`: its last transcript does. `proved_by` is the block whose hash proves
     the end of the history, None if there is none; `located`: a trusted chain has all blocks with events.
-    `stamp` says when the archive existed, if a time stamp was checked. `config` is the configuration in
-    force; it is None, and `members`, `rounds`, `disputes` and `epochs` are empty, if step 6 failed.
+    `stamp` says when the archive existed, if a time stamp was checked. `config` is the bundle's newest
+    configuration; it is None, and `members`, `rounds`, `disputes` and `epochs` are empty, if step 6 failed.
     `statements` are the members' own, which nobody can prove. `risk` has the figures of a risk
     federation's last model, if its decision was replayed.
     """

@@ -29,6 +29,7 @@ from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.errors import InvalidValueError, NewerVersionError, UnprovableError, VerificationError
 from ledgerfed.measures.figures import ROUNDS, RiskFigures, risk_round
 from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.transition import Fault
@@ -88,7 +89,7 @@ def verify_bundle(path: Path, trust: TrustInputs = NO_TRUST, workers: int = 1) -
         disputes=tuple(map(_dispute_summary, case.replay.state.disputes)) if 6 in passed else (),
         epochs=_epoch_summaries(case.replay) if 6 in passed else (),
         pinned=trust.pins_origin,
-        config=case.configs[case.replay.state.epochs[-1].config_hash] if 6 in passed else None,
+        config=_newest_config(case) if 6 in passed else None,
         members=_member_summaries(case) if 6 in passed else (),
         statements=case.statements if 8 in passed else (),
         complete=(trust.final_transcript is not None and 12 in passed)
@@ -97,6 +98,12 @@ def verify_bundle(path: Path, trust: TrustInputs = NO_TRUST, workers: int = 1) -
         located=trust.blocks is not None and 13 in passed,
         risk=_risk_figures(case) if 11 in passed else None,
     )
+
+
+def _newest_config(case: Case) -> FederationConfig:
+    """Return the newest configuration in the bundle, which lacks those of epochs without a certificate."""
+    hashes = (epoch.config_hash for epoch in reversed(case.replay.state.epochs))
+    return next(case.configs[digest] for digest in hashes if digest in case.configs)
 
 
 def _genesis(case: Case) -> str:

@@ -47,6 +47,10 @@ def test_a_federation_with_a_void_certificate_and_a_second_epoch_is_verified(new
     world.announce(replace(world.config, committee=seats), {4: JOINER.address})
     world.run(2)
     world.run(3, until=lambda: world.view().epoch.number == 1)
+    early = read_history(world.gateway(), world.deployed_in, world.store(seats[0]).blobs.get)
+    write_bundle(early, tmp_path / "early.zip")
+    before_its_first_round = verify_bundle(tmp_path / "early.zip")
+    assert (before_its_first_round.passed, before_its_first_round.config) == (True, world.config)
     world.start(4)
     world.run(3)
 
