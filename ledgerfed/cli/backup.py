@@ -32,7 +32,7 @@ def backup(
         bool, typer.Option("--no-passphrase", help="Do not encrypt: the file goes to encrypted storage.")
     ] = False,
 ) -> None:
-    """Back up a node's key, federation file and journal, under a passphrase.
+    """Back up a node's key and journal, under a passphrase.
 
     The node may run meanwhile. Whoever opens the file can sign as this member.
 

@@ -22,7 +22,7 @@ chain_app.command()(move)
 @chain_app.command()
 def key(
     address: Annotated[str, typer.Argument(help="IP or IP:PORT at which others reach your validator.")],
-    output: Folder = DEFAULT_FOLDER,
+    folder: Folder = DEFAULT_FOLDER,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
 ) -> None:
@@ -37,7 +37,7 @@ def key(
     from ledgerfed.runtime.validator_files import own_validator
 
     place = Place.from_text(address)
-    line = own_validator(output, own_signer(directory).address, place).to_text()
+    line = own_validator(folder, own_signer(directory).address, place).to_text()
     emit({"line": line}, as_json=as_json, lines=[line])
 
 
@@ -47,7 +47,7 @@ def init(
     later: Annotated[
         list[str] | None, typer.Option(help="The line of a member that joins a running chain; once each.")
     ] = None,
-    output: Folder = DEFAULT_FOLDER,
+    folder: Folder = DEFAULT_FOLDER,
     chain_id: Annotated[
         int | None, typer.Option(min=1, max=(1 << 52), help="Default: ten digits that follow from the keys.")
     ] = None,
@@ -68,16 +68,16 @@ def init(
     validators, others = ([*map(besu.Validator.from_text, texts)] for texts in (lines, later or ()))
     chain_id = chain_id or besu.own_chain_id(validators)
     files = besu.chain_files(validators, others, chain_id, block_time)
-    write_chain_files(output, files)
+    write_chain_files(folder, files)
     spare, digest = (len(validators) - 1) // 3, keccak(files[besu.GENESIS].encode()).hex()[:16]
     said = [
-        f"wrote {', '.join(files)} into {output}",
+        f"wrote {', '.join(files)} into {folder}",
         f"chain id {chain_id}, {len(validators)} validators of which {spare} may fail",
         f"every member must see this hash of the genesis file: {digest}",
-        f"start it with `docker compose up -d` in {output}, then `ledgerfed chain check {besu.RPC_URL}`",
+        f"start it with `docker compose up -d` in {folder}, then `ledgerfed chain check {besu.RPC_URL}`",
     ]
     about = {"chain_id": chain_id, "validators": len(validators), "genesis": digest}
-    emit(about | {"files": [str(output / name) for name in files]}, as_json=as_json, lines=said)
+    emit(about | {"files": [str(folder / name) for name in files]}, as_json=as_json, lines=said)
 
 
 @chain_app.command()

@@ -12,9 +12,10 @@ from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.runtime.devnet import copied_chain, own_chain, stopped_chain
+from ledgerfed.runtime.devnet import own_chain
 from ledgerfed.runtime.directory import require_founded
 from ledgerfed.runtime.embedded_chain import is_current, known_place
+from ledgerfed.runtime.stopped_chain import copied_chain, stopped_chain
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import OWN_CHAIN, remembered_chain
 from ledgerfed.store.privacy import is_private

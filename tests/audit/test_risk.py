@@ -145,7 +145,7 @@ def test_the_page_shows_every_figure_and_says_what_they_are(report):
     lactate = report.risk.terms[0]
     interval = f"{lactate.lower:.2f} to {lactate.upper:.2f}"
     assert ["labs", "lactate.last", "+ 1.5", f"{lactate.odds_ratio:.2f}", interval] in rows
-    assert "because their updates were refused: Flipper." in text
+    assert "because their updates were refused or did not arrive: Flipper." in text
     assert {*NAMES[:4]} <= {label.text for label in root.iter("text")}
     assert root.find(".//b") is None
 

@@ -112,7 +112,7 @@ def test_genesis_is_golden_and_every_parameter_changes_it() -> None:
         (1_000_000_000, 0, 875_000_000),
         (1, 30_000_000, 2),
         (7, 0, 7),
-        (0, 30_000_000, 1),
+        (0, 30_000_000, 0),  # gas that is free stays so
     ],
 )
 def test_the_base_fee_moves_by_at_most_an_eighth(base_fee: int, gas_used: int, expected: int) -> None:

@@ -28,7 +28,7 @@ from ledgerfed.runtime.inputs import node_inputs
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
 READ = {
     *("files", "file", "bundle", "predecessor", "authority", "following", "federation", "backup"),
-    *("keystore", "password_file", "directory", "cases"),
+    *("keystore", "password_file", "directory", "cases", "passphrase_file", "folder"),
 }
 """Parameters of type Path that name what a command reads, or the directory that it keeps its own files in."""
 WRITTEN = {

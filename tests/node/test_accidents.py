@@ -41,6 +41,9 @@ class Syncing(Port):
         real = self._port.block_number()
         return real if self.newest is None else min(real, self.newest)
 
+    def head(self) -> Any:
+        return self._port.block(self.block_number())
+
 
 class Unplugged(Port):
     """A network that reaches nobody until the cable is back."""

@@ -141,6 +141,10 @@ def test_what_is_late_drifting_and_contracted_is_replayed_by_an_auditor(new_worl
     ledger = world.gateway()
     history = read_history(ledger, world.deployed_in, world.store(0).blobs.get)
     write_bundle(history, tmp_path / "bundle.zip")
-    report = verify_bundle(tmp_path / "bundle.zip", TrustInputs(final_transcript=ledger.transcript()))
+    report = verify_bundle(
+        tmp_path / "bundle.zip",
+        TrustInputs(final_transcript=ledger.transcript()),
+        artifact="RoundLedger-2.json",
+    )
     assert report.passed, report.verdict
     assert [r.phase for r in report.rounds] == ["certified", "aborted", "certified"]

@@ -153,6 +153,7 @@ def test_a_node_that_starts_among_others_is_told_again_what_they_have_said(new_w
     world = new_world(config={"windows": replace(new_world().config.windows, score=40)})
     world.start()
     scorer = 3
+    world.run(1, until=lambda: "commit" in world.steps(scorer))  # so its scores are waited for
     world.run(1, asleep={scorer}, until=lambda: world.phase() is Phase.SEALED and "open" in world.steps(0))
     head = world.view().end + 9
     world.run(1, asleep={scorer}, until=lambda: world.gateway().block_number() >= head)

@@ -112,7 +112,7 @@ def test_each_node_updates_and_forecasts_by_its_family_and_shows_it(start):
         assert "Models: theta is your family" in page
         assert chosen(at_home.get("/v1/forecasts/models").json()["series"][0]["models"]) == ["theta"]
         assert (
-            at_home.get("/v1/forecasts/models", headers={"x-forwarded-for": "127.0.0.1"}).status_code == 404
+            at_home.get("/v1/forecasts/models", headers={"x-forwarded-for": "127.0.0.1"}).status_code == 401
         )
 
     nodes["west"].end.result(120)

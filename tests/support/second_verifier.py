@@ -14,6 +14,7 @@ from ledgerfed.audit.report import AuditReport
 from ledgerfed.audit.trust import TrustInputs
 
 SECOND = Path(__file__).parents[2] / "docs" / "verify_bundle.py"
+NO_TRUST = TrustInputs()
 DECISIONS = 11
 """The step of `ledgerfed.audit` that the second verifier says it skips, but for the models."""
 
@@ -28,18 +29,20 @@ def second_verifier() -> ModuleType:
     return sys.modules[SECOND.stem]
 
 
-def runtime_code() -> str:
+def runtime_code(artifact: str = "RoundLedger.json") -> str:
     """Return what the compiler prints of the contract as it runs, without its immutables."""
-    path = resources.files("ledgerfed").joinpath("ledger", "artifacts", "RoundLedger.json")
+    path = resources.files("ledgerfed").joinpath("ledger", "artifacts", artifact)
     return json.loads(path.read_text("utf-8"))["runtime_bytecode"]
 
 
-def refusal(path: Path, trust: TrustInputs = TrustInputs()) -> Exception | None:  # noqa: B008
+def refusal(
+    path: Path, trust: TrustInputs = NO_TRUST, artifact: str = "RoundLedger.json"
+) -> Exception | None:
     """Return why the second verifier refuses a bundle, None if it does not."""
     second = second_verifier()
     known = [value.hex() if value else "" for value in (trust.genesis_transcript, trust.block_hash)]
     try:
-        list(second.verify(path, *known, "" if trust.contract_code_hash else runtime_code()))
+        list(second.verify(path, *known, "" if trust.contract_code_hash else runtime_code(artifact)))
     except second.BROKEN as error:
         return error
     return None
@@ -51,12 +54,14 @@ def _untold(trust: TrustInputs) -> bool:
     return any(value is not None for value in known)
 
 
-def verify_bundle(path: Path, trust: TrustInputs = TrustInputs(), workers: int = 1) -> AuditReport:  # noqa: B008
+def verify_bundle(
+    path: Path, trust: TrustInputs = NO_TRUST, workers: int = 1, artifact: str = "RoundLedger.json"
+) -> AuditReport:
     """Return what `ledgerfed.audit.verify_bundle` does, once the second verifier agrees: accepted or refused.
 
     It need not where it is not told what the first one knows, or says itself that it does not look.
     """
-    report, refused = verify.verify_bundle(path, trust, workers), refusal(path, trust)
+    report, refused = verify.verify_bundle(path, trust, workers), refusal(path, trust, artifact)
     failure = report.failure
     if failure is None:
         assert refused is None, f"only the second verifier refuses: {refused}"

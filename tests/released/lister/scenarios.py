@@ -59,6 +59,7 @@ def keystores(session: Session) -> None:
         contract = session.run("deploy", *rpc, *members, *founding, **owner)["contract"]
         with session.start("node", *rpc, "--demo-station", "Addison", "--poll", 0.1, **owner) as node:
             node.hear("started")
+            _seal_if_rounds_idle(url, contract)
             with _mining(url):
                 node.hear("abort")  # the one step that a node takes without other validators
         following = json.loads((session.folder / "federation.json").read_text())
@@ -249,6 +250,22 @@ def _mining(url: str) -> Iterator[None]:
         finally:
             stop.set()
         mined.result()
+
+
+def _seal_if_rounds_idle(url: str, contract: str) -> None:
+    """Seal the round as its relayer: from contract 3 on, a round that is never sealed needs no abort."""
+
+    def selector(signature: str) -> str:
+        return f"0x{keccak(text=signature)[:4].hex()}"
+
+    def view(signature: str) -> str:
+        return _call(url, "eth_call", {"to": contract, "data": selector(signature)}, "latest")
+
+    if selector("nonces()")[2:] in _call(url, "eth_getCode", contract, "latest"):
+        relayer = "0x" + view("relayer()")[-40:]
+        data = f"{selector('seal(bytes32,bytes32,uint256)')}{view('transcript()')[2:]}{'11' * 32}{4:064x}"
+        _call(url, "anvil_impersonateAccount", relayer)
+        _call(url, "eth_sendTransaction", {"from": relayer, "to": contract, "data": data})
 
 
 def _give_up(url: str, contract: str, number: int) -> None:
