@@ -25,7 +25,7 @@ from ledgerfed.datasets.episodes import episodes
 from ledgerfed.datasets.health import load_health_wards
 from ledgerfed.datasets.industry import NOMINAL_PERIOD, UNSTATED, load_industry
 from ledgerfed.datasets.transit import TRANSIT_BASIS, load_transit
-from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.errors import NotFoundError
 from ledgerfed.evaluation.one_step import ONE_STEP_MODELS, one_step_errors
 from ledgerfed.exchange.basis import HELD, MICRO, STANDARD, Basis, ChannelTerm
 from ledgerfed.forecasting.forecaster import trained
@@ -247,11 +247,8 @@ def next_rows(
     `family` is that of all local models, or of each by the name of its panel.
     InvalidValueError: a node has no forecast.
     """
-    newest = [panel.newest(NEWEST_ROWS) for panel in panels]
-    made = forecast_all(newest, basis, model, AHEAD, (80,), family=family)
-    if len(made.found) < len(panels):
-        raise InvalidValueError("; ".join(made.notes))
-    return made.found
+    alone = ([panel.newest(NEWEST_ROWS)] for panel in panels)  # members' rows need not end at one time
+    return tuple(forecast_all(own, basis, model, AHEAD, (80,), family=family).found[0] for own in alone)
 
 
 def mean_errors(errors: Errors) -> dict[str, float]:
