@@ -1,7 +1,7 @@
 """A backup under a passphrase: a zip whose entry `encrypted` holds the plain backup.
 
 Rules:
-- the key is Argon2id of the passphrase (NFC, UTF-8) and a random salt, with the second parameters that
+- the key is Argon2id of the passphrase (NFKC, UTF-8) and a random salt, with the second parameters that
   RFC 9106 recommends: 64 MiB, three passes, four lanes;
 - the entry is the salt, and then pieces of 1 MiB under AES-256-GCM. A piece's nonce is its number and whether
   it is the last, which is the only shorter one: so none can be moved, dropped or added (STREAM, Hoang,
@@ -84,7 +84,7 @@ def decrypt(source: IO[bytes], target: IO[bytes], passphrase: str, name: object)
 
 
 def _cipher(passphrase: str, salt: bytes) -> AESGCM:
-    typed = unicodedata.normalize("NFC", passphrase).encode("utf-8", "surrogateescape")
+    typed = unicodedata.normalize("NFKC", passphrase).encode("utf-8", "surrogateescape")
     return AESGCM(Argon2id(salt=salt, length=32, iterations=3, lanes=4, memory_cost=1 << 16).derive(typed))
 
 

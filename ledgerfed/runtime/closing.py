@@ -35,7 +35,7 @@ def tell_if_open(home: Path, tell: Reporter) -> None:
     """Say in one line what a directory that is not private exposes, and what closes it."""
     if not is_private(home) and (home / KEY).exists():  # else `up` does not start it
         tell.once(
-            "open",
+            "not private",
             f"{home} is not private: other accounts of this machine can read all members' updates, and "
             "joining and the embedded chain use plain HTTP; `ledgerfed up --private` closes it for good",
         )

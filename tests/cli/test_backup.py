@@ -182,7 +182,7 @@ def test_a_backup_under_a_passphrase_shows_nothing_and_restores_all(home: Path) 
     file = _backed_up(home, "--passphrase-file", str(words))
     assert zipfile.ZipFile(file).namelist() == ["backup.json", "encrypted"]
     assert b"key.json" not in file.read_bytes()
-    decomposed = unicodedata.normalize("NFD", "Grüße aus dem Süden")
+    decomposed = unicodedata.normalize("NFD", "Grüße aus\u00a0dem Süden")
     assert called("restore", str(file), "--dir", str(new), **{VARIABLE: decomposed}).code == 0
     for name in ("key.json", "key.password", "private", "door.json", "large"):
         assert (new / name).read_bytes() == (home / name).read_bytes()

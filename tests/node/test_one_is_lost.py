@@ -20,7 +20,7 @@ CASES = [
 
 
 @pytest.mark.parametrize(("lost", "moment"), CASES)
-def test_two_rounds_are_certified_within_sixty_blocks(new_world, lost: int, moment: str) -> None:
+def test_each_round_after_a_loss_takes_forty_blocks_at_most(new_world, lost: int, moment: str) -> None:
     world = new_world(config=FIVE, nodes=5)
     world.start()
     lost_in: list[int] = []
@@ -36,4 +36,4 @@ def test_two_rounds_are_certified_within_sixty_blocks(new_world, lost: int, mome
     view = world.view()
     assert ([done.round for done in view.certified], view.phase) == ([1, 2], Phase.OPEN)
     assert view.certified[0].block - lost_in[0] <= 40
-    assert moment == "start" or view.certified[1].block - lost_in[0] <= 60
+    assert view.certified[1].block - view.certified[0].block <= 40

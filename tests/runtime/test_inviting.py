@@ -105,7 +105,7 @@ def _founders_door(founder: Founder):
     with founders_door(
         Path("north"), founder, "http://a", "http://a,http://b", Control(CallbackReporter(said.append))
     ):
-        yield [event.detail for event in said if event.name == "open"]
+        yield [event.detail for event in said if event.name == "not private"]
 
 
 def test_a_new_federation_is_private_and_its_door_is_the_pinned_one(founder: Founder) -> None:
