@@ -23,8 +23,19 @@ QUIET_SECONDS = 8.0
 Times = Iterator[tuple[str, list[float]]]
 
 
+def _await_quiet(members: Consortium) -> None:
+    """Wait until no round is under way: members that were away have news, and begin one by themselves."""
+    while True:
+        before = members.last_round()
+        time.sleep(QUIET_SECONDS)
+        said = [line for node in members.nodes.values() for line in node.said]
+        begun = {line["node"] for line in said if line["event"] == "commit" and line["round"] > before}
+        if len(begun) < 2:
+            return
+
+
 def _quiet_round(members: Consortium) -> float:
-    time.sleep(QUIET_SECONDS)
+    _await_quiet(members)
     return members.next_round()
 
 
@@ -37,7 +48,7 @@ def _lost_after_its_commitment(members: Consortium, name: str) -> float:
     before, node = members.last_round(), members.nodes.pop(name)
     said = len(node.said)
     members.add_rows()
-    node.expect(lambda line: line["event"] == "commit", PATIENCE, after=said)
+    node.expect(lambda line: line["event"] in ("commit", "open"), PATIENCE, after=said)
     node.kill()
     began = time.monotonic()
     members.certified(before)
@@ -50,7 +61,7 @@ def _losses(members: Consortium, names: tuple[str, ...], chain: str) -> Times:
     for when, lose in ways.items():
         times = []
         for name in names:
-            time.sleep(QUIET_SECONDS)
+            _await_quiet(members)
             times.append(lose(members, name))
             members.start(name).expect(lambda line: line["event"] == "started", PATIENCE)
             _quiet_round(members)
