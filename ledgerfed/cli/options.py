@@ -89,7 +89,7 @@ Workspace = Annotated[
 Rounds = Annotated[
     int | None, typer.Option(min=1, help="End after this round, or when a risk model has converged.")
 ]
-Poll = Annotated[float, typer.Option(min=0.01, help="Seconds between polls of the chain.")]
+Poll = Annotated[float, typer.Option(min=0.01, help="Least seconds between polls of the chain while idle.")]
 OpenPage = Annotated[bool, typer.Option("--open", help="Open this member's dashboard in your browser.")]
 Decided = Annotated[
     Path, typer.Option("--file", help="The founder's settings, as `init` writes them.", dir_okay=False)

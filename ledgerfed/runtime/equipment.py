@@ -27,7 +27,7 @@ from ledgerfed.training.local import Reading
 class Run:
     """What `up` and `join` are told each time about the run that they begin.
 
-    It ends after the round `rounds`, or never; `poll` is the seconds between looks at the chain. `following`
+    It ends after the round `rounds`, or never; `poll` is the least seconds between idle looks. `following`
     are the federation files of epochs to come. With `page` the browser shows the node's page.
     """
 
