@@ -527,7 +527,7 @@ class Model(Schema):
 
     hash: Hash
     schema_hash: Hash
-    exchange: Literal["information", "predictions", "newton"] = Field(
+    exchange: Literal["information", "predictions", "newton", "vector"] = Field(
         description="What the members' updates hold"
     )
     contributors: int

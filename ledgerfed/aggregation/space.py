@@ -11,9 +11,11 @@ from typing import Any, Final
 
 from ledgerfed.aggregation import information, predictions
 from ledgerfed.aggregation.integers import Integers
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.predictions import PredictionsUpdate
 from ledgerfed.protocol.update import AnyUpdate, Exchange
+from ledgerfed.protocol.vector import VectorUpdate
 
 Contribution = information.ExactInformation | predictions.ExactPredictions
 """An update expanded to integers."""
@@ -58,7 +60,9 @@ SPACES: Final[Mapping[str, Space]] = {
 
 
 def expand(update: AnyUpdate) -> Contribution:
-    """Return an update of any kind in integers."""
+    """Return an update in integers; InvalidValueError: it is a network's, which only names its shards."""
+    if isinstance(update, VectorUpdate):
+        raise InvalidValueError("the update of a network holds no information; read its shards")
     if isinstance(update, PredictionsUpdate):
         return predictions.ExactPredictions(update)
     return information.ExactInformation(update)

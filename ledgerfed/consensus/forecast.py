@@ -132,7 +132,7 @@ def _aggregate(
 
 def _drift(given: RoundInput, candidates: Sequence[Candidate], verdicts: Sequence[Verdict]) -> Drift:
     flags = [
-        c.update is not None and c.update.drift
+        c.information is not None and c.information.update.drift
         for c, v in zip(candidates, verdicts, strict=True)
         if v.weight > 0
     ]

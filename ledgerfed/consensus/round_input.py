@@ -19,6 +19,7 @@ from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.payload import update_hash
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.update import AnyUpdate
+from ledgerfed.protocol.vector import ReadShard, no_shards
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract, Rules, rules_of
 
 MEASURE_MAX = (1 << 53) - 1
@@ -49,7 +50,7 @@ class RoundInput:
     first, down to the genesis model; only the first `stale_rounds` are used. `contract` is the federation's.
 
     A secure sum also needs the number of its `batch`, the addresses of the `holders` by seat, and the `last`
-    certified manifest.
+    certified manifest. A network's models and updates name shards, which `shard` reads.
     """
 
     config: FederationConfig
@@ -64,6 +65,7 @@ class RoundInput:
     batch: int = 1
     holders: tuple[bytes, ...] = ()
     last: Manifest | None = None
+    shard: ReadShard = field(default=no_shards, compare=False)
 
     def __post_init__(self) -> None:
         config, base = self.config, self.base

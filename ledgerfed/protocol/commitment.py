@@ -8,6 +8,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.payload import Update, update_hash
 from ledgerfed.protocol.update import write_payload
+from ledgerfed.protocol.vector import VectorUpdate
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,7 +21,7 @@ class Commitment:
 
 
 def make_leaf(
-    federation: Federation, round_number: int, index: int, update: Update, salt: bytes
+    federation: Federation, round_number: int, index: int, update: Update | VectorUpdate, salt: bytes
 ) -> Commitment:
     """Return the commitment to an update; its leaf binds node, round, base model and salt."""
     return commit_to_payload(

@@ -18,7 +18,8 @@ from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.document import Document, Readers, Record, read_value
 from ledgerfed.protocol.hashing import keccak, require_range
 from ledgerfed.protocol.merkle import MAX_DEPTH
-from ledgerfed.protocol.model import GlobalModel, decode_model, genesis_model
+from ledgerfed.protocol.model import GlobalModel, decode_model, genesis_model, vector_model
+from ledgerfed.protocol.network_basis import MAX_VALUES, NetworkBasis, Training, read_network_basis
 from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH
 from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.protocol.predictions import PREDICTIONS
@@ -28,6 +29,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import Exchange
+from ledgerfed.protocol.vector import VECTOR
 from ledgerfed.protocol.versions import (
     NEWEST_CONTRACT,
     RULES,
@@ -36,6 +38,7 @@ from ledgerfed.protocol.versions import (
     RULES_3,
     RULES_4,
     RULES_5,
+    RULES_6,
     Contract,
     Format,
     rules_of,
@@ -161,13 +164,14 @@ class FederationConfig(Document):
     document of the probe and `width` the number of predictions; such rounds are replayed, but today's nodes
     send none. With Newton steps, the task is risk prediction and `basis` is a `RiskBasis`. `predecessor` is
     the federation whose model and reputations this one begins with. With `privacy`, updates are hidden, and
-    the committee holds their shares.
+    the committee holds their shares. With an `exchange` of vectors, the task is to train a network: `basis`
+    is a `NetworkBasis`, `width` the number of its values, and `training` is set.
     """
 
     CONSTANTS: ClassVar = {"protocol": PROTOCOL}
     name: str
     basis: bytes
-    width: Annotated[int, 2, MAX_WIDTH]
+    width: Annotated[int, 2, MAX_VALUES]
     depth: Annotated[int, 0, MAX_DEPTH]
     committee: tuple[int, ...]
     min_updates: int
@@ -184,6 +188,7 @@ class FederationConfig(Document):
     exchange: Exchange = EXCHANGE
     predecessor: Predecessor | None = None
     privacy: SecureSum | None = None
+    training: Training | None = None
 
     def __post_init__(self) -> None:
         if type(self.exchange) is str:
@@ -191,6 +196,10 @@ class FederationConfig(Document):
         Document.__post_init__(self)
         if not 0 < len(self.name) <= 64:
             raise InvalidValueError(f"the name of a federation has 1 to 64 characters, got {self.name!r}")
+        if (self.training is None) == (self.exchange is Exchange.VECTOR):
+            raise InvalidValueError("the configuration of a network has `training`, and no other has")
+        if self.training is None:
+            require_range("width", self.width, 2, MAX_WIDTH)
         _shape_of(self.basis, self.width, self.exchange)
         require_range("the committee size", len(self.committee), 1, MAX_COMMITTEE)
         for index in self.committee:
@@ -211,7 +220,8 @@ class FederationConfig(Document):
         if self.predecessor is not None:
             model = self.genesis_model()
             found = model.schema, model.width, model.kind, model.theta.scale, model.precision.scale
-            if found != (self.schema, self.width, self.model_kind, self.theta_scale, self.precision_scale):
+            scales = (0, 0) if self.training is not None else (self.theta_scale, self.precision_scale)
+            if found != (self.schema, self.width, self.model_kind, *scales):
                 raise InvalidValueError("the predecessor's model has another basis than the configuration")
         if self.privacy is not None:
             self._require_holders()
@@ -238,6 +248,8 @@ class FederationConfig(Document):
     @property
     def least_rules(self) -> int:
         """The first version of the rules, after the first release's, that allows this configuration."""
+        if self.exchange is Exchange.VECTOR:
+            return RULES_6.version
         if self.privacy is not None:
             return RULES_5.version
         if self.exchange is Exchange.NEWTON:
@@ -247,8 +259,13 @@ class FederationConfig(Document):
 
     @property
     def risk(self) -> RiskBasis | None:
-        """The basis of a risk federation; None if the members forecast."""
+        """The basis of a risk federation; None for another task."""
         return read_risk_basis(self.basis) if self.exchange is Exchange.NEWTON else None
+
+    @property
+    def network(self) -> NetworkBasis | None:
+        """The basis of a network federation; None for another task."""
+        return read_network_basis(self.basis) if self.exchange is Exchange.VECTOR else None
 
     @property
     def schema(self) -> bytes:
@@ -268,7 +285,7 @@ class FederationConfig(Document):
     @property
     def model_kind(self) -> int:
         """The kind of the federation's models."""
-        return PREDICTIONS if self.exchange is Exchange.PREDICTIONS else INFORMATION
+        return {Exchange.PREDICTIONS: PREDICTIONS, Exchange.VECTOR: VECTOR}.get(self.exchange, INFORMATION)
 
     @property
     def min_samples(self) -> int:
@@ -306,9 +323,11 @@ class FederationConfig(Document):
             now.require_known()
 
     def genesis_model(self) -> GlobalModel:
-        """Return the model that the first round starts from: the predecessor's, or all zeros."""
+        """Return the model that the first round starts from: the predecessor's, the founder's, or zeros."""
         if self.predecessor is not None:
             return decode_model(self.predecessor.model)
+        if (network := self.network) is not None:
+            return vector_model(self.schema, 0, self.width, network.initial)
         scales = self.theta_scale, self.precision_scale
         return genesis_model(self.schema, self.width, self.prior, *scales, self.model_kind)
 
@@ -344,6 +363,7 @@ class FederationConfig(Document):
         require_known_protocol(named, "the configuration")
         of_risk = named.get("exchange") == Exchange.NEWTON
         needs = (
+            (named.get("exchange") == Exchange.VECTOR, "a network", RULES_6),
             (named.get("privacy") is not None, "secure sums", RULES_5),
             (of_risk, "Newton steps", RULES_4),
             (named.get("predecessor") is not None, "a predecessor", RULES_3),
@@ -392,7 +412,8 @@ def _shape_of(basis: bytes, width: int, exchange: Exchange) -> tuple[tuple[int, 
         return _lags_of(basis, width), width
     if exchange is Exchange.PREDICTIONS:
         return (), _probe_columns(basis, width)
-    if (columns := read_risk_basis(basis).width) != width:
+    columns = read_network_basis(basis).size if exchange is Exchange.VECTOR else read_risk_basis(basis).width
+    if columns != width:
         raise InvalidValueError(f"the basis has {columns} columns, the width says {width}")
     return (), width
 
@@ -423,7 +444,9 @@ def _lags_of(basis: bytes, width: int) -> tuple[int, ...]:
     return tuple(lags)
 
 
-_USUAL: Mapping[str, Any] = {"min_series": 1, "anchors": None, "predecessor": None, "privacy": None}
+_USUAL: Mapping[str, Any] = {"min_series": 1} | dict.fromkeys(
+    ("anchors", "predecessor", "privacy", "training")
+)
 """Fields that a document has only if their value is another one."""
 _USUAL_GATES: Mapping[str, Any] = {"misfit_limit": 0}
 _FIXED = (

@@ -6,7 +6,7 @@ updates (`ledgerfed.consensus.decide`), so every honest validator and every audi
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from itertools import pairwise
 from typing import Annotated, Any, ClassVar
@@ -192,7 +192,7 @@ class Outcome:
     `stabilised` is the Q16 factor by which the roots of the model's autoregression were contracted, None if
     they lay inside the bound. `aggregation` is the robust rule with its number of tolerated hostile updates;
     `scorers` judges each committee member, by ascending index. `fit` is None unless the task is risk, and
-    `sums` unless updates are hidden.
+    `sums` unless updates are hidden. `shards` are the bytes of the shards that `model` names.
     """
 
     federation: Federation
@@ -209,6 +209,7 @@ class Outcome:
     scorers: tuple[Scorer, ...] = ()
     fit: Fit | None = None
     sums: Sums | None = None
+    shards: tuple[bytes, ...] = field(default=(), compare=False, repr=False)
 
     @property
     def reputation_root(self) -> bytes:

@@ -11,9 +11,13 @@ from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.hashing import keccak, require_hash, require_range
 from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH, row_start
 from ledgerfed.protocol.predictions import PREDICTIONS
+from ledgerfed.protocol.vector import VECTOR, require_shards, split_hashes
 
 _HEADER = struct.Struct("<4sBBH32sIBBH")
 _MAGIC = b"LFM1"
+_VECTOR_HEADER = struct.Struct("<4s32sII")
+_VECTOR_MAGIC = b"LFN1"
+_NO_VALUES = FixedVector((), 0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,6 +27,7 @@ class GlobalModel:
     `theta` has d components, `precision` the d(d+1)/2 of the upper triangle of Λ by rows; both are int64 on
     their own binary grid. `contributors` is the number of updates with weight (0 for the genesis model).
     A model of `kind` PREDICTIONS has d predictions on a probe instead, with one precision for all of them.
+    One of `kind` VECTOR has neither: its `size` values are in `shards`, which it names by their hashes.
     """
 
     schema: bytes
@@ -30,11 +35,18 @@ class GlobalModel:
     theta: FixedVector
     precision: FixedVector = field(hash=False)  # long, and theta tells models apart
     kind: int = INFORMATION
+    size: int = 0
+    shards: tuple[bytes, ...] = ()
 
     def __post_init__(self) -> None:
         require_hash("the schema of a model", self.schema)
-        d = require_range("the width of a model", len(self.theta.values), 1, MAX_WIDTH)
         require_range("the contributors of a model", self.contributors, 0, (1 << 32) - 1)
+        if self.kind == VECTOR and self.theta == self.precision == _NO_VALUES:
+            require_shards("a model", self.size, self.shards)
+            return
+        if self.size or self.shards:
+            raise InvalidValueError("a model has coefficients or shards, not both")
+        d = require_range("the width of a model", len(self.theta.values), 1, MAX_WIDTH)
         require_range("the kind of a model", self.kind, INFORMATION, PREDICTIONS)
         needed = _precision_values(self.kind, d)
         if len(self.precision.values) != needed:
@@ -45,7 +57,7 @@ class GlobalModel:
     @property
     def width(self) -> int:
         """The width d of the basis."""
-        return len(self.theta.values)
+        return self.size or len(self.theta.values)
 
     def hash(self) -> bytes:
         """Return the model hash, keccak-256 of the canonical bytes."""
@@ -68,12 +80,20 @@ def genesis_model(
     return GlobalModel(schema, 0, zero, FixedVector(tuple(values), precision_scale), kind)
 
 
+def vector_model(schema: bytes, contributors: int, size: int, shards: tuple[bytes, ...]) -> GlobalModel:
+    """Return the model of a network federation whose shards have these hashes."""
+    return GlobalModel(schema, contributors, _NO_VALUES, _NO_VALUES, VECTOR, size, shards)
+
+
 def _precision_values(kind: int, d: int) -> int:
     return d * (d + 1) // 2 if kind == INFORMATION else 1
 
 
 def encode_model(model: GlobalModel) -> bytes:
     """Return the canonical bytes of a model."""
+    if model.kind == VECTOR:
+        head = _VECTOR_HEADER.pack(_VECTOR_MAGIC, model.schema, model.contributors, model.size)
+        return head + b"".join(model.shards)
     header = _HEADER.pack(
         _MAGIC,
         model.kind,
@@ -90,6 +110,9 @@ def encode_model(model: GlobalModel) -> bytes:
 
 def decode_model(data: bytes) -> GlobalModel:
     """Read a model back; InvalidValueError: another kind, a wrong length, or a value out of range."""
+    if data.startswith(_VECTOR_MAGIC) and len(data) > _VECTOR_HEADER.size:
+        _, schema, contributors, size = _VECTOR_HEADER.unpack_from(data)
+        return vector_model(schema, contributors, size, split_hashes(data[_VECTOR_HEADER.size :]))
     if len(data) < _HEADER.size:
         raise InvalidValueError(f"a model has at least {_HEADER.size} bytes, got {len(data)}")
     magic, kind, zero, d, schema, contributors, t_scale, p_scale, zeros = _HEADER.unpack_from(data)

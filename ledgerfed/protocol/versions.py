@@ -60,7 +60,7 @@ class Format:
         return self.require(int(found[1]), source)
 
 
-RULES: Final = Format("rules", 5)
+RULES: Final = Format("rules", 6)
 CONTRACT: Final = Format("contract", 3)
 BUNDLE: Final = Format("audit bundle", 2)
 DIRECTORY: Final = Format("directory", 3)
@@ -99,6 +99,8 @@ RULES_4: Final = Rules(4, influence_grows=True, voids_scores=True)
 """Rules 3 with the risk task."""
 RULES_5: Final = Rules(5, influence_grows=True, voids_scores=True)
 """Rules 4 with secure sums."""
+RULES_6: Final = Rules(6, influence_grows=True, voids_scores=True)
+"""Rules 5 with the network task."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,4 +144,5 @@ def rules_of(config: Configured, contract: Contract = NEWEST_CONTRACT) -> Rules:
     """Return the rules that decide a round under this configuration on this contract."""
     if contract.rules == RULES_1:  # they allow every aggregation rule and both kinds of update
         return RULES_1
-    return {rules.version: rules for rules in (RULES_2, RULES_3, RULES_4, RULES_5)}[config.least_rules]
+    later = RULES_2, RULES_3, RULES_4, RULES_5, RULES_6
+    return {rules.version: rules for rules in later}[config.least_rules]

@@ -1,0 +1,154 @@
+"""What the members of a network federation agree on: the tensors of the model, and how they train it.
+
+The tensors, each flattened in row-major order, follow one another in one vector of fixed-point integers. It
+is cut into shards of `shard_size` values; the last one may be shorter.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import lru_cache
+from math import prod
+from typing import Annotated, Any, ClassVar, Final, Self
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.document import Document, Record, unset, without_unset
+from ledgerfed.protocol.hashing import Hash
+from ledgerfed.protocol.score import ONE
+
+NETWORK: Final = "network"
+MAX_VALUES: Final = 50_000_000
+MAX_TENSORS: Final = 4096
+MAX_SHARDS: Final = 1024
+SHARD_SIZE: Final = 1 << 18
+SCALE: Final = 20
+FLOATS: Final = ("float16", "float32", "float64")
+DTYPES: Final = (*FLOATS, "int8", "int16", "int32", "int64", "uint8", "bool")
+_OPTIONAL: Final = ("public", "builtin")
+
+
+@dataclass(frozen=True, slots=True)
+class Tensor(Record):
+    """One array of a model; `dtype` is its type in the members' clients."""
+
+    name: str
+    shape: tuple[Annotated[int, 0, MAX_VALUES], ...]
+    dtype: str = "float32"
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if not 0 < len(self.name) <= 256 or len(self.shape) > 16:
+            raise InvalidValueError(
+                f"a tensor has a name of 1 to 256 characters and at most 16 dimensions, got "
+                f"{self.name!r:.80} with {len(self.shape)}"
+            )
+        if self.dtype not in DTYPES:
+            raise InvalidValueError(
+                f"the tensor {self.name!r} has the type {self.dtype!r:.40}; use one of {', '.join(DTYPES)}"
+            )
+
+    @property
+    def size(self) -> int:
+        """The number of its values."""
+        return prod(self.shape)
+
+    @property
+    def is_trained(self) -> bool:
+        """Whether rounds change it; counters and masks keep the founder's values."""
+        return self.dtype in FLOATS
+
+
+@dataclass(frozen=True, slots=True)
+class NetworkBasis(Document):
+    """The basis of a network federation; a value is `integer * 2^-scale`.
+
+    `initial` are the hashes of the genesis model's shards. With `public`, the SHA-256 of a public data set,
+    members distil: the one tensor holds predictions on that set. `builtin` describes the built-in
+    Transformer and its inputs as JSON text, if members train that and no client of their own.
+    """
+
+    CONSTANTS: ClassVar = {"task": NETWORK}
+    tensors: tuple[Tensor, ...]
+    initial: tuple[Hash, ...]
+    shard_size: Annotated[int, 8, 1 << 20] = SHARD_SIZE
+    scale: Annotated[int, 8, 30] = SCALE
+    public: Hash | None = None
+    builtin: str | None = None
+
+    def __post_init__(self) -> None:
+        Document.__post_init__(self)
+        require_tensors(self.tensors)
+        needed = -(-self.size // self.shard_size)
+        if len(self.initial) != needed or needed > MAX_SHARDS:
+            raise InvalidValueError(
+                f"{self.size} values make {needed} shards of {self.shard_size}, at most {MAX_SHARDS} are "
+                f"allowed, and the basis names {len(self.initial)}"
+            )
+
+    @property
+    def size(self) -> int:
+        """The number of values in the vector."""
+        return sum(tensor.size for tensor in self.tensors)
+
+    @property
+    def spans(self) -> tuple[range, ...]:
+        """The positions of each shard in the vector."""
+        size, step = self.size, self.shard_size
+        return tuple(range(start, min(size, start + step)) for start in range(0, size, step))
+
+    @property
+    def frozen(self) -> tuple[range, ...]:
+        """The positions of the tensors that rounds do not change."""
+        found, start = [], 0
+        for tensor in self.tensors:
+            if not tensor.is_trained:
+                found.append(range(start, start + tensor.size))
+            start += tensor.size
+        return tuple(found)
+
+    def document(self) -> Any:
+        """Return the JSON object; it has `public` and `builtin` only if they are set."""
+        return without_unset(Document.document(self), _OPTIONAL)
+
+    @classmethod
+    def from_document(cls, document: object) -> Self:
+        """Read what `document` wrote."""
+        return cls.completed(document, **unset(document, _OPTIONAL))
+
+
+@dataclass(frozen=True, slots=True)
+class Training(Record):
+    """The configuration's `training`: what honest members do in a round. No gate can check it.
+
+    They send the largest share `top_k` (Q16) of their differences, in `bits` bits each. Before that they
+    train and average with their neighbours `gossip_steps` times.
+    """
+
+    top_k: Annotated[int, 1, ONE] = ONE
+    bits: Annotated[int, 8, 16] = 8
+    gossip_steps: Annotated[int, 0, 64] = 0
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if self.bits not in (8, 16):
+            raise InvalidValueError(f"a difference has 8 or 16 bits, got {self.bits}")
+
+
+def require_tensors(tensors: tuple[Tensor, ...]) -> None:
+    """Check that a federation can train a model of these tensors; InvalidValueError: it cannot."""
+    size = sum(tensor.size for tensor in tensors)
+    if size > MAX_VALUES or len(tensors) > MAX_TENSORS:
+        raise InvalidValueError(
+            f"the model has {size:,} values in {len(tensors):,} tensors, and the limits are {MAX_VALUES:,} "
+            f"and {MAX_TENSORS:,}; return only the layers that you train"
+        )
+    if sum(tensor.size for tensor in tensors if tensor.is_trained) < 2:
+        raise InvalidValueError("the model has fewer than two floating-point values; return its weights")
+    if len({tensor.name for tensor in tensors}) < len(tensors):
+        raise InvalidValueError("two tensors of the model have the same name; give each its own")
+
+
+@lru_cache(maxsize=16)
+def read_network_basis(document: bytes) -> NetworkBasis:
+    """Return the basis of a network federation's configuration; InvalidValueError: it is none."""
+    return NetworkBasis.from_bytes(document)

@@ -1,0 +1,77 @@
+"""The update of the network task: the hashes of the shards of a difference from the base model.
+
+A payload is `LFV1`, the number of values as four little-endian bytes, and the keccak-256 of each shard. The
+shards are blobs of their own (`aggregation.differences`), so they travel and are aggregated one by one.
+"""
+
+from __future__ import annotations
+
+import struct
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final
+
+from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.protocol.hashing import require_hash, require_range, to_hex
+from ledgerfed.protocol.leaf import MAX_SAMPLES, Opening
+from ledgerfed.protocol.network_basis import MAX_SHARDS, MAX_VALUES
+
+VECTOR: Final = 3
+"""The kind of the models that are made of these updates."""
+MAGIC: Final = b"LFV1"
+_HEADER: Final = struct.Struct("<4sI")
+MAX_PAYLOAD_BYTES: Final = _HEADER.size + 32 * MAX_SHARDS
+
+ReadShard = Callable[[bytes], bytes]
+"""Returns the bytes with a hash; NotFoundError: they are not here."""
+
+
+@dataclass(frozen=True, slots=True)
+class VectorUpdate:
+    """A difference of `width` values from `base_model`, trained on `n_samples` examples."""
+
+    schema: bytes
+    base_model: bytes
+    n_samples: int
+    width: int
+    shards: tuple[bytes, ...]
+
+    def __post_init__(self) -> None:
+        require_hash("schema of an update", self.schema)
+        require_hash("base_model of an update", self.base_model)
+        require_range("the sample count of an update", self.n_samples, 0, MAX_SAMPLES)
+        require_shards("an update", self.width, self.shards)
+
+
+def require_shards(what: str, size: int, shards: tuple[bytes, ...]) -> None:
+    """Check the size and the shards' hashes of a vector; InvalidValueError: one is malformed."""
+    require_range(f"the width of {what}", size, 1, MAX_VALUES)
+    require_range(f"the number of shards of {what}", len(shards), 1, MAX_SHARDS)
+    for digest in shards:
+        require_hash(f"a shard of {what}", digest)
+
+
+def no_shards(digest: bytes) -> bytes:
+    """Raise NotFoundError: the `ReadShard` of a task without shards."""
+    raise NotFoundError(f"the shard {to_hex(digest)} is not here; pull it by its hash")
+
+
+def split_hashes(data: bytes) -> tuple[bytes, ...]:
+    """Return the hashes that follow one another in `data`; the last one may be cut."""
+    return tuple(data[at : at + 32] for at in range(0, len(data), 32))
+
+
+def encode_vector(update: VectorUpdate) -> bytes:
+    """Return the payload of an update, without the values in its opening."""
+    return _HEADER.pack(MAGIC, update.width) + b"".join(update.shards)
+
+
+def decode_vector(payload: bytes, opening: Opening) -> VectorUpdate:
+    """Decode a payload together with its opening; InvalidValueError: it is no such update."""
+    if not _HEADER.size <= len(payload) <= MAX_PAYLOAD_BYTES or not payload.startswith(MAGIC):
+        raise InvalidValueError(
+            f"the payload of a network's update begins with {MAGIC!r} and has {_HEADER.size} to "
+            f"{MAX_PAYLOAD_BYTES} bytes, got {payload[:4]!r} and {len(payload)}"
+        )
+    width, shards = _HEADER.unpack_from(payload)[1], split_hashes(payload[_HEADER.size :])
+    return VectorUpdate(opening.schema, opening.base_model, opening.n_samples, width, shards)
