@@ -207,14 +207,29 @@ def require_founded(home: Path, rpc: str | None = None) -> FederationFile:
     return file
 
 
-def is_risk(directory: str | Path) -> bool:
-    """Return whether a directory belongs to a risk federation; false before the founding."""
+def product_in(directory: str | Path) -> str | None:
+    """Return what a directory's federation gives its members (`product_of`); None before the founding."""
     from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+    from ledgerfed.membership.network_settings import product_of
     from ledgerfed.store.directory_version import require_known
 
     path = Path(directory) / FOUNDED
     require_known(path.parent)
-    return path.is_file() and read_federation_file(path).config.risk is not None
+    return product_of(read_federation_file(path).config) if path.is_file() else None
+
+
+def is_risk(directory: str | Path) -> bool:
+    """Return whether the federation of a directory predicts risks; false before the founding."""
+    return product_in(directory) == "risk"
+
+
+def require_own_data(directory: str | Path) -> None:
+    """Raise NotFoundError if the members of a directory's federation train clients of their own."""
+    if product_in(directory) == "network":
+        raise NotFoundError(
+            f"the members of {directory}'s federation train clients of their own, so ledgerfed has no "
+            "forecasts or risks; `ledgerfed models --export FILE` writes the certified weights"
+        )
 
 
 def write_record(path: Path, record: Any) -> None:
