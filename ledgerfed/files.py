@@ -118,11 +118,11 @@ def _is_within(path: Path, folder: Path) -> bool:
     return is_linked and any(is_same_file(real, file) for file in folder.rglob("*"))
 
 
-def write_whole(path: Path, data: bytes, *, private: bool = False) -> None:
+def write_whole(path: Path, data: bytes | Iterable[bytes], *, private: bool = False) -> None:
     """Write a file in one step: whatever dies when, `path` holds its old bytes or all of `data`.
 
     `data` is on disk when this returns; after an error nothing has changed. Only its owner may read a
-    `private` file, and nobody gains a right that the replaced file did not give.
+    `private` file, and nobody gains a right that the replaced file did not give. `data` may come in pieces.
 
     Raises:
         OSError: the disk refuses; a DiskFullError if it has no room.
@@ -133,7 +133,7 @@ def write_whole(path: Path, data: bytes, *, private: bool = False) -> None:
         mode &= stat.S_IMODE(path.stat().st_mode) | 0o600
     try:
         with open(draft, "xb", opener=partial(os.open, mode=mode)) as file:
-            file.write(data)
+            file.writelines([data] if isinstance(data, bytes | bytearray | memoryview) else data)
             file.flush()
             os.fsync(file.fileno())
         draft.replace(path)

@@ -34,7 +34,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import BUNDLE
 
-FORMAT = BUNDLE.name
+FORMAT = BUNDLE.named(2)
 MAX_BUNDLE_BYTES = 1 << 30
 MANIFEST, CONFIG, CHAIN, PROOFS = "manifest.json", "config.json", "chain.json", "proofs.rlp"
 BLOBS = "blobs/"

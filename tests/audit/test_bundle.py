@@ -214,7 +214,7 @@ def test_entries_out_of_order_are_refused(files, tmp_path):
     ("key", "value", "reason"),
     [
         ("format", "ledgerfed-audit-bundle-1", "'proofs.rlp', which has no place"),
-        ("format", "ledgerfed-backup-2", "not 'ledgerfed-audit-bundle-2'"),
+        ("format", "ledgerfed-backup-2", "not 'ledgerfed-audit-bundle-"),
         ("protocol", "LFR-1", "this program only 'LFR-2'"),
         ("software", 7, "software"),
         ("chain_id", 1, "is about"),
