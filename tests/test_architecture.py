@@ -54,11 +54,12 @@ ALLOWED_NUMPY = {
     *("array", "asarray", "arange", "empty", "zeros", "stack", "concatenate", "pad", "ix_"),
     *("diagonal", "fill_diagonal", "where", "flatnonzero", "unique", "packbits", "array_equal"),
     *("argsort", "partition", "maximum", "minimum", "divmod", "cumsum", "matmul"),
+    *("int16", "uint8", "frombuffer", "unpackbits", "count_nonzero", "bitwise_or", "bitwise_count"),
 }
 """What of numpy makes integers of integers; mean, std, sqrt, linalg and random do not."""
 ROUNDED_NUMPY = {"float64", "errstate", "ldexp", "linalg"}
 ARRAY_NAMES = {"np", "npt"}
-UNTYPED_FLOATS = {"empty", "zeros"}
+UNTYPED_FLOATS = {"empty", "zeros", "frombuffer"}
 FLOAT_METHODS = {"mean", "std", "var"}
 
 

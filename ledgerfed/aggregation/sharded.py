@@ -1,0 +1,55 @@
+"""Reads the shards that a network's model or update names, one at a time, and checks them against the basis.
+
+Every function raises InvalidValueError for a vector that does not fit the basis, and lets the NotFoundError
+of `read` through. That the bytes have their hash is for `read` to ensure.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ledgerfed.aggregation.differences import Blocks, decode_blocks
+from ledgerfed.aggregation.integers import Integers
+from ledgerfed.aggregation.shards import decode_shard
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.vector import ReadShard, VectorUpdate
+
+
+def model_values(basis: NetworkBasis, model: GlobalModel, read: ReadShard) -> Iterator[Integers]:
+    """Yield the values of each shard of a model."""
+    for span, digest in _spans(basis, model, "model"):
+        yield decode_shard(read(digest), len(span))
+
+
+def update_blocks(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) -> Iterator[Blocks]:
+    """Yield each shard of an update; it must be zero in the tensors that are not trained."""
+    frozen = basis.frozen
+    for span, digest in _spans(basis, update, "update"):
+        blocks = decode_blocks(read(digest), len(span))
+        for held in frozen:
+            start, stop = max(held.start, span.start), min(held.stop, span.stop)
+            if start < stop and blocks.mantissas.reshape(-1)[start - span.start : stop - span.start].any():
+                raise InvalidValueError(
+                    f"the update changes a tensor that is not floating-point, at {held.start} of the vector"
+                )
+        yield blocks
+
+
+def require_update(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) -> None:
+    """Check every shard of an update, so that no later step can fail on it."""
+    for _ in update_blocks(basis, update, read):
+        pass
+
+
+def _spans(
+    basis: NetworkBasis, vector: GlobalModel | VectorUpdate, what: str
+) -> Iterator[tuple[range, bytes]]:
+    spans = basis.spans
+    if (vector.width, len(vector.shards)) != (spans[-1].stop, len(spans)):
+        raise InvalidValueError(
+            f"the {what} has {vector.width} values in {len(vector.shards)} shards, and the federation's "
+            f"network has {spans[-1].stop} in {len(spans)}"
+        )
+    return zip(spans, vector.shards, strict=True)

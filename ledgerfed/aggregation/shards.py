@@ -1,0 +1,53 @@
+"""A shard of a network's model: fixed-point integers in the fewest bytes that hold them all.
+
+A shard is one byte, the width w, and then each value in w little-endian bytes, in two's complement. Rules:
+- no value is beyond +-2^MODEL_BITS;
+- the width is the smallest that holds all values, so the same values have the same bytes and the same hash.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.aggregation.integers import Integers
+from ledgerfed.errors import InvalidValueError
+
+MODEL_BITS: Final = 44
+MAX_WIDTH: Final = 6
+
+
+def max_shard_bytes(size: int) -> int:
+    """Return a length that no shard of `size` values exceeds, of a model or of a difference."""
+    return 5 + MAX_WIDTH * size
+
+
+def width_of(values: Integers, bits: int) -> int:
+    """Return the fewest bytes that hold each value; InvalidValueError: one is beyond +-2^bits."""
+    low, high = int(values.min(initial=0)), int(values.max(initial=0))
+    if max(-low, high) > 1 << bits:
+        raise InvalidValueError(f"a shard holds values up to 2^{bits}, got {max(low, high, key=abs)}")
+    return max(~low, high).bit_length() // 8 + 1
+
+
+def encode_shard(values: Integers) -> bytes:
+    """Return the shard with these values, int64 [size]; InvalidValueError: one is out of range."""
+    width = width_of(values, MODEL_BITS)
+    return bytes([width]) + values.astype("<i8").view(np.uint8).reshape(-1, 8)[:, :width].tobytes()
+
+
+def decode_shard(data: bytes, size: int) -> Integers:
+    """Return the values of a shard, int64 [size]; InvalidValueError: `encode_shard` does not write it."""
+    width = data[0] if data else 0
+    if not 1 <= width <= MAX_WIDTH or len(data) != 1 + width * size:
+        raise InvalidValueError(
+            f"a model's shard has its width and {size} values of 1 to {MAX_WIDTH} bytes, got the width "
+            f"{width} and {len(data)} bytes"
+        )
+    # Each word ends with a value, and begins with bytes before it, which the shift drops.
+    words: Integers = np.ndarray((size,), "<i8", bytes(8 - width) + data[1:], strides=(width,))
+    values = words >> 8 * (8 - width)
+    if (needed := width_of(values, MODEL_BITS)) != width:
+        raise InvalidValueError(f"the values of a model's shard need {needed} bytes each, and it has {width}")
+    return values
