@@ -1,0 +1,185 @@
+"""A member's own client, as Flower's `NumPyClient` is one, in terms of the federation's vector."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, Protocol
+
+import numpy as np
+
+from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.neural.client_calls import Array, CheckedClient, Config
+from ledgerfed.neural.learner import Evaluated, Trained, Vector
+from ledgerfed.neural.time_limit import Turns
+from ledgerfed.neural.vectors import model_shards
+from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.network_basis import (
+    MAX_VALUES,
+    SCALE,
+    SHARD_SIZE,
+    NetworkBasis,
+    Tensor,
+    require_tensors,
+)
+
+_EXACT_INTEGERS: Final = 1 << 24
+"""The largest integer up to which float32 holds them all."""
+
+
+class Client(Protocol):
+    """A model and its data. An attribute `parameter_names` may name the arrays; else they are numbered.
+
+    `config` holds the round's number as `server_round` and `current_round`, and the member's own keys.
+    """
+
+    def get_parameters(self, config: Config) -> Sequence[Array]:
+        """Return the arrays of the model."""
+
+    def fit(self, parameters: list[Array], config: Config) -> tuple[Sequence[Array], int, Mapping[str, Any]]:
+        """Train from `parameters`; return the new ones, the number of examples, and metrics."""
+
+    def evaluate(self, parameters: list[Array], config: Config) -> tuple[float, int, Mapping[str, Any]]:
+        """Return the loss of `parameters` on held-out data, the number of examples, and metrics."""
+
+
+class ClientLearner:
+    """The `Learner` of a client; calls wait for one another, and each may take `timeout` seconds.
+
+    A `WorkerClient` has a time limit of its own, and needs none here.
+    """
+
+    def __init__(
+        self,
+        client: Client,
+        basis: NetworkBasis,
+        config: Mapping[str, Any] | None = None,
+        *,
+        timeout: float | None = None,
+    ) -> None:
+        self._client, self._tensors = CheckedClient(client, MAX_VALUES), basis.tensors
+        self._config, self._turns = dict(config or {}), Turns(timeout)
+
+    def check(self) -> None:
+        """Compare the client's own model with the federation's, before any round; FitError: they differ."""
+        self._turns.run("get_parameters", self._check)
+
+    def train(self, vector: Vector, round_number: int) -> Trained:
+        """Return the result of the client's `fit`; tensors that rounds do not change keep their values."""
+        return self._turns.run("fit", lambda: self._train(vector, round_config(self._config, round_number)))
+
+    def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
+        """Return the result of the client's `evaluate`; the loss is inf if it is not finite."""
+        config = round_config(self._config, round_number)
+        loss, examples, metrics = self._turns.run(
+            "evaluate", lambda: self._client.evaluate(to_arrays(self._tensors, vector), config)
+        )
+        return Evaluated(loss if math.isfinite(loss) else math.inf, examples, metrics)
+
+    def _check(self) -> None:
+        arrays = self._client.get_parameters(round_config(self._config, 0))
+        _require_shapes("get_parameters", self._tensors, arrays)
+        own, agreed = self._client.tensor_names(arrays) or [], [tensor.name for tensor in self._tensors]
+        if own != agreed and sorted(own) == sorted(agreed):
+            at = next(at for at, name in enumerate(own) if name != agreed[at])
+            raise FitError(
+                f"the client's array {at} is {own[at]!r}, and the federation's is {agreed[at]!r}; return the "
+                "arrays in the founder's order"
+            )
+
+    def _train(self, vector: Vector, config: Config) -> Trained:
+        arrays, examples, _ = self._client.fit(to_arrays(self._tensors, vector), config)
+        _require_shapes("fit", self._tensors, arrays)
+        trained = vector.astype(np.float32)
+        for tensor, part, array in zip(self._tensors, _parts(self._tensors, trained), arrays, strict=True):
+            if tensor.is_trained:
+                _put(part, array)
+                require_finite(
+                    "fit", tensor.name, part, "lower the learning rate, or look for gaps in the data"
+                )
+        return Trained(trained, examples)
+
+
+def found(
+    client: Client,
+    *,
+    builtin: str | None = None,
+    shard_size: int = SHARD_SIZE,
+    config: Mapping[str, Any] | None = None,
+) -> tuple[NetworkBasis, list[bytes]]:
+    """Return the basis of a federation that trains this client's model, and the genesis model's shards.
+
+    Raises:
+        FitError: the client fails, or no federation can train its model.
+    """
+    checked = CheckedClient(client, MAX_VALUES)
+    arrays = checked.get_parameters(round_config(config or {}, 0))
+    names = checked.tensor_names(arrays) or [str(at) for at in range(len(arrays))]
+    try:
+        tensors = tuple(
+            Tensor(name, array.shape, array.dtype.name) for name, array in zip(names, arrays, strict=True)
+        )
+        require_tensors(tensors)
+        shards = model_shards(_initial(tensors, arrays), shard_size, SCALE)
+        return NetworkBasis(tensors, tuple(map(keccak, shards)), shard_size, SCALE, builtin=builtin), shards
+    except InvalidValueError as error:
+        raise FitError(str(error)) from None
+
+
+def to_arrays(tensors: Sequence[Tensor], vector: Vector) -> list[Array]:
+    """Return a vector as new arrays in the tensors' shapes and types, as a client takes them."""
+    with np.errstate(over="ignore"):  # float16
+        return [
+            part.astype(tensor.dtype) for tensor, part in zip(tensors, _parts(tensors, vector), strict=True)
+        ]
+
+
+def round_config(config: Mapping[str, Any], round_number: int) -> Config:
+    """Return a member's keys and the round's number, under both names that Flower's examples give it."""
+    return {**config, "server_round": round_number, "current_round": round_number}
+
+
+def require_finite(method: str, name: str, values: Array, remedy: str) -> None:
+    """Raise FitError if what a client's `method` returned has NaN or an infinite value."""
+    if not np.isfinite(values).all():
+        first = values[~np.isfinite(values)].flat[0]
+        raise FitError(f"the client's {method} returned {first} in {name!r}; {remedy}")
+
+
+def _initial(tensors: Sequence[Tensor], arrays: Sequence[Array]) -> Vector:
+    vector = np.empty(sum(tensor.size for tensor in tensors), np.float32)
+    for tensor, part, array in zip(tensors, _parts(tensors, vector), arrays, strict=True):
+        _put(part, array)
+        require_finite("get_parameters", tensor.name, part, "initialise it, or leave a constant mask out")
+        if not tensor.is_trained and np.abs(part).max(initial=0) >= _EXACT_INTEGERS:
+            raise FitError(
+                f"the client's {tensor.name!r} holds {array.flat[np.abs(part).argmax()]}, and integers must "
+                f"be below {_EXACT_INTEGERS:,}; leave that array out"
+            )
+    return vector
+
+
+def _parts(tensors: Sequence[Tensor], vector: Vector) -> list[Vector]:
+    """Return views of a vector in the tensors' shapes."""
+    parts = np.split(vector, np.cumsum([tensor.size for tensor in tensors])[:-1])
+    return [part.reshape(tensor.shape) for tensor, part in zip(tensors, parts, strict=True)]
+
+
+def _put(part: Vector, array: Array) -> None:
+    with np.errstate(over="ignore"):  # what float32 cannot hold is reported as inf
+        part[...] = array
+
+
+def _require_shapes(method: str, tensors: Sequence[Tensor], arrays: Sequence[Array]) -> None:
+    remedy = "use the founder's architecture"
+    if len(arrays) != len(tensors):
+        raise FitError(
+            f"the client's {method} returned {len(arrays)} arrays, and the federation's model has "
+            f"{len(tensors)}; {remedy}"
+        )
+    for tensor, array in zip(tensors, arrays, strict=True):
+        if array.shape != tensor.shape:
+            raise FitError(
+                f"the client's {method} returned the shape {list(array.shape)} for {tensor.name!r}, and the "
+                f"federation's is {list(tensor.shape)}; {remedy}"
+            )
