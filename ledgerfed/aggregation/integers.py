@@ -8,6 +8,7 @@ change a bit. It is much quicker than numpy's product of int64 matrices.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -30,7 +31,24 @@ class Factor:
         found: Integers = (others.astype(np.float64) @ self.rows.T).astype(np.int64)
         return found
 
+    def gram(self) -> Integers:
+        """Return the products of these rows with each other, int64 [n, n], on the same condition."""
+        found: Integers = (self.rows @ self.rows.T).astype(np.int64)
+        return found
+
+    def weighted(self, weights: Integers) -> Integers:
+        """Return weights @ rows, int64 [m, d]; the absolute values in each sum must add up to below 2^53."""
+        found: Integers = (weights.astype(np.float64) @ self.rows).astype(np.int64)
+        return found
+
 
 def factor(rows: Integers) -> Factor:
     """Convert int64 rows to a `Factor`."""
     return Factor(rows.astype(np.float64))
+
+
+def shifted_factor(mantissas: npt.NDArray[Any], shifts: Integers) -> Factor:
+    """Return the rows [n, k * b] of short integers [n, k, b] << shifts [n, k], which stay below 2^53."""
+    rows = mantissas.astype(np.float64)
+    rows *= (1 << shifts).astype(np.float64)[:, :, None]
+    return Factor(rows.reshape(len(rows), -1))

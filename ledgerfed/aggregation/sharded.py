@@ -37,12 +37,6 @@ def update_blocks(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) ->
         yield blocks
 
 
-def require_update(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) -> None:
-    """Check every shard of an update, so that no later step can fail on it."""
-    for _ in update_blocks(basis, update, read):
-        pass
-
-
 def _spans(
     basis: NetworkBasis, vector: GlobalModel | VectorUpdate, what: str
 ) -> Iterator[tuple[range, bytes]]:

@@ -97,7 +97,8 @@ def _largest(vector: Vector, count: int) -> Vector:
     least = np.partition(sizes, -count)[-count]
     kept = sizes > least
     kept[np.flatnonzero(sizes == least)[: count - np.count_nonzero(kept)]] = True
-    return vector * kept
+    largest: Vector = vector * kept
+    return largest
 
 
 def _rounded(values: Vector, bits: int) -> Integers:
