@@ -66,9 +66,10 @@ def decide(given: RoundInput) -> Outcome:
         depth=given.config.depth,
         drift=decided.drift,
         stabilised=decided.stabilised,
-        aggregation=given.config.aggregation,
+        aggregation=decided.aggregation or given.config.aggregation,
         scorers=conduct,
         fit=decided.fit,
+        shards=decided.shards,
     )
 
 

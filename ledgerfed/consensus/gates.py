@@ -20,7 +20,8 @@ from functools import lru_cache
 from ledgerfed.aggregation.information import ExactInformation
 from ledgerfed.aggregation.space import expand
 from ledgerfed.consensus.authenticate import effective_leaves, equivocators
-from ledgerfed.consensus.copies import Copied, Shown
+from ledgerfed.consensus.copies import Copied
+from ledgerfed.consensus.network_gates import with_square
 from ledgerfed.consensus.round_input import (
     MEASURE_MAX,
     Candidate,
@@ -39,8 +40,18 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.transition import Force
 from ledgerfed.protocol.update import read_payload
+from ledgerfed.protocol.vector import VectorUpdate
 
-__all__ = ["COPY_OF", "Candidate", "RoundInput", "absence", "decoded", "pass_gates", "refusal"]
+__all__ = [
+    "COPY_OF",
+    "Candidate",
+    "RoundInput",
+    "absence",
+    "decoded",
+    "needed_shards",
+    "pass_gates",
+    "refusal",
+]
 __all__ += ["MEASURE_MAX", "PastUpdate", "information_of", "order_key"]  # released under this module
 
 COPY_OF = "copy_of"
@@ -100,9 +111,14 @@ def _examine(given: RoundInput, index: int, opening: Opening | None) -> Candidat
     staleness = given.staleness(opening.base_model)
     if staleness is None:
         return replace(candidate, reason=Reason.WRONG_BASE)
-    information = expand(candidate.update)
-    current = replace(candidate, information=information, staleness=staleness)
-    return task_of(given.config).check_values(given.config, given.base, current)
+    current = replace(candidate, staleness=staleness)
+    if isinstance(candidate.update, VectorUpdate):
+        current = with_square(given, current)
+    else:
+        current = replace(current, information=expand(candidate.update))
+    return (
+        current if current.reason else task_of(given.config).check_values(given.config, given.base, current)
+    )
 
 
 def decoded(config: FederationConfig, opening: Opening, payload: bytes) -> Candidate:
@@ -115,18 +131,27 @@ def decoded(config: FederationConfig, opening: Opening, payload: bytes) -> Candi
     if update is None:
         return Candidate(opening.index, Reason.UNDECODABLE, opening, measures=(("bytes", len(payload)),))
     belongs = (opening.schema, update.width) == (config.schema, config.width)
+    if isinstance(update, VectorUpdate) and config.network is not None:
+        belongs &= len(update.shards) == len(config.network.initial)
     return Candidate(opening.index, None if belongs else Reason.WRONG_SCHEMA, opening, update)
+
+
+def needed_shards(config: FederationConfig, opening: Opening, payload: bytes) -> tuple[bytes, ...]:
+    """Return the hashes of the shards without which a validator does not hold this update.
+
+    There are none for another task's update, or one that `decoded` refuses. So no payload makes a node fetch
+    more than the model's number of shards, of `shard_limit` bytes each.
+    """
+    if config.network is None:
+        return ()
+    found = decoded(config, opening, payload)
+    return found.update.shards if found.reason is None and isinstance(found.update, VectorUpdate) else ()
 
 
 def _check_copies(given: RoundInput, candidates: Sequence[Candidate]) -> list[Candidate]:
     """Refuse copies of another member's data; the verdict on each names the author."""
-    before = [Shown(past.round, past.index, past.information) for past in given.history]
-    now = [
-        Shown(given.evidence.round, c.index, c.information)
-        for c in candidates
-        if c.information and c.reason is None
-    ]
-    copied = task_of(given.config).copies(given, before, now, lambda index: _claim(given, index))
+    passed = [c for c in candidates if c.reason is None]
+    copied = task_of(given.config).copies(given, passed, lambda index: _claim(given, index))
     return [_refuse_copy(c, copied[c.index]) if c.index in copied else c for c in candidates]
 
 

@@ -18,6 +18,7 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.payload import update_hash
 from ledgerfed.protocol.reputation import Reputation
+from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.update import AnyUpdate
 from ledgerfed.protocol.vector import ReadShard, no_shards
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract, Rules, rules_of
@@ -124,7 +125,8 @@ def prior_of(config: FederationConfig) -> int:
 class Candidate:
     """The result of the gates for one index: `reason` says why it was refused, None if it passed.
 
-    `staleness` is how many models its base model is older than the round's.
+    `staleness` is how many models its base model is older than the round's. A network's update has no
+    `information`, but a `square`: its squared norm on the model's grid.
     """
 
     index: int
@@ -134,6 +136,7 @@ class Candidate:
     information: Contribution | None = None
     measures: tuple[tuple[str, int], ...] = ()
     staleness: int = 0
+    square: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,7 +144,7 @@ class Decision:
     """What a task makes of a round's candidates and scores.
 
     `qualities` (Q16) are those of the admitted updates by index, for their authors' reputations; the others
-    are fields of the `Outcome`.
+    are fields of the `Outcome`. `aggregation` is None if it is the configuration's.
     """
 
     verdicts: tuple[Verdict, ...]
@@ -150,6 +153,8 @@ class Decision:
     drift: Drift = field(default_factory=Drift)
     stabilised: int | None = None
     fit: Fit | None = None
+    aggregation: Aggregation | None = None
+    shards: tuple[bytes, ...] = ()
 
 
 def information_of(candidate: Candidate) -> Contribution:

@@ -8,32 +8,52 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Final
 
-from ledgerfed.consensus import forecast, forecast_gates, risk, risk_gates
+from ledgerfed.consensus import forecast, forecast_gates, network, network_gates, risk, risk_gates
 from ledgerfed.consensus.copies import Copied, Shown
 from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput
 from ledgerfed.consensus.scores import ScorerWeights
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.update import Exchange
+
+_Rank = Callable[[int], Any]
 
 
 @dataclass(frozen=True, slots=True)
 class TaskRules:
-    """A task's gates V5 and V6, and its decision; with `private_scores`, validators score on own rows."""
+    """A task's gates V5 and V6, and its decision; with `private_scores`, no two validators score alike."""
 
     check_values: Callable[[FederationConfig, GlobalModel, Candidate], Candidate]
-    copies: Callable[
-        [RoundInput, Sequence[Shown], Sequence[Shown], Callable[[int], Any]], Mapping[int, Copied]
-    ]
+    copies: Callable[[RoundInput, Sequence[Candidate], _Rank], Mapping[int, Copied]]
     decision: Callable[[RoundInput, Sequence[Candidate], ScorerWeights], Decision]
     private_scores: bool
 
 
-FORECAST: Final = TaskRules(forecast_gates.check_values, forecast_gates.copies, forecast.decision, True)
-RISK: Final = TaskRules(risk_gates.check_values, risk_gates.copies, risk.decision, False)
+def _by_information(
+    find: Callable[[RoundInput, Sequence[Shown], Sequence[Shown], _Rank], Mapping[int, Copied]],
+    given: RoundInput,
+    passed: Sequence[Candidate],
+    rank: _Rank,
+) -> Mapping[int, Copied]:
+    """Return the copies that `find` sees in the information of earlier updates and of those that `passed`."""
+    before = [Shown(past.round, past.index, past.information) for past in given.history]
+    now = [Shown(given.evidence.round, c.index, c.information) for c in passed if c.information]
+    return find(given, before, now, rank)
+
+
+FORECAST: Final = TaskRules(
+    forecast_gates.check_values, partial(_by_information, forecast_gates.copies), forecast.decision, True
+)
+RISK: Final = TaskRules(
+    risk_gates.check_values, partial(_by_information, risk_gates.copies), risk.decision, False
+)
+NETWORK: Final = TaskRules(network_gates.check_values, network_gates.copies, network.decision, False)
+"""Members may evaluate on one public test set, and then score alike without colluding."""
 
 
 def task_of(config: FederationConfig) -> TaskRules:
     """Return the rules of a federation's task."""
-    return FORECAST if config.risk is None else RISK
+    return {Exchange.NEWTON: RISK, Exchange.VECTOR: NETWORK}.get(config.exchange, FORECAST)

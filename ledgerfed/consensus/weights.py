@@ -79,7 +79,7 @@ def standings(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int,
     limit = median * given.config.gates.outlier_factor >> 16
     found = {}
     for c in ordered:
-        earned = _discounted(given, caps[c.index] * influence[c.index] >> 16, c.staleness)
+        earned = discounted(given, caps[c.index] * influence[c.index] >> 16, c.staleness)
         weight = earned * damping(distances[c.index], median) >> 16
         vote = votes[c.index] if earned or given.rules.influence_grows else 0
         found[c.index] = Standing(vote, earned, weight, distances[c.index], limit, caps[c.index])
@@ -168,7 +168,8 @@ def _votes(given: RoundInput, influence: Mapping[int, int]) -> Mapping[int, int]
     return {index: ONE if value else 0 for index, value in influence.items()}
 
 
-def _discounted(given: RoundInput, weight: int, staleness: int) -> int:
+def discounted(given: RoundInput, weight: int, staleness: int) -> int:
+    """Return the weight of an update whose base model is so many models older than the round's."""
     for _ in range(staleness):
         weight = weight * given.config.gates.stale_discount >> 16
     return weight

@@ -26,7 +26,7 @@ from ledgerfed.protocol.predictions import PREDICTIONS
 from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MOST_HOLDERS, SecureSum
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
-from ledgerfed.protocol.rule import Aggregation
+from ledgerfed.protocol.rule import BY_COORDINATE, NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.vector import VECTOR
@@ -109,6 +109,8 @@ class Gates(Record):
       error that it states, is at most this. V5 then measures `lag_spread` against the largest variance
       (`consensus.claims`), and V6 keeps the senior member of a ring (`consensus.copies`). 0, which a document
       leaves out, turns all three off.
+
+    A network federation reads only those that `consensus.network` and `consensus.network_gates` name.
     """
 
     max_payload_bytes: Annotated[int, 1, 1 << 26]
@@ -200,6 +202,8 @@ class FederationConfig(Document):
             raise InvalidValueError("the configuration of a network has `training`, and no other has")
         if self.training is None:
             require_range("width", self.width, 2, MAX_WIDTH)
+        else:
+            self._require_rule_for(self.training)
         _shape_of(self.basis, self.width, self.exchange)
         require_range("the committee size", len(self.committee), 1, MAX_COMMITTEE)
         for index in self.committee:
@@ -207,7 +211,7 @@ class FederationConfig(Document):
         if any(a >= b for a, b in pairwise(self.committee)):
             raise InvalidValueError(f"the committee must ascend, got {list(self.committee)}")
         require_range("min_updates", self.min_updates, 1, 1 << self.depth)
-        if self.min_updates < self.aggregation.least_updates:
+        if self.training is None and self.min_updates < self.aggregation.least_updates:
             raise InvalidValueError(
                 f"with {self.aggregation.hostile} hostile updates a round needs at least "
                 f"{self.aggregation.least_updates}, min_updates is {self.min_updates}"
@@ -225,6 +229,14 @@ class FederationConfig(Document):
                 raise InvalidValueError("the predecessor's model has another basis than the configuration")
         if self.privacy is not None:
             self._require_holders()
+
+    def _require_rule_for(self, training: Training) -> None:
+        self.aggregation.require_for_networks()
+        if self.aggregation.rule in BY_COORDINATE and training.top_k < ONE:
+            raise InvalidValueError(
+                f"the rule {self.aggregation.rule} works on each coordinate, where most updates are zero "
+                f"under top_k, so the model would hardly move; set top_k to 1, or name {NETWORK_RULES[0]}"
+            )
 
     def _require_holders(self) -> None:
         if self.exchange not in (Exchange.INFORMATION, Exchange.NEWTON):
@@ -289,8 +301,11 @@ class FederationConfig(Document):
 
     @property
     def min_samples(self) -> int:
-        """The least number of samples of an update: enough for every column, from each of `min_series`."""
-        return SAMPLES_PER_COLUMN * self.columns * self.min_series
+        """The least number of samples of an update: enough for every column, from each of `min_series`.
+
+        A network has more values than its members have examples, and asks for one.
+        """
+        return SAMPLES_PER_COLUMN * self.columns * self.min_series if self.training is None else 1
 
     @property
     def capacity(self) -> int:
@@ -312,14 +327,15 @@ class FederationConfig(Document):
 
         Raises:
             InvalidValueError: `after` changes a value that the contract or the present model fixes, or
-                introduces another way to weigh updates, which only the first contract's rules allow.
+                introduces another way to weigh updates, which only networks and the first contract allow.
         """
         for name in _FIXED:
             old, new = getattr(self, name), getattr(after, name)
             if old != new:
                 raise InvalidValueError(f"an epoch cannot change {name}; it is {old!r}, proposed is {new!r}")
         before, now = self.aggregation, after.aggregation
-        if rules_of(after, contract) != RULES_1 and (before.rule, before.mixing) != (now.rule, now.mixing):
+        is_free = after.training is not None or rules_of(after, contract) == RULES_1
+        if not is_free and (before.rule, before.mixing) != (now.rule, now.mixing):
             now.require_known()
 
     def genesis_model(self) -> GlobalModel:

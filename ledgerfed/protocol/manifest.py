@@ -82,7 +82,7 @@ _IN_WORDS = {
     Reason.COPY: "sent a copy of another update",
     Reason.OUTLIER: "sent a model that is far from everybody else's",
     Reason.UNSCORED: "was scored by too few members",
-    Reason.LOW_SCORE: "sent a model that makes the others' forecasts worse",
+    Reason.LOW_SCORE: "sent a model that makes the others' predictions worse",
     Reason.TOO_FEW_EVENTS: "has too few events or non-events behind its update",
     Reason.CONTRADICTS: "sent an update that contradicts the other members' outcomes",
     Reason.FALSE_PROOF: "signed a false proof that its hidden update is bounded",

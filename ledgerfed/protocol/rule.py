@@ -1,7 +1,9 @@
 """How a federation weighs the updates of a round, as its configuration and every manifest name it.
 
 `ledgerfed init` founds with `redescending`; a configuration of the first release may name another rule that
-weighs whole updates. A rule needs enough updates for its number f of Byzantine ones. With f too small these
+weighs whole updates, and a network's any of NETWORK_RULES.
+
+A rule needs enough updates for its number f of Byzantine ones. With f too small these
 can do any harm; with f too large, accuracy falls by about f / (n - f) (arXiv 2510.04432).
 """
 
@@ -36,6 +38,17 @@ class Rule(StrEnum):
 
 BY_COORDINATE: Final = frozenset((Rule.MEDIAN, Rule.TRIMMED_MEAN))
 """These rules give no update a weight."""
+NETWORK_RULES: Final = (
+    Rule.COVARIANCE_FILTER,
+    Rule.MULTI_KRUM,
+    Rule.KRUM,
+    Rule.GEOMETRIC_MEDIAN,
+    Rule.CENTERED_CLIPPING,
+    Rule.TRIMMED_MEAN,
+    Rule.MEDIAN,
+    Rule.MEAN,
+)
+"""The rules that a network federation may name; the first is the default."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +83,18 @@ class Aggregation(Record):
             raise InvalidValueError(
                 f"updates are weighed by {REDESCENDING!r} without mixing, not by {str(self.rule)!r} "
                 f"{'with' if self.mixing else 'without'} it"
+            )
+
+    def require_for_networks(self) -> None:
+        """Check that a network federation may name this rule; InvalidValueError: it may not."""
+        if self.rule not in NETWORK_RULES:
+            raise InvalidValueError(
+                f"a network has no rule {str(self.rule)!r:.40}; name one of {', '.join(NETWORK_RULES)}"
+            )
+        if self.mixing or self.hostile:
+            raise InvalidValueError(
+                "a network's rule takes its number of hostile updates from each round, and does not mix; "
+                f"set hostile to 0 and mixing to false, not {self.hostile} and {str(self.mixing).lower()}"
             )
 
     def require(self, n: int) -> Rule:

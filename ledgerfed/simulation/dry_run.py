@@ -5,12 +5,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from ledgerfed.consensus import PastUpdate, RoundInput, decide
 from ledgerfed.consensus.history import authors_of_copies, past_updates
 from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
+from ledgerfed.neural.learner import ShardStore
 from ledgerfed.protocol.commitment import Commitment, make_leaf
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence, SignedScoreCommitment
@@ -20,15 +21,32 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
+from ledgerfed.protocol.vector import VectorUpdate, no_shards
 from ledgerfed.training.forecast_task import ForecastTask
 from ledgerfed.training.local import LocalModel, PreparedSeries
 from ledgerfed.training.self_check import NOWHERE, foreseen_refusals, unsigned_evidence
 from ledgerfed.training.task import RoundStart, SatOut, Task, is_honest
 from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update
 
-__all__ = ["NOWHERE", "DryRun", "TaskRun"]
+__all__ = ["NOWHERE", "DryRun", "MemoryShards", "TaskRun"]
 
 _UNSIGNED = bytes(SIGNATURE_BYTES)
+
+
+class MemoryShards:
+    """A `ShardStore` in memory, which all members of a run share; `held` has the shards by hash."""
+
+    def __init__(self, shards: Iterable[bytes] = ()) -> None:
+        self.held = {keccak(data): data for data in shards}
+
+    def put(self, data: bytes) -> bytes:
+        """Store a shard and return its hash."""
+        self.held[digest := keccak(data)] = data
+        return digest
+
+    def get(self, digest: bytes) -> bytes:
+        """Return the shard with this hash; NotFoundError: it was never stored."""
+        return self.held[digest] if digest in self.held else no_shards(digest)
 
 
 class TaskRun:
@@ -37,11 +55,15 @@ class TaskRun:
     `models` are the certified ones, the genesis model first; `last` is the newest certified manifest, and
     `reputations` are those after it. `sat_out` says who sent no update in which round, and why: its task
     made none, or it is honest and the gates would have refused it (`training.self_check`).
-    `payload_sizes` are the bytes of each round's updates, by index.
+    `payload_sizes` are the bytes of each round's updates, by index, without the shards that they name.
+    Those, and the shards of a network's models, are in `store`.
     """
 
-    def __init__(self, config: FederationConfig, tasks: Sequence[Task]) -> None:
+    def __init__(
+        self, config: FederationConfig, tasks: Sequence[Task], store: ShardStore | None = None
+    ) -> None:
         self.config, self.tasks = config, tasks
+        self.store: ShardStore = MemoryShards() if store is None else store
         self.round = 0
         self.models = [config.genesis_model()]
         self.last: Manifest | None = None
@@ -66,6 +88,8 @@ class TaskRun:
             outcome = decide(given)
         except RoundAbortedError as error:
             return error
+        for data in outcome.shards:
+            self.store.put(data)
         self.models.append(outcome.model)
         self.reputations = outcome.reputations
         self._decided.append((self.config, given.evidence))
@@ -73,7 +97,7 @@ class TaskRun:
         self.last = outcome.manifest()
         return outcome
 
-    def sent(self, history: tuple[PastUpdate, ...]) -> Mapping[int, Update]:
+    def sent(self, history: tuple[PastUpdate, ...]) -> Mapping[int, Update | VectorUpdate]:
         """Return the round's updates by index; a member whose task has none sits the round out."""
         updates = {}
         for index, task in enumerate(self.tasks):
@@ -127,7 +151,9 @@ class TaskRun:
         payloads = {c.opening.update_hash: c.payload for c in made}
         earlier = tuple(model.hash() for model in reversed(self.models[:-1]))
         known = self.config, self.models[-1], self.reputations
-        return RoundInput(*known, self.evidence(made), payloads, history, earlier=earlier)
+        return RoundInput(
+            *known, self.evidence(made), payloads, history, earlier=earlier, shard=self.store.get
+        )
 
     def _with_scores(self, evidence: RoundEvidence, reveals: tuple[ScoreVector, ...]) -> RoundEvidence:
         """Return the evidence with scores and commitments; who reveals nothing has committed to nothing."""

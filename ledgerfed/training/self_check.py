@@ -10,7 +10,7 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Final
+from typing import Final, TypeVar
 
 from ledgerfed.consensus.gates import COPY_OF, pass_gates
 from ledgerfed.consensus.round_input import Candidate, RoundInput
@@ -24,6 +24,7 @@ from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
+from ledgerfed.protocol.vector import ReadShard, VectorUpdate, no_shards
 from ledgerfed.training.task import RoundStart
 
 NOWHERE: Final = Federation(1, b"\x01" * 20)
@@ -50,12 +51,31 @@ _ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
     ),
 }
 """What each gate has found, and the remedy. `Reason.words` describe an attacker; these are for the owner."""
+_NETWORK_ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
+    Reason.UNDECODABLE: ("its shards cannot be read", _SAME_FILES),
+    Reason.WRONG_SCHEMA: ("it has other tensors than the federation's", _SAME_FILES),
+    Reason.WRONG_BASE: (
+        "it was trained from an outdated model",
+        "train for fewer steps a round, or propose a larger stale_rounds",
+    ),
+    Reason.TOO_FEW_SAMPLES: ("it claims no examples", "let fit return the number of its examples"),
+    Reason.OUT_OF_RANGE: ("its values are out of range", "lower the learning rate, and scale the inputs"),
+    Reason.BASE_COPY: (
+        "it does not differ from the shared model",
+        "let fit train and return the new parameters, or raise the learning rate",
+    ),
+    Reason.COPY: (
+        "it is the same difference as an earlier update",
+        "let fit start from the parameters that it is given",
+    ),
+}
+_Made = TypeVar("_Made", bound=Update | VectorUpdate)
 _UNEXAMINED: Final = frozenset(
     {Reason.ABSENT, Reason.QUARANTINED, Reason.FAULT, Reason.EQUIVOCATION, Reason.WITHHELD}
 )
 
 
-def unless_refused(start: RoundStart, update: Update) -> Update:
+def unless_refused(start: RoundStart, update: _Made, shard: ReadShard = no_shards) -> _Made:
     """Return the update; InvalidValueError: a gate would refuse it, with the reason and a remedy."""
     made = make_leaf(NOWHERE, start.round, start.index, update, keccak(b"self-check"))
     given = RoundInput(
@@ -65,6 +85,7 @@ def unless_refused(start: RoundStart, update: Update) -> Update:
         unsigned_evidence(start.round, [made]),
         {made.opening.update_hash: made.payload},
         start.history,
+        shard=shard,
     )
     if why := foreseen_refusals(given).get(start.index):
         raise InvalidValueError(why)
@@ -78,13 +99,15 @@ def foreseen_refusals(given: RoundInput) -> dict[int, str]:
     for candidate in pass_gates(given, opened):
         if (reason := _foreseen(candidate)) is not None:
             figures = _figures(given.config, candidate)
-            found[candidate.index] = f"the others would refuse the update {in_words(reason, figures)}"
+            said = in_words(reason, figures, of_network=given.config.training is not None)
+            found[candidate.index] = f"the others would refuse the update {said}"
     return found
 
 
-def in_words(reason: Reason, figures: str = "") -> str:
+def in_words(reason: Reason, figures: str = "", *, of_network: bool = False) -> str:
     """Return the gate, what it has found and the remedy, to follow "would refuse the update"."""
-    finding, remedy = _ADVICE.get(reason, ("its values fail that gate", _CHECK_TABLE))
+    advice = _NETWORK_ADVICE if of_network else _ADVICE
+    finding, remedy = advice.get(reason, ("its values fail that gate", _CHECK_TABLE))
     return f"at gate {reason.value}: {finding}{figures}; {remedy}"
 
 

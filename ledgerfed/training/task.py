@@ -14,6 +14,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
+from ledgerfed.protocol.vector import VectorUpdate
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -59,7 +60,7 @@ class Task(Protocol):
     One with a true attribute `is_honest` sits out when the gates would refuse its update (`self_check`).
     """
 
-    def update(self, start: RoundStart) -> Update:
+    def update(self, start: RoundStart) -> Update | VectorUpdate:
         """Return the member's update; FitError or InvalidValueError: it sits this round out, and why."""
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
