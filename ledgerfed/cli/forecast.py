@@ -51,7 +51,9 @@ def forecast(
     Example: ledgerfed forecast --dir ledgerfed-node --horizon 7 --level 80
     """
     from ledgerfed.forecasting.frame import TIME, for_people, forecast_columns
+    from ledgerfed.forecasting.network import TRANSFORMER
     from ledgerfed.forecasting.plugins import added_models
+    from ledgerfed.forecasting.tried import weight_of
     from ledgerfed.membership.modality_tables import named_places, resolved_places
     from ledgerfed.runtime.member import open_node
     from ledgerfed.tables.read import files_of, written_like
@@ -81,8 +83,10 @@ def forecast(
         shown = shortened(plain(headed, own), own.decimal)
     basis, data, added = member.basis, member.data, added_models()
     others = ", and a pretrained one" * bool(added.pretrained) + ", and your own" * bool(added.own)
+    weight = None if member.plan is None else weight_of(TRANSFORMER, found.found)
     lines = [
         f"{basis.measured}, by the model of round {data.round} ({data.model}){others}",
+        *([] if weight is None else [_earned(weight, len(found.found))]),
         *rows.notes,
         *found.notes,
         *shown,
@@ -94,8 +98,14 @@ def forecast(
         "model": data.model,
         "notes": [*rows.notes, *found.notes],
         "forecast": plain(forecast_columns(found.found), own.iso),
+        **({} if weight is None else {"transformer_weight": weight}),
     }
     emit(document, as_json=as_json, lines=lines)
+
+
+def _earned(weight: float, series: int) -> str:
+    mean = f", on average over {series:,} series" * (series > 1)
+    return f"on held-out rows the Transformer earned the weight {weight:.2f} beside your own models{mean}"
 
 
 def accuracy(

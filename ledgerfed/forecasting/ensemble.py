@@ -15,6 +15,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.forecasting.network import Network
 from ledgerfed.forecasting.plugins import AddedModels, own_forecast
 from ledgerfed.forecasting.residuals import reliability
 from ledgerfed.forecasting.result import Bands, Forecast, ModelForecast, Part
@@ -91,7 +92,7 @@ def with_own_model(found: Forecast, panel: Panel, added: AddedModels) -> Forecas
 
     InvalidValueError: the model failed, or did not return a plausible number for each row.
     """
-    if added.own is None:
+    if added.own is None or isinstance(added.own, Network):
         return found
     so_far = Ensemble(found.mean, found.alone, found.bands, found.parts)
     new = add(so_far, OWN, own_forecast(added.own, panel, found.times))

@@ -4,6 +4,7 @@ Rules:
 - alone, they are those of the member's own models (`forecasting.own_models`);
 - together, the global model joins them (`forecasting.global_model`). A young series that borrows the
   federation's yearly profile has its own models fitted again, to the series less that profile;
+- a network joins them in place of the global model, or after it (`forecasting.network_weight`);
 - before the first certified round both are the same.
 """
 
@@ -23,12 +24,13 @@ from ledgerfed.forecasting.candidates import Candidates
 from ledgerfed.forecasting.cold_start import fewest_values
 from ledgerfed.forecasting.global_model import federated
 from ledgerfed.forecasting.intervals import optimism
+from ledgerfed.forecasting.network import Network, Shared, linear_part
+from ledgerfed.forecasting.network_weight import with_network
 from ledgerfed.forecasting.own_models import Combined, own_forecast
 from ledgerfed.forecasting.result import Part
 from ledgerfed.forecasting.selection import AUTO, named_family
 from ledgerfed.forecasting.validation import unseen_errors
 from ledgerfed.forecasting.views import own_view, shared_view
-from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import PreparedSeries, prepare_all
@@ -57,9 +59,10 @@ class Forecaster:
     `trained` counts the grid rows trained on, from the first, and `values` is the target, float64 [T].
     """
 
-    def __init__(self, own: OwnModels, basis: Basis, model: GlobalModel) -> None:
-        self.own, self._basis = own, basis
-        self.view, self._model = shared_view(own.panel, basis, own.ahead, model)
+    def __init__(self, own: OwnModels, basis: Basis, model: Shared, added: Network | None = None) -> None:
+        self.own, self._basis, self._added = own, basis, added
+        self._networks = [network for network in (model, added) if isinstance(network, Network)]
+        self.view, self._model = shared_view(own.panel, basis, own.ahead, linear_part(model, basis))
         self.name, self.trained, self.values = own.panel.name, self.view.seen, own.panel.target
 
     @cached_property
@@ -67,20 +70,26 @@ class Forecaster:
         """The rows of the `view` on the shared basis."""
         return prepare_all(self.view.panel, self.trained, self.view.basis, self.view.scale)
 
-    def with_model(self, model: GlobalModel) -> Forecaster:
+    def with_model(self, model: Shared) -> Forecaster:
         """Return the same member with another global model; its own models are not fitted again."""
-        return Forecaster(self.own, self._basis, model)
+        return Forecaster(self.own, self._basis, model, self._added)
 
     def forecasts(self, steps: int) -> tuple[Combined, Combined]:
         """Return the forecasts up to `steps` rows ahead with the federation, and without it."""
-        alone, own = self.own.forecast(steps), self.own.candidates.view
+        alone = self.own.forecast(steps)
+        together = self._with_global_model(alone, steps)
+        for network in self._networks:
+            together = with_network(together, network, self.own.panel, self.own.candidates.view)
+        return together, alone
+
+    def _with_global_model(self, alone: Combined, steps: int) -> Combined:
         if not self._model.contributors:
-            return alone, alone
+            return alone
         if not self.view.profile.borrowed:
-            return federated(self.view, self._model, alone, own), alone
+            return federated(self.view, self._model, alone, self.own.candidates.view)
         again = own_forecast(Candidates(self.view), steps, self.own.named)
         found = federated(self.view, self._model, again, self.view)
-        return replace(found, parts=_beside(found.parts, alone.parts)), alone
+        return replace(found, parts=_beside(found.parts, alone.parts))
 
     def standard_paths(self, steps: int) -> tuple[Floats, Floats]:
         """Return the `paths` of `forecasts` in standardised units (`in_unit`), float64 [steps, T] each."""
@@ -118,12 +127,14 @@ class Forecaster:
         return forecast_in_unit(values, self.view.basis, self.view.scale)
 
 
-def trained(panel: Panel, basis: Basis, ahead: int, model: GlobalModel, family: str = AUTO) -> Forecaster:
+def trained(
+    panel: Panel, basis: Basis, ahead: int, model: Shared, family: str = AUTO, added: Network | None = None
+) -> Forecaster:
     """Return a member's models, trained on all but the last `ahead` rows of its panel, and the shared model.
 
     InvalidValueError: the panel does not fit the basis, or has too few rows.
     """
-    return Forecaster(OwnModels(panel, basis, ahead, family), basis, model)
+    return Forecaster(OwnModels(panel, basis, ahead, family), basis, model, added)
 
 
 def _beside(together: tuple[Part, ...], alone: tuple[Part, ...]) -> tuple[Part, ...]:

@@ -24,6 +24,7 @@ from ledgerfed.forecasting.diagnostics import rows_late
 from ledgerfed.forecasting.ensemble import PRETRAINED, Ensemble, add, heaviest_first
 from ledgerfed.forecasting.forecaster import Forecaster, trained
 from ledgerfed.forecasting.intervals import excesses, half_widths, telling, trend_doubt
+from ledgerfed.forecasting.network import Network, Shared
 from ledgerfed.forecasting.own_models import Combined
 from ledgerfed.forecasting.result import Bands, Forecast
 from ledgerfed.forecasting.selection import AUTO
@@ -31,7 +32,6 @@ from ledgerfed.forecasting.zero_shot import pretrained_forecast
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.models.chronos import Chronos
 from ledgerfed.models.intermittent import is_intermittent
-from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Booleans, Times
 from ledgerfed.series.closed_days import ClosedDays, closed_days
@@ -45,17 +45,18 @@ BY_OTHERS_YEARS: Final = "it has no earlier year of its own; the yearly season i
 def forecast(
     panel: Panel,
     basis: Basis,
-    model: GlobalModel,
+    model: Shared,
     steps: int,
     levels: Iterable[float] = (),
     after: np.datetime64 | None = None,
     pretrained: Chronos | None = None,
     family: str = AUTO,
+    added: Network | None = None,
 ) -> Forecast:
     """Forecast the `steps` rows after a time, with a band for each level in per cent.
 
     The time is an instant, by default that of the panel's last value. Where columns that are known ahead lack
-    a value, their median stands in.
+    a value, their median stands in. An `added` network takes part beside the shared `model`.
     Raises:
         InvalidValueError: the panel does not fit the basis, is too short, has ended, or never has values on
             the requested days.
@@ -75,7 +76,7 @@ def forecast(
         opening = int(np.argmin(_closed_ahead(panel, closed, late + MOST_HORIZON)[late:]))
         if not opening:
             raise InvalidValueError(f"{panel.name!r} never has values on {closed}; ask when it is open")
-        return forecast(panel, basis, model, opening + len(times), levels, after, pretrained, family)
+        return forecast(panel, basis, model, opening + len(times), levels, after, pretrained, family, added)
     made = partial(
         Forecast, panel.name, start, times[~shut], closed=times[shut], zone=panel.zone, rule=panel.rule
     )
@@ -84,7 +85,7 @@ def forecast(
     ):
         value = np.full(len(rows), float(np.nanmax(panel.target)))  # no model can be fitted to it
         return made(value, value, value, dict.fromkeys(levels, (value, value)), len(rows), ALWAYS_THE_SAME)
-    member = trained(asked, basis, steps, model, family)
+    member = trained(asked, basis, steps, model, family, added)
     together, alone = member.forecasts(steps)
     mean, own = together.coming(known), alone.coming(known)
     if np.isnan(mean[rows]).any():

@@ -9,7 +9,8 @@ Its own model is a Python file with one function, named by the environment varia
 Rules:
 - it forecasts on the member's machine; nothing of it is sent, so members need not agree on it;
 - it must return a finite number for each row, not `FAR` outside the values so far;
-- its share of a forecast is set in `forecasting.ensemble`.
+- its share of a forecast is set in `forecasting.ensemble`;
+- in place of the function, `forecast` may be a network, which earns it (`forecasting.network_weight`).
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.forecasting.network import Network
 from ledgerfed.forecasting.result import ModelForecast
 from ledgerfed.forecasting.zero_shot import place as pretrained_place
 from ledgerfed.forecasting.zero_shot import read_if_there
@@ -51,8 +53,13 @@ class AddedModels:
     """
 
     pretrained: Chronos | None = None
-    own: OwnModel | None = None
+    own: OwnModel | Network | None = None
     files: tuple[Path | None, str | None] | None = field(default=None, compare=False)
+
+    @property
+    def network(self) -> Network | None:
+        """The member's own model, if that is a network."""
+        return self.own if isinstance(self.own, Network) else None
 
     def __reduce__(self) -> tuple[Callable[..., AddedModels], tuple[object, ...]]:
         return (AddedModels, (self.pretrained, self.own)) if self.files is None else (_from_files, self.files)
@@ -73,7 +80,7 @@ def _from_files(weights: Path | None, own: str | None) -> AddedModels:
     return AddedModels(read_if_there(weights), _read(own) if own else None, (weights, own))
 
 
-def own_model() -> OwnModel | None:
+def own_model() -> OwnModel | Network | None:
     """Return the member's own model, if it has one; ConfigurationError: its file cannot be used."""
     return _from_files(None, os.environ.get(VARIABLE)).own
 
@@ -84,14 +91,14 @@ def model_files() -> list[Path]:
 
 
 @cache
-def _read(place: str) -> OwnModel:
+def _read(place: str) -> OwnModel | Network:
     spec = importlib.util.spec_from_file_location("ledgerfed_own_model", Path(place))
     if spec is None or spec.loader is None or not Path(place).is_file():
         raise ConfigurationError(f"{VARIABLE}={place} is no Python file")
     module = importlib.util.module_from_spec(spec)
     try:
         spec.loader.exec_module(module)
-        found: OwnModel = getattr(module, FUNCTION)
+        found: OwnModel | Network = getattr(module, FUNCTION)
     except Exception as error:  # whatever somebody's file raises
         raise ConfigurationError(
             f"{VARIABLE}={place} cannot be used: {type(error).__name__}: {error}"

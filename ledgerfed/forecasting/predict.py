@@ -21,6 +21,7 @@ from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.diagnostics import reservations
 from ledgerfed.forecasting.ensemble import with_own_model
+from ledgerfed.forecasting.network import Shared
 from ledgerfed.forecasting.notes import about_series
 from ledgerfed.forecasting.one_series import ALWAYS_THE_SAME as ALWAYS_THE_SAME
 from ledgerfed.forecasting.one_series import forecast as forecast
@@ -30,14 +31,13 @@ from ledgerfed.forecasting.result import Forecast, Forecasts
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.views import affordable as affordable
 from ledgerfed.limits import checked_horizon
-from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 
 
 def forecast_all(
     panels: Sequence[Panel],
     basis: Basis,
-    model: GlobalModel,
+    model: Shared,
     steps: int,
     levels: Iterable[float] = (),
     after: np.datetime64 | None = None,
@@ -80,7 +80,7 @@ def forecast_all(
 def _with_notes(
     asked: tuple[Panel, str],
     basis: Basis,
-    model: GlobalModel,
+    model: Shared,
     steps: int,
     levels: Sequence[float],
     after: np.datetime64,
@@ -90,7 +90,7 @@ def _with_notes(
     panel, family = asked
     try:
         recent = affordable(panel, basis, steps, len(panel) - _known(panel))
-        found = forecast(recent, basis, model, steps, levels, after, added.pretrained, family)
+        found = forecast(recent, basis, model, steps, levels, after, added.pretrained, family, added.network)
         notes = [*found.notes, *reservations(panel, basis, found, steps)]
     except LedgerFedError as error:
         return None, [f"no forecast: {error}"]

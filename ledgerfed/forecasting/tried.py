@@ -60,6 +60,11 @@ def over_all(by_series: Tried) -> list[dict[str, Any]]:
     ]
 
 
+def weight_of(model: str, found: Sequence[Forecast]) -> float:
+    """Return a model's mean weight in the forecasts that have models."""
+    return float(sum(row["weight"] for row in over_all(tried(found)) if row["model"] == model))
+
+
 def parameters_in_words(parameters: Mapping[str, float | None], most: int | None = None) -> str:
     """Return parameters as `p = 2, level = 0.31`; of those beyond the first `most`, only their number."""
     shown = [f"{name} = {in_words(value)}" for name, value in parameters.items()][:most]

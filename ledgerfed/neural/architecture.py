@@ -7,6 +7,7 @@ memory that one example takes in attention.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from math import prod
 from typing import Annotated, Final
 
 from ledgerfed.errors import InvalidValueError
@@ -54,7 +55,7 @@ class Architecture(Record):
 
     Tokens have `width` values and pass `layers` encoder layers with `heads` heads of attention. The head
     reads a summary token and the mean token of each branch. With `flatten`, it reads every token of the
-    first branch in place of their mean, and that branch's values too, as forecasts need.
+    first branch in place of their mean, and all inputs too, as forecasts need.
     """
 
     branches: tuple[Branch, ...]
@@ -75,7 +76,7 @@ class Architecture(Record):
         sizes = (
             ("branches", len(self.branches), MAX_BRANCHES, "use fewer modalities"),
             ("patches", self.tokens, MAX_TOKENS, "choose longer patches or shorter inputs"),
-            ("inputs", sum(b.length * b.channels for b in self.branches), MAX_INPUTS, "shorten them"),
+            ("inputs", self.inputs, MAX_INPUTS, "shorten them"),
             ("weights", self.weights, MAX_WEIGHTS, "choose a smaller one, or bring your own client"),
         )
         for what, found, most, remedy in sizes:
@@ -88,15 +89,40 @@ class Architecture(Record):
         return sum(branch.tokens for branch in self.branches)
 
     @property
+    def inputs(self) -> int:
+        """The number of values in one example."""
+        return sum(branch.length * branch.channels for branch in self.branches)
+
+    @property
     def read(self) -> int:
         """The number of values that the head reads."""
-        first, pooled = self.branches[0], (1 + len(self.branches)) * self.width
-        return pooled + self.flatten * ((first.tokens - 1) * self.width + first.length * first.channels)
+        further = (self.branches[0].tokens - 1) * self.width + self.inputs
+        return (1 + len(self.branches)) * self.width + self.flatten * further
+
+    @property
+    def shapes(self) -> dict[str, tuple[int, ...]]:
+        """The shape of each tensor by name, in the order of the federation's vector."""
+        d, wide = self.width, EXPANSION * self.width
+        found: dict[str, tuple[int, ...]] = {"summary": (1, 1, d)}
+
+        def affine(name: str, *shape: int) -> None:
+            found.update({f"{name}.weight": shape, f"{name}.bias": shape[:1]})
+
+        for place, branch in enumerate(self.branches):
+            found[f"branches.{place}.position"] = branch.tokens, d
+            affine(f"branches.{place}.embedding", d, 2 * branch.patch * branch.channels)
+        for layer in (f"layers.{place}" for place in range(self.layers)):
+            affine(f"{layer}.attention_norm", d)
+            affine(f"{layer}.attention_in", 3 * d, d)
+            affine(f"{layer}.attention_out", d, d)
+            affine(f"{layer}.feed_norm", d)
+            affine(f"{layer}.feed_in", wide, d)
+            affine(f"{layer}.feed_out", d, wide)
+        affine("norm", d)
+        affine("head", self.outputs, self.read)
+        return found
 
     @property
     def weights(self) -> int:
         """The number of its weights."""
-        d = self.width
-        embeddings = sum(2 * b.patch * b.channels + 1 + b.tokens for b in self.branches) * d + d
-        layer = (4 + 2 * EXPANSION) * d * d + (9 + EXPANSION) * d
-        return embeddings + self.layers * layer + 2 * d + (self.read + 1) * self.outputs
+        return sum(map(prod, self.shapes.values()))

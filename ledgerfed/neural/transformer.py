@@ -3,6 +3,7 @@
 Each modality has a branch that turns its patches into tokens, and one encoder attends over all of them. NaN
 is a missing value; a patch without any value is masked. There is no batch normalisation, whose statistics
 would differ between members, and no dropout, so a forward pass is deterministic.
+`neural.inference` has the same pass in numpy.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.neural.architecture import EXPANSION, Architecture, Branch
 
 try:
-    import torch
+    import torch as torch
     from torch import nn
 except ImportError as error:
     raise ConfigurationError("the Transformer needs PyTorch: pip install 'ledgerfed[torch]'") from error
@@ -73,7 +74,7 @@ class PatchTransformer(nn.Module):  # type: ignore[misc]  # PyTorch is an extra,
         if self.architecture.flatten:
             # Scaled down, so that a step of Adam moves the outputs no further for more tokens.
             every = parts[1].flatten(1) / counts[1] ** 0.5
-            read[1] = torch.cat([every, values[0].nan_to_num(0.0).flatten(1)], dim=1)
+            read[1] = torch.cat([every, *(one.nan_to_num(0.0).flatten(1) for one in values)], dim=1)
         return self.head(torch.cat(read, dim=1))
 
     def _complete(self, inputs: Mapping[str, torch.Tensor]) -> list[torch.Tensor]:
@@ -123,4 +124,6 @@ class _Layer(nn.Module):  # type: ignore[misc]  # as above
         mask = present[:, None, None, :]
         attended = nn.functional.scaled_dot_product_attention(query, key, value, attn_mask=mask)
         tokens = tokens + self.attention_out(attended.transpose(1, 2).flatten(2))
-        return tokens + self.feed_out(nn.functional.gelu(self.feed_in(self.feed_norm(tokens))))
+        return tokens + self.feed_out(
+            nn.functional.gelu(self.feed_in(self.feed_norm(tokens)), approximate="tanh")
+        )

@@ -18,6 +18,7 @@ from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.accuracy import accuracy, gain_from_joining, kept
 from ledgerfed.forecasting.frame import TIME, forecast_columns
+from ledgerfed.forecasting.network import Shared
 from ledgerfed.forecasting.plugins import added_models
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.result import Forecast, Forecasts
@@ -27,10 +28,14 @@ from ledgerfed.limits import checked_horizon
 from ledgerfed.measures.gain import Gain
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.membership.modality_tables import require_among, resolved_places
+from ledgerfed.neural.forecast_model import ForecastTransformer
+from ledgerfed.neural.forecast_plan import ForecastPlan, read_plan
+from ledgerfed.neural.vectors import read_model
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, adopt_model
-from ledgerfed.runtime.directory import is_risk, read_record, write_record
+from ledgerfed.runtime.directory import is_risk, read_record, require_own_data, write_record
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.table_extent import shrunk_note
@@ -123,6 +128,7 @@ def open_node(directory: str | Path, tell: Reporter | None = None) -> Member:
         NotFoundError: no node has run there, or one that predicts risks.
         ConfigurationError: the directory's record is damaged.
     """
+    require_own_data(directory)
     if is_risk(directory):
         raise NotFoundError(
             f"the federation of {directory} predicts risks, and has no forecasts; use `ledgerfed predict` "
@@ -172,8 +178,18 @@ class Member:
 
     @cached_property
     def basis(self) -> Basis:
-        """The columns of the shared model."""
-        return Basis.from_bytes(read_federation_file(self.directory / FOUNDED).config.basis)
+        """The columns of the shared model, or the inputs of the Transformer."""
+        return Basis.from_bytes(self._config.basis) if self.plan is None else self.plan.basis
+
+    @cached_property
+    def plan(self) -> ForecastPlan | None:
+        """The Transformer that the federation trains; None if its model is linear."""
+        network = self._config.network
+        return None if network is None else read_plan(network.builtin or "")
+
+    @cached_property
+    def _config(self) -> FederationConfig:
+        return read_federation_file(self.directory / FOUNDED).config
 
     @property
     def series(self) -> tuple[str, ...]:
@@ -238,7 +254,7 @@ class Member:
             *(
                 panels,
                 self.basis,
-                self.global_model(),
+                self._shared(),
                 h or self.data.horizon,
                 level,
                 rows.newest,
@@ -258,6 +274,14 @@ class Member:
             )
         digest = from_hex("model", self.data.model, 32)
         return adopt_model(BlobStore(self.directory / "blobs").get(digest), digest)
+
+    def _shared(self) -> Shared:
+        model, network = self.global_model(), self._config.network
+        if network is None or self.plan is None:
+            return model
+        return ForecastTransformer(
+            self.plan, read_model(network, model, BlobStore(self.directory / "blobs").get)
+        )
 
     def forecast(
         self,

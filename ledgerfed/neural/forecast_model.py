@@ -1,0 +1,47 @@
+"""The trained Transformer as a model of a member's ensemble (`forecasting.network`); it needs no PyTorch."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.exchange.design import forecast_in_unit
+from ledgerfed.forecasting.network import TRANSFORMER
+from ledgerfed.neural.forecast_plan import ForecastPlan
+from ledgerfed.neural.forecast_windows import FARTHEST, Windows, first_held_out
+from ledgerfed.neural.inference import outputs
+from ledgerfed.neural.learner import Vector
+from ledgerfed.series import Panel
+from ledgerfed.series.arrays import Floats
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ForecastTransformer:
+    """The network of a `plan` with the weights in `vector`."""
+
+    plan: ForecastPlan
+    vector: Vector
+    name: str = TRANSFORMER
+
+    def paths(self, panel: Panel, seen: int, steps: int) -> Floats:
+        """Return the forecasts that `Network.paths` describes."""
+        plan = self.plan
+        if panel.frequency != plan.basis.frequency:
+            raise InvalidValueError(
+                f"it was trained on rows {plan.basis.frequency} apart, and these are {panel.frequency} apart"
+            )
+        known = 1 + int(np.flatnonzero(~np.isnan(panel.target))[-1])
+        rows = np.arange(min(first_held_out(plan, panel.target[:seen]), known), known + 1)
+        windows = Windows(plan, [panel], seen)
+        batch = windows.batch(windows.origins(rows))
+        with np.errstate(over="ignore", invalid="ignore"):  # the weights are another party's
+            made = np.clip(outputs(plan.architecture, self.vector, batch.inputs), -FARTHEST, FARTHEST)
+        standard = (batch.centre + batch.spread * made).astype(np.float64)
+        found = np.full((steps, len(panel) + plan.horizon), np.nan)
+        ahead = np.arange(min(steps, plan.horizon))
+        found[ahead, rows[:, None] + ahead] = forecast_in_unit(
+            standard[:, ahead], plan.basis, windows.scales[0]
+        )
+        return found[:, : len(panel)]
