@@ -1,8 +1,10 @@
-"""Reads safetensors, the format of published weights: a JSON header, then the tensors' bytes."""
+"""Reads and writes safetensors, the format of published weights: a JSON header, then the tensors' bytes."""
 
 from __future__ import annotations
 
 import json
+from collections.abc import Iterable, Mapping, Sequence
+from math import prod
 from pathlib import Path
 from typing import Any, Final, TypeAlias
 
@@ -11,7 +13,14 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 
 Singles: TypeAlias = np.ndarray[Any, np.dtype[np.float32]]
-_TYPES: Final = {"F16": "<f2", "F32": "<f4", "F64": "<f8", "I64": "<i8", "I32": "<i4", "BOOL": "?"}
+_TYPES: Final = {
+    **{f"F{8 * size}": f"<f{size}" for size in (2, 4, 8)},
+    **{f"I{8 * size}": f"<i{size}" for size in (1, 2, 4, 8)},
+    **{f"U{8 * size}": f"<u{size}" for size in (1, 2, 4, 8)},
+    "BOOL": "?",
+}
+_NAMES: Final = {np.dtype(code).name: name for name, code in _TYPES.items()}
+_METADATA: Final = "__metadata__"
 
 
 def read_tensors(file: Path) -> dict[str, Singles]:
@@ -20,6 +29,11 @@ def read_tensors(file: Path) -> dict[str, Singles]:
     Raises:
         InvalidValueError: the file holds something else. The message is the bare reason.
     """
+    return {name: array.astype(np.float32, copy=False) for name, array in read_stored(file).items()}
+
+
+def read_stored(file: Path) -> dict[str, np.ndarray[Any, Any]]:
+    """Return the tensors of a file in their own types, mapped read-only; it raises as `read_tensors` does."""
     try:
         data = np.memmap(file, np.uint8, "r")
         start = 8 + int(data[:8].view("<u8")[0])
@@ -27,9 +41,32 @@ def read_tensors(file: Path) -> dict[str, Singles]:
             name: data[start + at["data_offsets"][0] : start + at["data_offsets"][1]]
             .view(_TYPES[at["dtype"]])
             .reshape(at["shape"])
-            .astype(np.float32, copy=False)
             for name, at in json.loads(data[8:start].tobytes()).items()
-            if name != "__metadata__"
+            if name != _METADATA
         }
     except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:
         raise InvalidValueError(str(error)) from error
+
+
+def header(tensors: Iterable[tuple[str, Sequence[int], str]], metadata: Mapping[str, str]) -> bytes:
+    """Return what precedes the values of tensors with these names, shapes and numpy types, in this order.
+
+    Raises:
+        InvalidValueError: the format has no such type, or reserves the name.
+    """
+    listed: dict[str, Any] = {_METADATA: dict(sorted(metadata.items()))}
+    start = 0
+    for name, shape, dtype in tensors:
+        if name in listed or dtype not in _NAMES:
+            raise InvalidValueError(f"safetensors cannot hold {name!r} of {dtype}; change its name or type")
+        stop = start + prod(shape) * np.dtype(dtype).itemsize
+        listed[name] = {"dtype": _NAMES[dtype], "shape": list(shape), "data_offsets": [start, stop]}
+        start = stop
+    text = json.dumps(listed, separators=(",", ":")).encode()
+    text += b" " * (-len(text) % 8)
+    return len(text).to_bytes(8, "little") + text
+
+
+def stored(values: np.ndarray[Any, Any], dtype: str) -> bytes:
+    """Return values as a file holds them in a tensor of this numpy type."""
+    return values.astype(np.dtype(dtype).newbyteorder("<"), copy=False).tobytes()

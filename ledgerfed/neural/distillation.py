@@ -1,0 +1,230 @@
+"""Distillation between architectures: the federation's vector is the predictions on a public data set.
+
+In a round a member learns from the certified predictions, trains on its own data, and publishes its own
+predictions, as in FedMD (Li and Wang, 2019). Its weights never leave it. The public set has no labels, so a
+validator measures predictions against those of its own model.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final, Protocol
+
+import numpy as np
+
+from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError, StoreError
+from ledgerfed.models.safetensors import read_stored
+from ledgerfed.neural.client_calls import Array, CheckedClient, Config
+from ledgerfed.neural.clients import Client, require_finite, round_config
+from ledgerfed.neural.export import write_arrays
+from ledgerfed.neural.learner import Evaluated, Trained, Vector
+from ledgerfed.neural.public_set import PublicSet
+from ledgerfed.neural.time_limit import Turns
+from ledgerfed.neural.vectors import model_shards
+from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.network_basis import MAX_VALUES, SCALE, SHARD_SIZE, NetworkBasis, Tensor
+
+PREDICTIONS: Final = "predictions"
+"""The name of the basis's one tensor, [examples, ...]."""
+_DIVERGED: Final = "lower the learning rate, or look for gaps in the data"
+
+
+class DistillingClient(Client, Protocol):
+    """A client that also predicts and learns from predictions, with the model that was loaded last.
+
+    That model is loaded by `set_parameters(parameters)` if the client has it, and else by `evaluate`.
+    """
+
+    def predict(self, x: Array) -> Array:
+        """Return class probabilities or regression outputs, [examples, ...]."""
+
+    def distil(self, x: Array, targets: Array, config: Config) -> None:
+        """Train the model towards `targets`, which have the shape of its predictions."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _Own:
+    """A member's trained model, its predictions on the public set, and how it does on the member's data."""
+
+    arrays: dict[str, Array]
+    predictions: Vector
+    metrics: dict[str, float]
+
+
+def found_distillation(
+    client: Client,
+    public: PublicSet,
+    *,
+    shard_size: int = SHARD_SIZE,
+    config: Mapping[str, Any] | None = None,
+) -> tuple[NetworkBasis, list[bytes]]:
+    """Return the basis of a federation that distils on `public`, and the shards of its genesis: all zeros.
+
+    Raises:
+        FitError: the client cannot predict on the public set.
+    """
+    checked = CheckedClient(client, MAX_VALUES)
+    checked.get_parameters(round_config(config or {}, 0))
+    predictions = _predictions(checked, public)
+    try:
+        tensors = (Tensor(PREDICTIONS, predictions.shape),)
+        shards = model_shards(np.zeros(predictions.size, np.float32), shard_size, SCALE)
+        return NetworkBasis(tensors, tuple(map(keccak, shards)), shard_size, SCALE, public.digest), shards
+    except InvalidValueError as error:
+        raise FitError(str(error)) from None
+
+
+class DistillingLearner:
+    """The `Learner` of a `DistillingClient`; one learner both trains and scores for a member.
+
+    It keeps the member's own model, so a worker that starts again loses nothing, and neither does a round
+    that fails. With `state`, a safetensors file, the model outlives this process too.
+
+    Raises:
+        ConfigurationError: `public` is not the federation's set.
+    """
+
+    def __init__(
+        self,
+        client: Client,
+        basis: NetworkBasis,
+        public: PublicSet,
+        config: Mapping[str, Any] | None = None,
+        *,
+        timeout: float | None = None,
+        state: Path | None = None,
+    ) -> None:
+        if basis.public is None:
+            raise ConfigurationError(
+                f"this federation shares weights, not predictions; leave out {public.name}"
+            )
+        if public.digest != basis.public:
+            raise ConfigurationError(
+                f"{public.name} has the SHA-256 {public.digest.hex()}, and the federation's public data set "
+                f"has {basis.public.hex()}; get a copy of the founder's file"
+            )
+        self._client, self._public, self._shape = (
+            CheckedClient(client, MAX_VALUES),
+            public,
+            basis.tensors[0].shape,
+        )
+        self._config, self._turns, self._state = dict(config or {}), Turns(timeout), state
+        self._own: _Own | None = None
+
+    @property
+    def parameters(self) -> list[Array]:
+        """The arrays of the member's own model after its last round; none before the first."""
+        return list(self._own.arrays.values()) if self._own else []
+
+    def save(self, path: Path) -> None:
+        """Write the member's own model as safetensors; FitError: it has not been trained."""
+        write_arrays(path, self._trained(0).arrays)
+
+    def check(self) -> None:
+        """Try the client on the public set and on its stored model, before any round; FitError: it fails."""
+
+        def check() -> None:
+            self._starting_point(round_config(self._config, 0))
+            self._predict()
+
+        self._turns.run("predict", check)
+
+    def train(self, vector: Vector, round_number: int) -> Trained:
+        """Learn from the predictions `vector` unless they are the genesis, then fit; return the own ones."""
+        config = round_config(self._config, round_number)
+        own, examples = self._turns.run("round", lambda: self._train(vector, config))
+        if self._state is not None:
+            try:
+                write_arrays(self._state, own.arrays, private=True)
+            except (StoreError, InvalidValueError) as error:
+                raise FitError(str(error)) from error
+        self._own = own
+        return Trained(own.predictions.copy(), examples)
+
+    def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
+        """Return the mean squared distance of predictions from the member's own, over the public set.
+
+        The metrics are those of the member's own model on its own data, with its loss as `own_loss`.
+        """
+        own = self._trained(round_number)
+        loss = float(np.square(vector - own.predictions, dtype=np.float64).mean())
+        return Evaluated(loss if np.isfinite(loss) else np.inf, self._shape[0], dict(own.metrics))
+
+    def _train(self, vector: Vector, config: Config) -> tuple[_Own, int]:
+        start = self._starting_point(config)
+        arrays = list(start.values())
+        if vector.any():
+            self._client.set_parameters(_copies(arrays), config)
+            self._client.distil(self._public.x.copy(), vector.reshape(self._shape).copy(), config)
+            arrays = self._client.get_parameters(config)
+        arrays, examples, _ = self._client.fit(_copies(arrays), config)
+        if [array.shape for array in arrays] != [array.shape for array in start.values()]:
+            raise FitError("the client's fit returned other shapes than its get_parameters; return the same")
+        for name, array in zip(start, arrays, strict=True):
+            require_finite("fit", name, array, _DIVERGED)
+        return self._measured(dict(zip(start, _copies(arrays), strict=True)), config), examples
+
+    def _trained(self, round_number: int) -> _Own:
+        if self._own is None and self._state is not None and self._state.exists():
+            config = round_config(self._config, round_number)
+            restored = self._turns.run(
+                "predict", lambda: self._measured(self._starting_point(config), config)
+            )
+            self._own = self._own or restored  # training may have ended meanwhile
+        if self._own is None:
+            raise FitError("the member has no model of its own yet to measure by; let it train for a round")
+        return self._own
+
+    def _measured(self, arrays: dict[str, Array], config: Config) -> _Own:
+        self._client.set_parameters(_copies(list(arrays.values())), config)
+        predictions = self._predict()
+        loss, _, metrics = self._client.evaluate(_copies(list(arrays.values())), config)
+        return _Own(arrays, predictions, {**metrics, "own_loss": loss})
+
+    def _predict(self) -> Vector:
+        predictions = _predictions(self._client, self._public)
+        if predictions.shape != self._shape:
+            raise FitError(
+                f"the client's predict returned the shape {list(predictions.shape)}, and the federation's is "
+                f"{list(self._shape)}; predict the same classes or outputs as the founder"
+            )
+        return predictions.reshape(-1)
+
+    def _starting_point(self, config: Config) -> dict[str, Array]:
+        """Return the model of the last round, from memory or from the file, or else the client's first."""
+        if self._own is not None:
+            return self._own.arrays
+        arrays = self._client.get_parameters(config)
+        names = self._client.tensor_names(arrays) or [str(at) for at in range(len(arrays))]
+        first = dict(zip(names, _copies(arrays), strict=True))
+        if self._state is None or not self._state.exists():
+            return first
+        remedy = "restore that file or its client, or move it away to start afresh"
+        try:
+            kept = {name: np.array(array) for name, array in read_stored(self._state).items()}
+        except InvalidValueError as error:
+            raise FitError(f"the member's own model in {self._state} cannot be read; {remedy}") from error
+        if {name: array.shape for name, array in kept.items()} != {n: a.shape for n, a in first.items()}:
+            raise FitError(f"{self._state} holds another architecture than the client's; {remedy}")
+        return {name: kept[name] for name in first}
+
+
+def _predictions(client: CheckedClient, public: PublicSet) -> Array:
+    """Return predictions as float32 [examples, outputs, ...]; one output may come as a vector."""
+    given = client.predict(public.x.copy())
+    if not given.ndim or len(given) != len(public.x):
+        raise FitError(
+            f"the client's predict returned the shape {list(given.shape)} for {len(public.x)} examples; "
+            "return one row for each"
+        )
+    with np.errstate(over="ignore"):  # what float32 cannot hold is reported as inf
+        predictions = given.astype(np.float32)
+    require_finite("predict", PREDICTIONS, predictions, _DIVERGED)
+    return predictions[:, None] if predictions.ndim == 1 else predictions
+
+
+def _copies(arrays: list[Array]) -> list[Array]:
+    """Return arrays that the client neither holds nor will see again."""
+    return [array.copy() for array in arrays]

@@ -1,0 +1,71 @@
+"""A certified network as a safetensors file: the same bytes on every machine, made one shard at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+import numpy as np
+
+from ledgerfed.aggregation.sharded import model_values
+from ledgerfed.errors import StoreError
+from ledgerfed.files import write_whole
+from ledgerfed.models.safetensors import header, stored
+from ledgerfed.neural.client_calls import Array
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.vector import ReadShard
+
+
+def write_safetensors(
+    path: Path, basis: NetworkBasis, model: GlobalModel, read: ReadShard, *, round_number: int | None = None
+) -> None:
+    """Write `safetensors_pieces` to a file, whole or not at all; StoreError: it cannot be written."""
+    _write(path, safetensors_pieces(basis, model, read, round_number=round_number))
+
+
+def safetensors_pieces(
+    basis: NetworkBasis, model: GlobalModel, read: ReadShard, *, round_number: int | None = None
+) -> Iterator[bytes]:
+    """Yield a model's file: its tensors in their own types, with `model_hash` and `round` as metadata.
+
+    Raises:
+        NotFoundError: `read` lacks a shard.
+        InvalidValueError: the model does not fit the basis.
+    """
+    metadata = {"model_hash": to_hex(model.hash())}
+    if round_number is not None:
+        metadata["round"] = str(round_number)
+    yield header(((tensor.name, tensor.shape, tensor.dtype) for tensor in basis.tensors), metadata)
+    shards = model_values(basis, model, read)
+    rest: Array = np.empty(0)
+    for tensor in basis.tensors:
+        missing = tensor.size
+        while missing:
+            if not rest.size:
+                rest = next(shards) * 2.0**-basis.scale  # exact: a model's values have at most 45 bits
+            part, rest = rest[:missing], rest[missing:]
+            missing -= part.size
+            with np.errstate(over="ignore"):  # float16, as a client gets it
+                piece = stored(part, tensor.dtype)
+            yield piece
+
+
+def write_arrays(path: Path, arrays: Mapping[str, Array], *, private: bool = False) -> None:
+    """Write a member's own model, which no round has certified; StoreError: it cannot be written."""
+
+    def pieces() -> Iterator[bytes]:
+        yield header(((name, array.shape, array.dtype.name) for name, array in arrays.items()), {})
+        yield from (stored(array, array.dtype.name) for array in arrays.values())
+
+    _write(path, pieces(), private=private)
+
+
+def _write(path: Path, pieces: Iterator[bytes], *, private: bool = False) -> None:
+    try:
+        write_whole(Path(path), pieces, private=private)
+    except StoreError:
+        raise
+    except OSError as error:
+        raise StoreError(f"{path} cannot be written: {error.strerror}; choose another file") from error
