@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from ledgerfed.cli import options
+from ledgerfed.cli import network_options, options
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import Teller
 from ledgerfed.cli.risk_text import basis_lines, modality_lines
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.directory import founded
@@ -51,13 +52,19 @@ def config_show(
 
 def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
     """Return the configuration that a founder's settings give, and what stands before the founding."""
+    from ledgerfed.membership.network_settings import NetworkDecisions
     from ledgerfed.membership.risk_settings import RiskDecisions
     from ledgerfed.membership.settings_file import read_founder
     from ledgerfed.runtime.chain_access import block_seconds_in
 
     founder, what = read_founder(file), "as it would be founded now"
     decisions = founder.decisions
-    if isinstance(decisions, RiskDecisions):
+    if isinstance(decisions, NetworkDecisions):
+        from ledgerfed.runtime.network_founding import tried
+
+        decisions = replace(decisions, basis=tried(founder, Teller(as_json=False)).basis)
+        what += "; the hash changes with the first weights"
+    elif isinstance(decisions, RiskDecisions):
         from ledgerfed.runtime.cohort_files import own_cohort
         from ledgerfed.runtime.encoding_work import work_in
         from ledgerfed.runtime.risk_founding import shown_basis
@@ -79,22 +86,46 @@ def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
 @config_app.command("propose")
 def config_propose(
     following: Annotated[
-        Path, typer.Argument(help="founded.json as it is to be: members, committee, rules.", dir_okay=False)
-    ],
+        Path | None,
+        typer.Argument(help="founded.json as it is to be: members, committee, rules.", dir_okay=False),
+    ] = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     rpc: options.ChainFound = None,
     as_json: options.AsJson = False,
+    rule: network_options.Rule = None,
+    top_k: network_options.TopK = None,
+    bits: network_options.Bits = None,
+    gossip_steps: network_options.GossipSteps = None,
+    stale_rounds: Annotated[
+        int | None, typer.Option(help="Network: so many rounds later an update still counts.")
+    ] = None,
+    stale_discount: Annotated[
+        float | None, typer.Option(help="Network: the factor on its weight for each of them.")
+    ] = None,
 ) -> None:
     """Change rules, keys or members, or vote for it.
 
     Copy founded.json from your node's directory, change the copy, and name it. `ledgerfed key show` prints
-    what stands there for a member's new key. The others' nodes get the file by themselves.
+    what stands there for a member's new key. The others' nodes get the file by themselves. The
+    settings of a network need no file.
 
     Example: ledgerfed config propose next.json
-    """
-    from ledgerfed.runtime.governance import propose_file
 
-    tell_moved(propose_file(directory, following, rpc), as_json=as_json)
+    Example: ledgerfed config propose --top-k 0.05 --gossip-steps 2
+    """
+    from ledgerfed.membership.network_settings import NetworkPlan
+    from ledgerfed.runtime.governance import propose_file, propose_plan
+
+    given = {"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps}
+    plan = NetworkPlan.written(given | {"stale_rounds": stale_rounds, "stale_discount": stale_discount})
+    if (following is None) == (plan == NetworkPlan()):
+        raise ConfigurationError(
+            "name either the next federation file, or a network's settings such as --rule"
+        )
+    moved = (
+        propose_plan(directory, plan, rpc) if following is None else propose_file(directory, following, rpc)
+    )
+    tell_moved(moved, as_json=as_json)
 
 
 def announce(
@@ -221,6 +252,7 @@ def shown_address(address: bytes) -> str | None:
 
 
 def _lines(config: FederationConfig) -> list[str]:
+    from ledgerfed.membership.network_settings import task_of
     from ledgerfed.membership.secure_settings import promises
 
     windows, anchors = config.windows, config.anchors
@@ -228,7 +260,7 @@ def _lines(config: FederationConfig) -> list[str]:
     members = f"members      up to {config.capacity}; a round needs the updates of {config.min_updates}"
     return [
         f"hash         0x{config.hash().hex()}",
-        *(_of_forecasts(config, members) if config.risk is None else [members]),
+        *(_of_forecasts(config, members) if task_of(config) == "forecast" else [members]),
         f"committee    members {', '.join(map(str, config.committee))}; {config.quorum} of them must sign, "
         f"{config.faults} may be faulty",
         f"windows      {windows.commit} blocks to commit, {windows.score} to score, "
@@ -237,8 +269,19 @@ def _lines(config: FederationConfig) -> list[str]:
         *([f"aggregation  {config.aggregation.rule}"] if config.privacy is None else []),
         *([f"anchors      {anchored}"] if anchored else []),
         *(() if config.risk is None else basis_lines(config.risk, hidden=config.privacy is not None)),
+        *_of_network(config),
         "all of it    ledgerfed config show --json",
     ]
+
+
+def _of_network(config: FederationConfig) -> list[str]:
+    from ledgerfed.membership.network_settings import NetworkPlan, model_in_words
+
+    if config.network is None:
+        return []
+    plan = NetworkPlan.of(config).as_written()
+    settings = ", ".join(f"{name} = {value}" for name, value in plan.items() if name != "rule")
+    return [f"trains       {model_in_words(config.network)}", f"updates      {settings}"]
 
 
 def _of_forecasts(config: FederationConfig, members: str) -> list[str]:

@@ -6,14 +6,16 @@ from typing import Annotated
 
 import typer
 
-from ledgerfed.cli import options
+from ledgerfed.cli import network_options, options
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import Teller
 from ledgerfed.released import keep_released
 
 
 def init(
-    table: Annotated[str, typer.Argument(help="Your table: CSV, Excel, Parquet or a database URL.")],
+    table: Annotated[
+        str, typer.Argument(help="Your table: CSV, Excel, Parquet or a database URL.", show_default=False)
+    ] = "",
     target: options.TargetColumn = None,
     time: options.TimeColumn = None,
     series: options.SeriesColumn = None,
@@ -44,6 +46,16 @@ def init(
     epsilon: Annotated[
         float | None, typer.Option(help="Risk: secure sums with this differential privacy for each patient.")
     ] = None,
+    client: network_options.Client = None,
+    python: network_options.Python = None,
+    time_limit: network_options.TimeLimit = None,
+    option: network_options.Options = None,
+    config: network_options.Config = None,
+    public: network_options.Public = None,
+    rule: network_options.Rule = None,
+    top_k: network_options.TopK = None,
+    bits: network_options.Bits = None,
+    gossip_steps: network_options.GossipSteps = None,
 ) -> None:
     """Profile your table, and write federation.toml.
 
@@ -58,13 +70,25 @@ def init(
     Example: ledgerfed init outcomes.csv --task risk --modality labs=labs.csv --publish-units
 
     Example: ledgerfed init outcomes.csv --task risk --modality labs=labs.csv --privacy secure-sum
+
+    Example: ledgerfed init --client client.py:make_client --option data=north.csv
+
+    Example: ledgerfed init north.csv --target riders --client transformer
     """
     from ledgerfed.membership.modality_tables import named_places
+    from ledgerfed.membership.network_settings import NetworkPlan
+    from ledgerfed.membership.own_client import TRANSFORMER
     from ledgerfed.runtime.init import Wanted, write_task_settings
     from ledgerfed.tables.member import Source
 
     source = Source(table, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)
-    wanted = Wanted(task, named_places(modality), horizon, publish_units, family, privacy, epsilon)
+    plan = NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps})
+    network = (
+        network_options.own_client(client, python, time_limit, option, config, public),
+        plan,
+        client == TRANSFORMER,
+    )
+    wanted = Wanted(task, named_places(modality), horizon, publish_units, family, privacy, epsilon, *network)
     written = write_task_settings(file, source, name, members, wanted, Teller(as_json=False))
     lines = [
         *written.table_notes,

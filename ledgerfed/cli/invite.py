@@ -48,6 +48,6 @@ def invite(
     if not as_json:
         sys.stderr.write(
             "Send each partner its line; the partner adds its own table, and --modality for each further "
-            f"file. It must reach {split_pin(invitations[names[0]].url)[0]}.\n"
+            f"file, or else its own --client. It must reach {split_pin(invitations[names[0]].url)[0]}.\n"
         )
     emit({"invitations": lines}, as_json=as_json, lines=lines.values())

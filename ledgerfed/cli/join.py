@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from ledgerfed.cli import options
+from ledgerfed.cli import network_options, options
 from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import Teller
 from ledgerfed.errors import ConfigurationError
@@ -58,14 +58,22 @@ def join(
     timezone: options.Timezone = None,
     country: options.Country = None,
     sheet: options.Sheet = None,
+    client: network_options.Client = None,
+    python: network_options.Python = None,
+    time_limit: network_options.TimeLimit = None,
+    option: network_options.Options = None,
+    config: network_options.Config = None,
+    public: network_options.Public = None,
 ) -> None:
-    """Join a federation with your own table.
+    """Join a federation with your own table or client.
 
     It checks the table, makes a key, asks for admission and runs the node. Later, `ledgerfed up` resumes.
 
     Example: ledgerfed join lf1.… --data south.csv
 
     Example: ledgerfed join lf1.… outcomes.csv --modality labs=labs.csv
+
+    Example: ledgerfed join lf1.… --client client.py:make_client --option data=south.csv
     """
     from ledgerfed.membership.invitation import Invitation
     from ledgerfed.membership.modality_tables import named_places
@@ -74,10 +82,14 @@ def join(
     from ledgerfed.tables.member import Source
 
     place = data if table is None else table
-    if place is None or None not in (data, table):
-        raise ConfigurationError("name your table once: after the invitation, or with --data")
+    if (place is None and client is None) or None not in (data, table):
+        raise ConfigurationError(
+            "name your table once: after the invitation, or with --data; or else a --client"
+        )
     asked = Invitation.from_text(invitation)
-    source = Source(place, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)
+    source = Source(
+        place or "", target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet
+    )
     partner = Partner(
         asked,
         source,
@@ -88,6 +100,7 @@ def join(
         anchor_chain,
         other_size,
         named_places(modality),
+        network_options.own_client(client, python, time_limit, option, config, public),
     )
     node = partial(run_partner, directory, partner, Run(rounds, poll, page))
     raise typer.Exit(run_in_terminal(node, Teller(as_json=as_json), browser=page))

@@ -8,9 +8,10 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
-from ledgerfed.runtime.directory import founded, is_risk, own_signer
+from ledgerfed.runtime.directory import founded, own_signer, product_in
 
 key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
+_READ = {"risk": "risks", "network": "models"}
 
 
 @key_app.command("show")
@@ -51,7 +52,7 @@ def reader(
         dismiss(directory, name)
         emit({"reader": name, "key": None}, as_json=as_json, lines=[f"{name} can read nothing any more"])
         return
-    key, what = admit(directory, name), "risks" if is_risk(directory) else "forecasts"
+    key, what = admit(directory, name), _READ.get(product_in(directory) or "", "forecasts")
     lines = [
         f"{name} reads the federation's updates and your {what} with this key, which is shown only now:",
         f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/{what}',

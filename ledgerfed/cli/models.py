@@ -12,6 +12,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.jobs import default_jobs, pool
+from ledgerfed.cli.network_models import is_network, show_network
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import Teller
 from ledgerfed.cli.simulation_input import Asked, Country, Ignored, Jobs, Members, countries, trained
@@ -60,17 +61,27 @@ def models(
     timezone: options.Timezone = None,
     country: Country = None,
     sheet: options.Sheet = None,
+    export: Annotated[
+        Path | None,
+        typer.Option(help="Network: write the certified weights to this safetensors file.", dir_okay=False),
+    ] = None,
+    round_number: Annotated[
+        int | None, typer.Option("--round", min=0, help="With --export: that round's; default: the last.")
+    ] = None,
 ) -> None:
     """List the model families, and show which were selected.
 
     For a node's directory or for tables, it shows each series' models with their weights, validation errors
-    and parameters. The node may be running. The options from --family on are for tables.
+    and parameters. The node may be running. The options from --family on are for tables. For a network it
+    lists the certified models, and exports their weights.
 
     Example: ledgerfed models
 
     Example: ledgerfed models --dir ledgerfed-node --series north
 
     Example: ledgerfed models shops.csv --horizon 14
+
+    Example: ledgerfed models --export weights.safetensors
     """
     from ledgerfed.membership.modality_tables import named_places
 
@@ -78,6 +89,10 @@ def models(
     if files and directory is None and len(files) == 1 and _is_node(files[0]):
         directory, files = files[0], []
     timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
+    if round_number is not None and export is None:
+        raise ConfigurationError("--round belongs to --export; add --export FILE")
+    if files and export is not None:
+        raise ConfigurationError("--export writes the weights of a node's network; name --dir, and no tables")
     if files and directory is None:
         settings = {"keep_unusual": keep_unusual, "modalities": named_places(modality), "n_members": members}
         read = files, (target, time, series_col), sheet, member_col, steps or 7, jobs, timing
@@ -90,14 +105,17 @@ def models(
     of_tables |= {"member-col": member_col, "modality": modality, "ignore": ignore}
     _require_absent({**of_tables, **timing, "members": members, "keep-unusual": keep_unusual})
     here = next(filter(_is_node, (options.DEFAULT_NODE, Path())), None)
-    if directory is not None or series is not None or steps is not None:
-        _show(_of_node(directory or here or options.DEFAULT_NODE, series, steps, jobs), as_json=as_json)
+    node = directory or here or options.DEFAULT_NODE
+    if export is not None or (series is None and steps is None and is_network(node)):
+        show_network(node, export, round_number, as_json=as_json)
+    elif directory is not None or series is not None or steps is not None:
+        _show(_of_node(node, series, steps, jobs), as_json=as_json)
     else:
         _show(None if here is None else _of_node_here(here, jobs), as_json=as_json, with_registry=True)
 
 
 def _is_node(directory: Path) -> bool:
-    return (directory / "member.json").is_file()
+    return (directory / "member.json").is_file() or is_network(directory)
 
 
 def _require_absent(given: Mapping[str, object]) -> None:

@@ -35,7 +35,10 @@ KeepUnusual = Annotated[
     bool, typer.Option("--keep-unusual", help="Keep outliers: values many times as large as usual.")
 ]
 Task = Annotated[
-    str, typer.Option(help="forecast: a series' next values; risk: the probability of an event.")
+    str,
+    typer.Option(
+        help="forecast: a series' next values; risk: the probability of an event; network: a --client."
+    ),
 ]
 Privacy = Annotated[
     str, typer.Option(help="open: members read each other's updates; secure-sum: they learn only sums.")

@@ -21,6 +21,7 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
 
     Example: ledgerfed status
     """
+    from ledgerfed.membership.network_settings import task_of
     from ledgerfed.membership.secure_settings import mode_of
     from ledgerfed.runtime.status import read_status
 
@@ -31,6 +32,7 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
         "federation": found.file.config.name,
         "contract": "0x" + found.file.federation.contract.hex(),
         "privacy": mode_of(found.file.config.privacy),
+        "task": task_of(found.file.config),
         "ok": runs and not any(concern.stops for concern in found.concerns),
         "runs": runs,
         "age": node and node.age,
@@ -46,6 +48,7 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
 
 
 def _lines(found: Status) -> Iterator[str]:
+    from ledgerfed.membership.network_settings import model_in_words
     from ledgerfed.membership.secure_settings import promises
     from ledgerfed.network.peers_note import sitting_out
     from ledgerfed.replay.words import namer
@@ -53,6 +56,8 @@ def _lines(found: Status) -> Iterator[str]:
 
     node, file = found.node, found.file
     yield f"{file.config.name}: contract 0x{file.federation.contract.hex()}, chain {file.federation.chain_id}"
+    if file.config.network is not None:
+        yield f"It trains {model_in_words(file.config.network)}, by the rule {file.config.aggregation.rule}."
     if file.config.privacy is not None:
         yield f"Privacy is {'; '.join(promises(file.config))}."
     if node is None:

@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from ledgerfed.cli import options
+from ledgerfed.cli import network_options, options
 from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import Teller
 from ledgerfed.errors import ConfigurationError
@@ -67,14 +67,24 @@ def up(
     listen: Annotated[
         str | None, typer.Option(help="Partner: HOST:PORT at which others can dial this node from now on.")
     ] = None,
+    client: network_options.Client = None,
+    python: network_options.Python = None,
+    time_limit: network_options.TimeLimit = None,
+    option: network_options.Options = None,
+    config: network_options.Config = None,
+    public: network_options.Public = None,
 ) -> None:
     """Run this member's node.
 
     The founder's node waits for its partners, deploys the smart contract and admits later members.
-    After Ctrl-C or a crash, the same command resumes.
+    After Ctrl-C or a crash, the same command resumes. The options from --client on change a partner's
+    settings from now on.
 
     Example: ledgerfed up
     """
+    changed = network_options.own_client(client, python, time_limit, option, config, public)
+    if simulate is not None and (client is not None or not changed.is_empty):
+        raise ConfigurationError("--simulate trains no network; leave out --client and its options")
     own = freq, agg, timezone, country, sheet
     if simulate is not None and family is not None:
         raise ConfigurationError(
@@ -112,5 +122,6 @@ def up(
         family=family,
         private=private,
         listen=listen,
+        client=changed,
     )
     raise typer.Exit(run_in_terminal(node, Teller(as_json=as_json), browser=page))

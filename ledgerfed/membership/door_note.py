@@ -9,8 +9,7 @@ from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import write_whole
-from ledgerfed.membership.risk_settings import RiskDecisions, decisions_class
-from ledgerfed.membership.settings import Decisions
+from ledgerfed.membership.network_settings import AnyDecisions, decisions_class
 from ledgerfed.protocol.hashing import from_hex, to_hex
 
 FILE: Final = "door.json"
@@ -24,7 +23,7 @@ class DoorNote:
     of the member who invited this one.
     """
 
-    decisions: Decisions | RiskDecisions
+    decisions: AnyDecisions
     chain: str
     door: str | None = None
     inviter: bytes | None = None

@@ -19,6 +19,7 @@ from dataclasses import replace
 from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.membership.defaults import MAX_COMMITTEE, fewest_updates, hostile_bound
 from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.network_defaults import network_resized
 from ledgerfed.membership.noise_defaults import fewest_noisy
 from ledgerfed.membership.risk_defaults import fewest_steps
 from ledgerfed.membership.secure_defaults import HOLDERS
@@ -36,6 +37,8 @@ def resized(config: FederationConfig, members: Sequence[bytes]) -> FederationCon
     if config.privacy is not None:
         return _with_holders_among(config, present)
     committee = present[:MAX_COMMITTEE]
+    if config.network is not None:
+        return network_resized(config, committee, len(present))
     fewest = (fewest_updates if config.risk is None else fewest_steps)(len(committee))
     aggregation = replace(config.aggregation, hostile=min(hostile_bound(len(committee)), (fewest - 1) // 2))
     return replace(

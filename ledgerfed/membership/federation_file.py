@@ -16,6 +16,8 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.files import write_whole
+from ledgerfed.membership.network_settings import product_of
+from ledgerfed.membership.risk_settings import FORECAST, RISK
 from ledgerfed.network import Peer
 from ledgerfed.network.peer import link_url
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical, rows
@@ -212,7 +214,7 @@ def own_index(members: Sequence[bytes], file: FederationFile, address: bytes) ->
     known = {peer.address: name for name, peer in zip(file.names, file.members, strict=True)}
     if address not in known:
         raise NotFoundError(f"{to_hex(address)} is no member of the federation; use the key of a member")
-    command = "forecast" if file.config.risk is None else "predict"
+    command = {FORECAST: "forecast", RISK: "predict"}.get(product_of(file.config), "models")
     raise NotFoundError(
         f"{known[address]!r} has left the federation; `ledgerfed {command}` still works, with the last "
         "shared model"

@@ -28,8 +28,7 @@ from ledgerfed.membership.join_server import (
     PATH,
     TOKEN_HEADER,
 )
-from ledgerfed.membership.risk_settings import RiskDecisions, decisions_class
-from ledgerfed.membership.settings import Decisions
+from ledgerfed.membership.network_settings import AnyDecisions, decisions_class
 from ledgerfed.network import MAX_MESSAGE_BYTES
 from ledgerfed.pins import session_for, split_pin
 from ledgerfed.protocol.canonical import fields
@@ -44,7 +43,7 @@ class Welcome:
     and the federation file once the partner is a member. `keeper` is the address of who has answered."""
 
     state: str
-    decisions: Decisions | RiskDecisions
+    decisions: AnyDecisions
     chain_url: str
     federation: FederationFile | None
     keeper: bytes = b""

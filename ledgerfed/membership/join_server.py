@@ -26,8 +26,7 @@ from ledgerfed.membership.door_notices import DoorNotice
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import SECRET_BYTES, read_node, read_question, write_answer
 from ledgerfed.membership.invitees import Guest, GuestBook
-from ledgerfed.membership.risk_settings import RiskDecisions
-from ledgerfed.membership.settings import Decisions
+from ledgerfed.membership.network_settings import AnyDecisions
 from ledgerfed.network.peer import twin_at
 from ledgerfed.network.web_server import listen, web_server
 from ledgerfed.pins import session_for, split_pin
@@ -58,7 +57,7 @@ class Host:
 
     signer: Signer
     book: GuestBook
-    decisions: Decisions | RiskDecisions
+    decisions: AnyDecisions
     chain_url: str
     federation: Callable[[], FederationFile | None]
     public_anchor_chain: str | None = None

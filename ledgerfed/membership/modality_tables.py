@@ -21,6 +21,8 @@ _BARE_KEY: Final = re.compile(r"[A-Za-z0-9_-]+")
 _HEAD: Final = """
 [modalities.{name}]
 data = {data}  # your own file; it stays on this machine
+"""
+_ENCODER: Final = """\
 encoder = {encoder}  # every member encodes its own file by this encoder, with the settings below
 """
 
@@ -92,9 +94,14 @@ def read_modalities(tables: object, file: Path) -> dict[str, ModalitySettings]:
     return {name: _settings(name, dict(table), file) for name, table in tables.items()}
 
 
+def file_text(name: str, place: str) -> str:
+    """Return the table of a modality, with only its file."""
+    return _HEAD.format(name=_key(name), data=spelled(place))
+
+
 def modality_text(encoding: Encoding, place: str) -> str:
     """Return the table of a modality, with all settings of its encoder."""
-    text = _HEAD.format(name=_key(encoding.name), data=spelled(place), encoder=spelled(encoding.encoder))
+    text = file_text(encoding.name, place) + _ENCODER.format(encoder=spelled(encoding.encoder))
     text += "".join(f"{_key(name)} = {spelled(value)}\n" for name, value in encoding.settings.items())
     if encoding.weights:
         text += f"weights = {spelled(encoding.weights)}  # the hash of the encoder's pretrained weights\n"

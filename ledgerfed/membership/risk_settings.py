@@ -15,9 +15,10 @@ from ledgerfed.membership.defaults import WINDOWS
 from ledgerfed.membership.noise_defaults import with_noise
 from ledgerfed.membership.risk_defaults import risk_configuration, risk_privacy
 from ledgerfed.membership.secure_settings import SecureSettings
-from ledgerfed.membership.settings import Decisions, Terms
+from ledgerfed.membership.settings import Terms
 from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
 
 FORECAST, RISK = "forecast", "risk"
@@ -114,13 +115,8 @@ class RiskDecisions(Terms):
         return replace(self, privacy=replace(wanted, cases=cases, patients=patients, batches=batches))
 
 
-def decisions_class(document: object) -> type[Decisions] | type[RiskDecisions]:
-    """Return the class that reads the decisions in a JSON object."""
-    return RiskDecisions if isinstance(document, dict) and document.get("task") == RISK else Decisions
-
-
 def require_task(task: object) -> str:
     """Return the name of a task; InvalidValueError: there is no such task."""
-    if task not in (FORECAST, RISK):
-        raise InvalidValueError(f'task is "{FORECAST}" or "{RISK}", got {task!r}')
+    if task not in (FORECAST, RISK, NETWORK):
+        raise InvalidValueError(f'task is "{FORECAST}", "{RISK}" or "{NETWORK}", got {task!r}')
     return str(task)

@@ -129,6 +129,7 @@ def promises(config: FederationConfig) -> Iterator[str]:
     """Yield who learns what of a member's update under this configuration, the mode first."""
     if config.privacy is None:
         yield f"{OPEN}: the other members, and whoever holds an audit bundle, read each member's update"
+        yield from _about_networks(config)
         return
     holders, least, faults = len(config.committee), config.min_updates, config.faults
     budget, summed = budget_of(config), f"the sum of {least} or more members' updates"
@@ -144,6 +145,25 @@ def promises(config: FederationConfig) -> Iterator[str]:
     )
     if budget is not None:
         yield budget.promise.removesuffix(".")
+
+
+def _about_networks(config: FederationConfig) -> Iterator[str]:
+    """Yield what the updates of a network disclose."""
+    if config.network is None or config.training is None:
+        return
+    if config.network.public is not None:
+        yield (
+            "it holds the member's predictions on the public data set and its number of examples. Your "
+            "weights stay with you, but predictions can show whether an example was trained on"
+        )
+    else:
+        yield (
+            "it holds the change of the member's weights and its number of examples. Training examples can "
+            "be reconstructed from such changes, above all with few examples and steps; no noise is added"
+        )
+    yield "validators publish how each update scores on their own data"
+    if config.training.gossip_steps:
+        yield "neighbours also see the member's model after each gossip step, which no audit covers"
 
 
 def hides_less(config: FederationConfig, than: FederationConfig) -> bool:

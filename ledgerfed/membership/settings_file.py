@@ -23,10 +23,20 @@ from ledgerfed.ledger.endpoint import is_endpoint
 from ledgerfed.membership.modality_tables import (
     ModalitySettings,
     Places,
+    file_text,
     modality_text,
     read_modalities,
     spelled,
 )
+from ledgerfed.membership.network_lines import client_text, network_text, own_client
+from ledgerfed.membership.network_settings import (
+    NO_SECURE_SUMS,
+    WINDOW_SECONDS,
+    AnyDecisions,
+    NetworkDecisions,
+    NetworkPlan,
+)
+from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.risk_settings import FORECAST, RISK, RiskDecisions, RiskPlan, require_task
 from ledgerfed.membership.secure_settings import AUTO, OF_RISK, SETTINGS, SecureSettings, mode_of
 from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
@@ -35,9 +45,12 @@ from ledgerfed.network import Links
 from ledgerfed.network.links import contact
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.series.frequency import Frequency, Rule
 from ledgerfed.tables.member import Source
 
+NO_TABLE: Final = Source("")
+"""The source of a member that trains a client of its own."""
 _AUTO: Final = "auto"
 _PUBLIC: Final = ("public_rpc", "public_anchor_chain")
 _LATER: Final = "; correct the unknown keys, or upgrade ledgerfed if a later release wrote them"
@@ -67,10 +80,11 @@ _MIN_SERIES: Final = """\
 min_series = {min_series}  # who has fewer series sends nothing; 5 or more where each is a person
 """
 _RISK: Final = """\
-task = "risk"
 target = {target}  # the column of outcomes, 0 or 1
 horizon = {horizon}  # such as "30 days": outcomes are a log of events, and the risk is that of one so soon
 every = {every}  # with a horizon: the time between two cases of a patient or machine; "": it follows from it
+"""
+_LINEAR: Final = """\
 ridge = {ridge}  # the penalty on the coefficients; "auto": the federation chooses; "0": none
 site_intercepts = {site_intercepts}  # true: each member has its own base rate, as unlike sites need
 nonlinear = {nonlinear}  # true: the size of a deviation is a feature too, where held-out units support it
@@ -125,7 +139,7 @@ closed = {closed}  # true: nobody joins or leaves after the founding, and no rul
 
 [own]  # what concerns this member alone
 member = {member}  # its name among the members
-data = {data}
+{data}\
 address = {address}  # where partners reach this machine; the next two ports are used too
 peers = {peers}  # addresses of other members that this node dials besides, such as "south.example:9100"
 """
@@ -144,10 +158,11 @@ class Founder:
 
     `public_rpc` and `public_anchor_chain` are what partners are told (`ledger.endpoint.for_partners`).
     `modalities` are the `[modalities.NAME]` tables; only a risk federation has a `plan`. `private` is None
-    where the file leaves it to the directory (`runtime.closing`).
+    where the file leaves it to the directory (`runtime.closing`). The founder of a network has a `client`;
+    if that is the built-in Transformer, `inputs` are the decisions of the task whose files it reads.
     """
 
-    decisions: Decisions | RiskDecisions
+    decisions: AnyDecisions
     member: str
     source: Source
     host: str
@@ -159,6 +174,18 @@ class Founder:
     modalities: Mapping[str, ModalitySettings] = field(default_factory=dict)
     plan: RiskPlan | None = None
     private: bool | None = None
+    client: OwnClient | None = None
+    inputs: Decisions | RiskDecisions | None = None
+
+    @property
+    def task(self) -> str:
+        """The setting `task`."""
+        return self.decisions.CONSTANTS.get("task", FORECAST)
+
+    @property
+    def product(self) -> str:
+        """What members get: the task whose files the Transformer reads, or else `task`."""
+        return (self.inputs or self.decisions).CONSTANTS.get("task", FORECAST)
 
     @property
     def places(self) -> Places:
@@ -197,16 +224,23 @@ def write_founder(
     """
     require_new(path)
     source, own = founder.source, {"member": founder.member, "address": founder.at(0), "peers": founder.peers}
-    values = founder.decisions.document() | own | {"data": source.place}
+    decisions = founder.inputs or founder.decisions
+    values = decisions.document() | own
     values = {name: spelled(value) for name, value in values.items() if name != "privacy"}
     of_task, least = _of_task(founder, values, size)
-    text = _TEXT.format(**values, of_task=of_task, least=least, of_privacy=_of_privacy(founder.decisions))
-    if isinstance(founder.decisions, Decisions):
+    data = f"data = {spelled(source.place)}\n" if source.place else ""
+    text = _TEXT.format(
+        **values, data=data, of_task=of_task, least=least, of_privacy=_of_privacy(founder.decisions)
+    )
+    if isinstance(decisions, Decisions):
         text += _FAMILY.format(spelled(founder.family))
+    text += "" if founder.client is None else client_text(founder.client)
     optional = {name: getattr(source, name) for name in OPTIONS}
     optional |= {name: getattr(founder, name) for name in (*_PUBLIC, "private")}
     text += "".join(f"{name} = {spelled(value)}\n" for name, value in optional.items() if value is not None)
     text += "".join(modality_text(encoding, founder.places[encoding.name]) for encoding in encodings)
+    known = {encoding.name for encoding in encodings}
+    text += "".join(file_text(name, place) for name, place in founder.places.items() if name not in known)
     has_url = any("://" in place for place in (source.place, *founder.places.values()))
     try:
         write_whole(path, text.encode(), private=has_url)  # a URL may hold a password
@@ -217,11 +251,14 @@ def write_founder(
 def _of_task(founder: Founder, values: Mapping[str, str], size: int | None) -> tuple[str, str]:
     """Return the lines on the model, and those on the least data behind an update."""
     decisions = founder.decisions
+    if isinstance(decisions, NetworkDecisions):
+        return _of_network(founder, decisions, values), ""
     if isinstance(decisions, RiskDecisions):
         plan = {name: spelled(value) for name, value in asdict(founder.plan or RiskPlan()).items()}
+        head = f'task = "{RISK}"\n{_RISK}{_LINEAR}'
         if decisions.privacy is not None:  # `min_cases` takes the place of `min_events`
-            return (_RISK + _RANGES).format(**values, **plan), ""
-        return (_RISK + _UNITS).format(**values, **plan), _MIN_EVENTS.format(**plan)
+            return (head + _RANGES).format(**values, **plan), ""
+        return (head + _UNITS).format(**values, **plan), _MIN_EVENTS.format(**plan)
     told = decisions.magnitude
     magnitude = _SIZE.format(told, told) if told is not None else ""
     if told is None and size is not None:
@@ -238,8 +275,22 @@ def _of_task(founder: Founder, values: Mapping[str, str], size: int | None) -> t
     return _FORECAST.format_map({**values, **spans, **optional}), _MIN_SERIES.format(**values)
 
 
-def _of_privacy(decisions: Decisions | RiskDecisions) -> str:
+def _of_network(founder: Founder, decisions: NetworkDecisions, values: Mapping[str, str]) -> str:
+    """Return the lines on a network's rounds, and on the inputs of the built-in Transformer."""
+    inputs = founder.inputs
+    if inputs is None:
+        return network_text(decisions, None)
+    if isinstance(inputs, Decisions):
+        of_forecasts, _ = _of_task(replace(founder, decisions=inputs), values, None)
+        return network_text(decisions, FORECAST) + of_forecasts
+    plan = {name: spelled(value) for name, value in asdict(founder.plan or RiskPlan()).items()}
+    return network_text(decisions, RISK) + (_RISK + _UNITS).format(**values, **plan)
+
+
+def _of_privacy(decisions: AnyDecisions) -> str:
     """Return the line with the mode, and the settings of secure sums."""
+    if isinstance(decisions, NetworkDecisions):
+        return ""
     text = _PRIVACY.format(privacy=spelled(mode_of(decisions.privacy)))
     if decisions.privacy is None:
         return text
@@ -280,29 +331,44 @@ def read_founder(path: Path) -> Founder:
         if misplaced := sorted(own.keys() & {*SETTINGS}):  # ignored there, it would leave updates open
             raise InvalidValueError(f"{misplaced[0]} concerns all members; move it above [own]")
         modalities, plan, privacy = read_modalities(tables, path), None, SecureSettings.taken_from(document)
-        decisions: Decisions | RiskDecisions
-        if require_task(task) == FORECAST and (of_risk := sorted(written & {*OF_RISK})):
+        of_network = None
+        if require_task(task) == NETWORK:
+            of_network, task = _taken_of_network(document, privacy), _transformers_task(document)
+        client = own_client(own, written, path, None if of_network is None else task)
+        inputs: Decisions | RiskDecisions | None = None
+        if task == FORECAST and (of_risk := sorted(written & {*OF_RISK})):
             raise InvalidValueError(f'{of_risk[0]} needs task = "{RISK}"; remove it')
         if task == RISK:
-            plan, decisions = RiskPlan.taken_from(document), _risk_decisions(document, modalities)
+            plan, inputs = RiskPlan.taken_from(document), _risk_decisions(document, modalities)
+        elif task == FORECAST:
+            inputs = _forecast_decisions(document, modalities)
+        decisions: AnyDecisions
+        if inputs is not None and of_network is None:
+            decisions, inputs = replace(inputs, privacy=privacy), None
         else:
-            decisions = _forecast_decisions(document, modalities)
-        decisions = replace(decisions, privacy=privacy)
+            decisions = replace(_network_decisions(document, own, modalities, inputs), **of_network or {})
         host, port = _address(own)
         member = str(own.get("member") or "founder")
-        source = Source(_data(own, path), decisions.target, **{name: own.get(name) for name in OPTIONS})
+        options = {name: own.get(name) for name in OPTIONS}
+        source = NO_TABLE if task == NETWORK else Source(_data(own, path), decisions.target, **options)
         checked_source(source, of_risk=task == RISK)
         family = str(own.get("family", _AUTO))
         rpc, anchors = (public_url(name, own.get(name)) for name in _PUBLIC)
         place = host, port, _peers(own)
-        return Founder(
-            decisions, member, source, *place, family, rpc, anchors, modalities, plan, _private(own)
-        )
+        more = modalities, plan, _private(own), client, inputs
+        return Founder(decisions, member, source, *place, family, rpc, anchors, *more)
     except InvalidValueError as error:
         known = (
             (*field_names(RiskDecisions), *field_names(RiskPlan)) if task == RISK else field_names(Decisions)
         )
-        known = (*known, "private")
+        known = (
+            *known,
+            "private",
+            "transformer",
+            *WINDOW_SECONDS,
+            *field_names(NetworkPlan),
+            *field_names(OwnClient),
+        )
         raise ConfigurationError(f"{path}: {error}{_LATER if document.keys() - {*known} else ''}") from error
 
 
@@ -345,6 +411,42 @@ def _risk_decisions(document: dict[str, Any], modalities: Mapping[str, ModalityS
     if "basis" in document:
         raise InvalidValueError("basis is no setting: it follows from the modalities; remove it")
     return RiskDecisions.from_document({"task": RISK, "target": "y"} | document)
+
+
+def _taken_of_network(document: dict[str, Any], privacy: SecureSettings | None) -> dict[str, Any]:
+    """Return the plan and the windows of a network as fields of its decisions, and remove their keys."""
+    if privacy is not None:
+        raise InvalidValueError(NO_SECURE_SUMS)
+    windows = {name: document.pop(name) for name in WINDOW_SECONDS if name in document}
+    return {"plan": NetworkPlan.taken_from(document), **windows}
+
+
+def _transformers_task(document: dict[str, Any]) -> str:
+    """Return the task whose files the built-in Transformer reads, NETWORK without it; remove the key."""
+    if "transformer" not in document:
+        return NETWORK
+    if (task := document.pop("transformer")) not in (FORECAST, RISK):
+        raise InvalidValueError(f'transformer is "{FORECAST}" or "{RISK}", got {task!r}')
+    return str(task)
+
+
+def _network_decisions(
+    document: dict[str, Any],
+    own: Mapping[str, Any],
+    modalities: Mapping[str, object],
+    inputs: Decisions | RiskDecisions | None,
+) -> NetworkDecisions:
+    if inputs is not None:
+        return NetworkDecisions.beside(inputs, NetworkPlan())
+    of_files = document.keys() & {"target", "horizon", "country"} | own.keys() & {"data", "family", *OPTIONS}
+    for name in (*sorted(of_files), *(f"[modalities.{name}]" for name in modalities)):
+        raise InvalidValueError(
+            f"{name} has no effect, as your client reads its own data; remove it, or give it to the client "
+            "in `options`"
+        )
+    for name in document.keys() & {"basis", "plan"}:
+        raise InvalidValueError(f"{name} is no setting: it follows from the client and the others; remove it")
+    return NetworkDecisions.from_document({"task": NETWORK} | document)
 
 
 def public_url(name: str, url: object) -> str | None:

@@ -24,14 +24,22 @@ from dataclasses import replace
 from pathlib import Path, PurePosixPath
 from typing import IO, Final, cast
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError, NotFoundError
+from ledgerfed.errors import (
+    ConfigurationError,
+    InvalidValueError,
+    LedgerFedError,
+    NewerVersionError,
+    NotFoundError,
+)
 from ledgerfed.files import disk_full
 from ledgerfed.membership.modality_tables import Places, resolved_places
 from ledgerfed.network.peers_note import FILE as PEERS
+from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import BACKUP
 from ledgerfed.runtime.backup_cipher import ENCRYPTED_BACKUP, ENTRY, Encrypting, decrypt
-from ledgerfed.runtime.directory import ENCODINGS, JOINED, KEY, remember, remembered
+from ledgerfed.runtime.directory import CLIENT_LOG, ENCODINGS, JOINED, KEY, OWN_MODEL, remember, remembered
 from ledgerfed.runtime.member import remembered as member_data
+from ledgerfed.runtime.network_member import kept_blobs
 from ledgerfed.store import open_store
 from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
@@ -43,7 +51,17 @@ FIRST_RELEASED: Final = 2
 """No release wrote backups of an earlier version."""
 ABOUT, HOME, DECISIONS = "backup.json", "home/", "federation.toml"
 DATABASE, CHAIN = "ledgerfed.sqlite", f"{OWN_CHAIN}/chain.sqlite"
-_LEFT_OUT: Final = ("blobs", "shares", "bundles", "locks", ENCODINGS, OWN_CHAIN, CHAIN_COPY, PEERS)
+_LEFT_OUT: Final = (
+    "blobs",
+    "shares",
+    "bundles",
+    "locks",
+    ENCODINGS,
+    OWN_CHAIN,
+    CHAIN_COPY,
+    PEERS,
+    CLIENT_LOG,
+)
 """What a new node makes or gets from others; the chain's database is copied in its own way."""
 _SALTS: Final = slice(16, 24)
 """Of the head of a write-ahead log: random numbers that change when it begins anew."""
@@ -135,6 +153,7 @@ def kinds(names: list[str]) -> Iterator[str]:
         "statement.json": "the member's statement",
         DATABASE: "the journal of what the node has signed",
         CHAIN: "the chain",
+        OWN_MODEL: "the member's own model",
     }
     yield from (kind for name, kind in words.items() if name in names)
     if forecasts := sum(name.startswith("forecasts/") for name in names):
@@ -201,14 +220,21 @@ def _files(home: Path, scratch: Path) -> Iterator[tuple[str, Path]]:
 
 
 def _newest_model(home: Path) -> Iterator[tuple[str, Path]]:
-    """Yield the last model, and a risk node's manifests: it needs them before it has met the others again."""
+    """Yield the last model, and a risk node's manifests: it needs them before it has met the others again.
+
+    Of a network, these are the manifests and the shards of the first and the last model.
+    """
+    digests = list[str | None]()
     with suppress(NotFoundError):
         data = member_data(home)
-        for digest in filter(None, (data.model, *data.manifests.values())):
-            name = digest.removeprefix("0x")
-            path = f"blobs/{name[:2]}/{name[2:4]}/{name}"
-            if (home / path).exists():
-                yield path, home / path
+        digests += data.model, *data.manifests.values()
+    with suppress(LedgerFedError):  # a backup of a damaged directory is still one
+        digests += map(to_hex, kept_blobs(home))
+    for digest in dict.fromkeys(filter(None, digests)):
+        name = digest.removeprefix("0x")
+        path = f"blobs/{name[:2]}/{name[2:4]}/{name}"
+        if (home / path).exists():
+            yield path, home / path
 
 
 def _copied(database: Path, scratch: Path) -> Path:
@@ -293,6 +319,11 @@ def _settle(draft: Path, data: str | None, listen: str | None, moved: Places) ->
                 f"--data and --listen are for partners; a founder's table and address stand in {DECISIONS}"
             )
         return
+    if (data or moved) and not startup.source.place:
+        raise ConfigurationError(
+            "this member's client reads its own data; leave out --data and --modality, and give "
+            "`ledgerfed up` the --client and --option that have changed"
+        )
     source = startup.source if data is None else replace(startup.source, place=data).resolved()
     places = {**startup.modalities, **moved}
     remember(draft, replace(startup, source=source, address=listen or startup.address, modalities=places))

@@ -14,11 +14,13 @@ import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.invitation import Invitation
 from ledgerfed.membership.modality_tables import as_places
+from ledgerfed.membership.network_settings import NetworkPlan
+from ledgerfed.membership.own_client import TRANSFORMER, OwnClient
 from ledgerfed.runtime.admission import approve_partners
 from ledgerfed.runtime.control import Control, Stopped
 from ledgerfed.runtime.directory import DEFAULT_FILE, DEFAULT_NODE, make_private
@@ -36,7 +38,7 @@ OnEvent = Callable[[NodeEvent], None]
 
 
 def init(
-    table: Place,
+    table: Place = "",
     *,
     target: str | None = None,
     time: str | None = None,
@@ -58,12 +60,23 @@ def init(
     family: str | None = None,
     privacy: str | None = None,
     epsilon: float | None = None,
+    client: str | None = None,
+    python: Place | None = None,
+    time_limit: float | None = None,
+    options: Mapping[str, Any] | None = None,
+    config: Mapping[str, Any] | None = None,
+    public: Place | None = None,
+    rule: str | None = None,
+    top_k: float | None = None,
+    bits: int | None = None,
+    gossip_steps: int | None = None,
 ) -> tuple[str, ...]:
     """Write the founder's settings from its table, a file or a database URL; return notes on what was chosen.
 
     `modalities` maps names to further tables. With the `task` "risk", the table has the outcomes.
     `family` is the founder's own model family, by default "auto". With the `privacy` "secure-sum", nobody
     sees a member's update, only sums; an `epsilon` adds differential privacy to a risk model's.
+    With a `client`, "file.py:name" in place of a table or "transformer" beside it, members train a network.
     Raises:
         ConfigurationError: the `file` exists, or cannot be written.
         InvalidValueError: the table holds no series that can be forecast.
@@ -80,6 +93,9 @@ def init(
             family,
             privacy,
             epsilon,
+            OwnClient.named(client, python, time_limit, options, config, public),
+            NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps}),
+            client == TRANSFORMER,
         )
         written = write_task_settings(Path(file), source, name, members, wanted)
     return *written.table_notes, *written.choices
@@ -132,7 +148,7 @@ def approve(
 
 def join(
     invitation: str,
-    data: Place,
+    data: Place = "",
     *,
     target: str | None = None,
     time: str | None = None,
@@ -156,11 +172,18 @@ def join(
     timezone: str | None = None,
     country: str | None = None,
     sheet: str | None = None,
+    client: str | None = None,
+    python: Place | None = None,
+    time_limit: float | None = None,
+    options: Mapping[str, Any] | None = None,
+    config: Mapping[str, Any] | None = None,
+    public: Place | None = None,
 ) -> None:
     """Join a federation with a table, and run the node until the round `rounds` is over or `stop` is set.
 
     The event `key` has the fingerprint that the founder approves. In a risk federation, `data` has the
-    outcomes, and the node also ends before the round `rounds` once the fit has converged.
+    outcomes, and the node also ends before the round `rounds` once the fit has converged. Where members
+    train networks of their own, a `client` stands in place of `data`.
     Raises:
         InvalidValueError: the invitation is damaged, or the table does not fit the federation.
         ConfigurationError: the node runs already, or the directory is another member's.
@@ -170,7 +193,16 @@ def join(
     own = freq, agg, timezone, country, sheet
     source = Source(os.fspath(data), target, time, series, query, keep_unusual, *own)
     partner = Partner(
-        asked, source, family, listen, tuple(peers), rpc, anchor_chain, other_size, as_places(modalities)
+        asked,
+        source,
+        family,
+        listen,
+        tuple(peers),
+        rpc,
+        anchor_chain,
+        other_size,
+        as_places(modalities),
+        OwnClient.named(client, python, time_limit, options, config, public),
     )
     with _controlled(stop, on_event) as control:
         run_partner(_private(directory), partner, run, control)
@@ -192,12 +224,18 @@ def up(
     family: str | None = None,
     private: bool = False,
     listen: str | None = None,
+    client: str | None = None,
+    python: Place | None = None,
+    time_limit: float | None = None,
+    options: Mapping[str, Any] | None = None,
+    config: Mapping[str, Any] | None = None,
+    public: Place | None = None,
 ) -> None:
     """Run a member's node until the round `rounds` is over or `stop` is set; the same call resumes it.
 
     A founder's node first waits for its partners and deploys the contract. `following` is `--next`, and
     `family` changes a partner's model family from now on, `listen` its address. `private` makes the
-    directory of an earlier federation private.
+    directory of an earlier federation private. The arguments from `client` on change a partner's.
     Raises:
         NotFoundError: the directory is no partner's, and there is no such `file`.
         ConfigurationError: the node runs already, or a port is taken.
@@ -216,6 +254,7 @@ def up(
             family=family,
             private=private,
             listen=listen,
+            client=OwnClient.named(client, python, time_limit, options, config, public),
         )
 
 

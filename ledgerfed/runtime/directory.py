@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 from zlib import crc32
 
-from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.files import sync_directory, write_whole
 from ledgerfed.network import Links
 from ledgerfed.network.peer import peer_url
@@ -23,6 +23,7 @@ from ledgerfed.network.peer import peer_url
 if TYPE_CHECKING:
     from ledgerfed.ledger.keys import Signer
     from ledgerfed.membership.federation_file import FederationFile
+    from ledgerfed.membership.own_client import OwnClient
     from ledgerfed.membership.settings import Terms
     from ledgerfed.tables.member import Source
 
@@ -37,6 +38,10 @@ EXTENT: Final = "extent.json"
 """How large the member's table has been (`runtime.table_extent`)."""
 MODELS: Final = "models.json"
 """The models behind the newest forecasts (`runtime.kept_models`)."""
+CERTIFIED: Final = "certified.json"
+"""The certified rounds of a network (`runtime.network_record`)."""
+CLIENT_LOG, OWN_MODEL = "client.log", "own-model.safetensors"
+"""What the member's client prints, and the model of a member that distils."""
 LOCK: Final = "member.lock"
 SEED_FILE: Final = "seed"
 """Marks the directory of a demonstration, and begins with the seed of its keys."""
@@ -47,7 +52,7 @@ NODE_PORT, CHAIN_PORT = 1, 2
 """How far after the partners' door the founder's node and its chain listen."""
 BLOCK_SECONDS: Final = 1.0
 """Between two blocks of the chain inside a founder's node."""
-_LATER: Final = ("modalities", "manifests", "index", "freq", "agg", "timezone", "country", "sheet")
+_LATER: Final = ("modalities", "manifests", "index", "freq", "agg", "timezone", "country", "sheet", "client")
 """Fields that earlier releases refuse; these still open a directory that needs none of them."""
 _LOST: Final = (
     "put the file back, `ledgerfed restore` a backup, or have another member run `ledgerfed invite NAME "
@@ -65,7 +70,8 @@ class Startup:
     `rpc` is the chain's URL, `address` where others can dial the node (HOST:PORT; None: it only dials them),
     `news_rows` how many new rows make a round worth it, `horizon` how many rows ahead the node forecasts
     then, `links` whom it dials, `anchor_chain` the URL of the chain with the anchors, if there are any, and
-    `family` the name of its model family, or "auto". `modalities` has the member's file of each.
+    `family` the name of its model family, or "auto". `modalities` has the member's file of each. In a
+    network federation, `client` has the settings of the member's worker.
     """
 
     rpc: str
@@ -77,6 +83,7 @@ class Startup:
     anchor_chain: str = ""
     family: str = _AUTO
     modalities: Mapping[str, str] = field(default_factory=dict)
+    client: OwnClient | None = None
 
     @property
     def url(self) -> str | None:
@@ -91,11 +98,14 @@ class Startup:
 
 def startup_of(decisions: Terms, rpc: str, address: str | None, source: Source, links: Links) -> Startup:
     """Return what a node starts with under these decisions; only forecasts count rows and holidays."""
+    from ledgerfed.membership.network_settings import NetworkDecisions
     from ledgerfed.membership.settings import Decisions
 
     rows = 1, 1
     if isinstance(decisions, Decisions):
         rows, source = (decisions.news_rows, decisions.horizon), decisions.source_of(source)
+    elif isinstance(decisions, NetworkDecisions):
+        rows, source = (1, decisions.horizon), decisions.source_of(source)
     return Startup(rpc, address, source, *rows, links, decisions.anchor_chain)
 
 
@@ -260,6 +270,7 @@ def remember(home: Path, startup: Startup) -> None:
 
 def remembered(home: Path) -> Startup | None:
     """Return what a partner's node is started with, None in a founder's directory and in a new one."""
+    from ledgerfed.membership.own_client import OwnClient
     from ledgerfed.store.directory_version import from_fields, require_known
     from ledgerfed.tables.member import Source
 
@@ -270,10 +281,11 @@ def remembered(home: Path) -> Startup | None:
         contacts = tuple(document["links"]["contacts"])
         links = from_fields(Links, document["links"] | {"contacts": contacts}, path)
         source = from_fields(Source, document["source"], path)
-        return from_fields(Startup, document | {"source": source, "links": links}, path)
+        client = from_fields(OwnClient, document["client"], path) if "client" in document else None
+        return from_fields(Startup, document | {"source": source, "links": links, "client": client}, path)
     except FileNotFoundError:
         return None
-    except (OSError, ValueError, TypeError, KeyError) as error:
+    except (OSError, ValueError, TypeError, KeyError, InvalidValueError) as error:
         raise ConfigurationError(f"{home / JOINED} is damaged; join again: {error}") from error
 
 

@@ -13,6 +13,7 @@ from ledgerfed.membership.federation_file import (
     FederationFile,
     read_federation_file,
 )
+from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.models import Family
 from ledgerfed.network import Links
 from ledgerfed.node.task import TaskMaker
@@ -59,6 +60,7 @@ class Equipment:
     anchor_chain: str = ""
     data: MemberData | None = None
     task: TaskMaker | None = None
+    client: OwnClient | None = None
 
     @classmethod
     def of(cls, home: Path, startup: Startup, tell: Reporter | None = None) -> Equipment:
@@ -78,4 +80,5 @@ class Equipment:
             startup.links,
             startup.anchor_chain,
             MemberData(source, horizon=startup.horizon, modalities=places, family=startup.family),
+            client=startup.client,
         )

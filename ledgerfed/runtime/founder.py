@@ -11,9 +11,9 @@ from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.fitness import require_fit
 from ledgerfed.ledger.rpc import JsonRpc, pausing_by
 from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.network_settings import AnyDecisions, NetworkDecisions, product_of, task_of
 from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.secure_settings import NEW_FEDERATION, hides_less, mode_of
-from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import Founder, public_url, read_founder
 from ledgerfed.runtime.chain_access import ChainAccess, await_chain, block_seconds_in
 from ledgerfed.runtime.control import Control
@@ -56,7 +56,7 @@ def run_founder(
         home, replace(founder, source=replace(founder.source, keep_unusual=keep_unusual)), tell
     )
     decisions = founder.decisions
-    if decisions.privacy is not None:
+    if decisions.privacy is not None or founder.client is not None:
         _tell_terms(home, decisions, tell)
     require_only_founder(home, founder)  # before a copy of the chain runs beside the chain
     with control.running(control.stop), pausing_by(pause), ChainAccess(home, control) as chain:
@@ -71,11 +71,13 @@ def run_founder(
                 pace = block_seconds_in(home) if by_url is None else block_seconds(home, JsonRpc(rpc), pause)
                 found(home, founder, rpc, pace, guests, tell, pause)
             startup = startup_of(decisions, rpc, founder.at(NODE_PORT), founder.source, founder.links)
-            startup = replace(startup, family=founder.family, modalities=founder.places)
+            startup = replace(
+                startup, family=founder.family, modalities=founder.places, client=founder.client
+            )
             run_node(home, startup, run, control, chain)
 
 
-def _tell_terms(home: Path, decisions: Decisions | RiskDecisions, tell: Reporter) -> None:
+def _tell_terms(home: Path, decisions: AnyDecisions, tell: Reporter) -> None:
     """Say what the settings promise, or raise their error before anybody joins; later, that they are late."""
     file, planned = founded(home), decisions.configuration(decisions.members, BLOCK_SECONDS)
     if file is None:
@@ -87,9 +89,12 @@ def _tell_terms(home: Path, decisions: Decisions | RiskDecisions, tell: Reporter
 
 
 def _checked(home: Path, founder: Founder, tell: Reporter) -> Founder:
-    """Say what the founder's files hold; return its settings with the encodings, or the risk basis."""
+    """Say what the founder's files hold; return its settings with the encodings, or the basis."""
     decisions, file = founder.decisions, founded(home)
-    if file is not None and (file.config.risk is None) == isinstance(decisions, RiskDecisions):
+    if file is not None and (task_of(file.config), product_of(file.config)) != (
+        founder.task,
+        founder.product,
+    ):
         raise ConfigurationError(
             f"{home} belongs to {file.config.name!r}, which has another task than the settings name; choose "
             "another directory with --dir"
@@ -98,6 +103,10 @@ def _checked(home: Path, founder: Founder, tell: Reporter) -> Founder:
         raise ConfigurationError(
             f'{file.config.name!r} was founded with privacy = "{mode}", so set that again; {NEW_FEDERATION}'
         )
+    if isinstance(decisions, NetworkDecisions):
+        from ledgerfed.runtime.network_founding import settled
+
+        return settled(home, founder, decisions, tell)
     if not isinstance(decisions, RiskDecisions):
         return told_founder(home, founder, decisions, tell)
     from ledgerfed.runtime.cohort_files import told_files

@@ -22,6 +22,7 @@ from ledgerfed.membership.epochs import as_registered, change_to, place_of, resi
 from ledgerfed.membership.federation_file import FederationFile, read_federation_file, write_federation_file
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.motions import Admission, Amendment, Motion, NewKey, NewOwner, Removal, label
+from ledgerfed.membership.network_settings import NetworkPlan
 from ledgerfed.membership.owner_limits import needs_quorum
 from ledgerfed.membership.secure_settings import hides_less, promises
 from ledgerfed.membership.tally import OBSTACLES
@@ -118,27 +119,49 @@ def propose_file(directory: Path, following: Path, rpc: str | None = None) -> Mo
     after = read_federation_file(following)
     with owned(directory, rpc) as (file, ledger, signer):
         require_next_epoch(following, after, file)
-        members, motion = ledger.members(), Amendment(ledger.state().epoch, after)
-        change = change_to(members, after)
-        notes = [
-            f"{old.name} keeps its name on the nodes that know it"
-            for old, new in zip(file.members, after.members, strict=False)
-            if old.name not in (None, new.name)
-        ]
-        is_open = file.config.privacy is None
-        if signer.address == ledger.owner() and (
-            is_open or not needs_quorum(_in_force(directory, file, ledger), after)
-        ):
-            replaced = _announced_votes(directory, file, ledger)
-            moved = _announce(directory, motion, after, ledger, signer)
-            BallotBox(directory).drop(one for one in replaced if label(one) != label(motion))
-            return replace(moved, notes=(*notes, *moved.notes))
-        try:
-            require_applicable(change, members, file.config.capacity)
-        except VerificationError as error:
-            raise InvalidValueError(f"{following} cannot be the next epoch: {error}") from error
-        notes.append("this vote holds until another epoch begins")
-        return _vote(directory, motion, _in_force(directory, file, ledger), ledger, signer, *notes)
+        return _propose(directory, str(following), after, file, ledger, signer)
+
+
+def propose_plan(directory: Path, plan: NetworkPlan, rpc: str | None = None) -> Moved:
+    """Let a network's next epoch have the settings of a plan, or vote for it; raises as `propose_file`."""
+    with owned(directory, rpc) as (file, ledger, signer):
+        now = _in_force(directory, file, ledger)
+        after = replace(now, configuration=plan.applied(now.config))
+        if after == now:
+            raise ConflictError("these settings are in force already; `ledgerfed config show` lists them")
+        now.config.require_successor(after.config)
+        return _propose(directory, "these settings", after, file, ledger, signer)
+
+
+def _propose(
+    directory: Path,
+    what: str,
+    after: FederationFile,
+    file: FederationFile,
+    ledger: LedgerGateway,
+    signer: Signer,
+) -> Moved:
+    members, motion = ledger.members(), Amendment(ledger.state().epoch, after)
+    change = change_to(members, after)
+    notes = [
+        f"{old.name} keeps its name on the nodes that know it"
+        for old, new in zip(file.members, after.members, strict=False)
+        if old.name not in (None, new.name)
+    ]
+    is_open = file.config.privacy is None
+    if signer.address == ledger.owner() and (
+        is_open or not needs_quorum(_in_force(directory, file, ledger), after)
+    ):
+        replaced = _announced_votes(directory, file, ledger)
+        moved = _announce(directory, motion, after, ledger, signer)
+        BallotBox(directory).drop(one for one in replaced if label(one) != label(motion))
+        return replace(moved, notes=(*notes, *moved.notes))
+    try:
+        require_applicable(change, members, file.config.capacity)
+    except VerificationError as error:
+        raise InvalidValueError(f"{what} cannot be the next epoch: {error}") from error
+    notes.append("this vote holds until another epoch begins")
+    return _vote(directory, motion, _in_force(directory, file, ledger), ledger, signer, *notes)
 
 
 def replace_owner(directory: Path, name: str, rpc: str | None = None) -> Moved:

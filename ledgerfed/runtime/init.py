@@ -15,12 +15,15 @@ from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.membership.first_settings import FEWEST_PEOPLE, are_people, decide, name_after, own_name
 from ledgerfed.membership.log_transform import in_logarithms
 from ledgerfed.membership.modality_tables import ModalitySettings, Places, resolved_places
+from ledgerfed.membership.network_settings import NetworkPlan
+from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.risk_settings import FORECAST, RISK, RiskDecisions, RiskPlan, require_task
 from ledgerfed.membership.secure_defaults import HOLDERS
 from ledgerfed.membership.secure_settings import PRICE, SecureSettings, promises, require_mode
 from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.membership.settings_file import Founder, require_new, write_founder
 from ledgerfed.membership.table_options import checked_source
+from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.runtime.directory import BLOCK_SECONDS, FOUNDER_PORTS, free_ports
 from ledgerfed.runtime.encoding_work import work_in
@@ -43,7 +46,10 @@ class Written:
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """The options of `init` that choose task and model; `horizon` and `publish_units` are `RiskPlan`'s."""
+    """The options of `init` that choose task and model; `horizon` and `publish_units` are `RiskPlan`'s.
+
+    A network is trained with a `client`, or with the built-in `transformer` on the files of the `task`.
+    """
 
     task: str = FORECAST
     modalities: Places = field(default_factory=dict)
@@ -52,14 +58,28 @@ class Wanted:
     family: str | None = None
     privacy: str | None = None
     epsilon: float | None = None
+    client: OwnClient = field(default_factory=OwnClient)
+    plan: NetworkPlan = field(default_factory=NetworkPlan)
+    transformer: bool = False
 
 
 def write_task_settings(
     file: Path, source: Source, name: str | None, members: int, wanted: Wanted, tell: Reporter | None = None
 ) -> Written:
     """Write the settings for the task that is `wanted`; it raises what `write_settings` raises."""
+    require_task(wanted.task)
+    if wanted.transformer or wanted.client.client is not None:
+        from ledgerfed.runtime.network_init import write_network_settings
+
+        return write_network_settings(file, source, name, members, wanted, tell)
+    if wanted.task == NETWORK or not wanted.client.is_empty or wanted.plan != NetworkPlan():
+        raise ConfigurationError(
+            "a network and its options need a client; add --client FILE.py:NAME, or --client transformer"
+        )
+    if not source.place:
+        raise ConfigurationError("name your table, or a client of your own with --client FILE.py:NAME")
     privacy = _secure_settings(wanted)
-    if require_task(wanted.task) == RISK:
+    if wanted.task == RISK:
         if wanted.family is not None:
             raise ConfigurationError("--family belongs to --task forecast; remove one of the two")
         return _write_risk(file, source, name, members, wanted, tell, privacy)
@@ -101,7 +121,7 @@ def write_settings(
     """
     places = modalities or {}
     require_family(family)
-    _require_writable(file, source, places)
+    require_writable(file, source, places)
     found, encodings = survey_with(checked_source(source), places, work=work_in(None, tell))
     country, source = source.country, replace(source, country=None)  # it is the federation's
     decisions = replace(decide(found, name, members, country, encodings), privacy=privacy)
@@ -122,7 +142,7 @@ def write_settings(
         *_about_observed(decisions, file),
         *_about_people(found, decisions.min_series, file),
         *about_privacy,
-        _known_as(own, file),
+        known_as(own, file),
     )
     return Written(founder, tuple(found.notes), choices)
 
@@ -142,7 +162,7 @@ def _write_risk(
     places, target = wanted.modalities, checked_source(source, of_risk=True).target or "y"
     if not places:
         raise ConfigurationError("a risk model needs a modality; add one such as --modality labs=labs.csv")
-    _require_writable(file, source, places)
+    require_writable(file, source, places)
     own = own_name(source, f"{target} outcomes events")
     if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
         source, places = source.resolved(), resolved_places(places)
@@ -173,16 +193,17 @@ def _write_risk(
         *(
             ranges_in_words(basis, summed=summed)
             if basis.has_ranges
-            else [_about_units(file, published=wanted.publish_units)]
+            else [about_units(file, published=wanted.publish_units)]
         ),
         *about_privacy,
-        _known_as(own, file),
+        known_as(own, file),
     )
     return Written(founder, tuple(dict.fromkeys((*held, *notes))), choices)
 
 
-def _require_writable(file: Path, source: Source, places: Places) -> None:
-    inputs = [path for place in (source.place, *places.values()) for path in files_of(place)]
+def require_writable(file: Path, source: Source, places: Places) -> None:
+    """Raise ConfigurationError if the settings' file exists, or would be one of the member's inputs."""
+    inputs = [path for place in (source.place, *places.values()) if place for path in files_of(place)]
     require_spared(inputs, [file], "choose another --file")
     require_new(file)
 
@@ -203,11 +224,13 @@ def _about_observed(decisions: Decisions, file: Path) -> Iterator[str]:
         yield f"a partner that has {name!r} joins with --modality {name}=FILE"
 
 
-def _known_as(own: str, file: Path) -> str:
+def known_as(own: str, file: Path) -> str:
+    """Return the note on the founder's name."""
     return f"the other members will know you as {own!r} (`member` in {file})"
 
 
-def _about_units(file: Path, *, published: bool) -> str:
+def about_units(file: Path, *, published: bool) -> str:
+    """Return the note on the shared units of a risk model."""
     what = "the centre and scale of each of your features"
     if published:
         return f"{what} will be public as the shared units; `ledgerfed config show` lists them"

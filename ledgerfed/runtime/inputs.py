@@ -10,7 +10,16 @@ from typing import Any, Final
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml, require_spared
-from ledgerfed.runtime.directory import BASIS, DEFAULT_FILE, ENCODINGS, EXTENT, MODELS
+from ledgerfed.runtime.directory import (
+    BASIS,
+    CERTIFIED,
+    CLIENT_LOG,
+    DEFAULT_FILE,
+    ENCODINGS,
+    EXTENT,
+    MODELS,
+    OWN_MODEL,
+)
 
 _FILES: Final = (
     *("key.json", "key.password", "cursor.key", "readers.json", "guests.json", "statement.json"),
@@ -18,7 +27,7 @@ _FILES: Final = (
     *("chain.url", "chain.behind", "directory.version", "page.port", "seed", BASIS, EXTENT, MODELS),
     *("last-backup", "private", "deployments.sent", "block.seconds", "door.json", "doors.json"),
     *("votes.json", "votes.lock", "motions.json", "handovers.json", "history.cache"),
-    *("chain.place", "chain.vote", "followed.json"),
+    *("chain.place", "chain.vote", "followed.json", CERTIFIED, CLIENT_LOG, OWN_MODEL),
     *("member.lock", "key.lock", "guests.lock"),
     *("ledgerfed.sqlite", "ledgerfed.sqlite-wal", "ledgerfed.sqlite-shm"),
 )
@@ -61,7 +70,7 @@ def require_table_spared(directory: Path, place: str, *others: str) -> None:
     """Raise ConfigurationError if a member's table is one of the files that its node writes."""
     from ledgerfed.tables.read import files_of
 
-    files = [file for one in (place, *others) for file in files_of(one)]
+    files = [file for one in (place, *others) if one for file in files_of(one)]
     for own in _own_files(directory):
         require_spared(files, [own], "the node writes it, so move the table or choose another --dir")
 
@@ -86,12 +95,23 @@ def _tables(directory: Path, decisions: tuple[Path, ...]) -> Iterator[str]:
         yield from _texts(
             _section(document, "source").get("place"), *_section(document, "modalities").values()
         )
+        yield from _of_client(_section(document, "client"), directory)
     for file in decisions:
         document = _settings(file, lambda path: read_toml(path, ""))
         modalities = _section(document, "modalities")
         tables = (_section(document, "own"), *(_section(modalities, name) for name in modalities))
         for place in _texts(*(table.get("data") for table in tables)):
             yield place if "://" in place else str(file.parent / os.path.expanduser(place))
+        yield from _of_client(_section(document, "own"), file.parent)
+
+
+def _of_client(settings: Mapping[str, Any], base: Path) -> list[str]:
+    """Return the file of a member's client, the public data set, and the files among the client's options."""
+    specs, options = _texts(settings.get("client")), _texts(*_section(settings, "options").values())
+    named = (*(spec.rpartition(":")[0] for spec in specs), *_texts(settings.get("public")))
+    workdir = base.joinpath(*_texts(settings.get("workdir")))
+    paths = (*(base / os.path.expanduser(one) for one in named), *(workdir / one for one in options))
+    return [str(path) for path in paths if os.path.isfile(path)]
 
 
 def _settings(path: Path, read: Callable[[Path], object]) -> object:

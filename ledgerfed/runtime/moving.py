@@ -60,6 +60,10 @@ def move(
             f"{old.config.name!r} is a risk federation, whose nodes would forget which cases they have "
             "disclosed, so it cannot move; it goes on running on its contract"
         )
+    if old.config.exchange is Exchange.VECTOR:
+        raise ConfigurationError(
+            f"{old.config.name!r} trains a network, which cannot move; it goes on running on its contract"
+        )
     if old.config.exchange is not Exchange.INFORMATION:
         raise ConfigurationError(
             f"{old.config.name!r} exchanges {old.config.exchange}, which today's nodes do not send, so it "

@@ -31,9 +31,11 @@ from ledgerfed.node.context import NodeContext
 from ledgerfed.node.local_data import WatchedRows
 from ledgerfed.node.looks import Looks, hurried_pause
 from ledgerfed.node.sum_task import NodeSums
+from ledgerfed.node.task import NodeTask, TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import CONTRACT_1
+from ledgerfed.runtime.builtin import Keeper
 from ledgerfed.runtime.chain_access import ChainAccess
 from ledgerfed.runtime.condition import Condition
 from ledgerfed.runtime.control import Announce, Control, Stopped
@@ -76,9 +78,9 @@ def run_node(
     """
     own = startup if isinstance(startup, Equipment) else Equipment.of(home, startup, control.tell)
     _require_mode_as_told(home, own.file)
-    own = _with_task(home, own, control.tell)
     require_key_fits_chain(own.signer, own.file.federation.chain_id)
     with ExitStack() as stack:
+        own = _with_task(home, own, control.tell, stack)
         stack.enter_context(control.running(control.stop))
         stack.enter_context(pausing_by(control.pause))
         access = chain or stack.enter_context(ChainAccess(home, control))
@@ -126,6 +128,7 @@ def _run(
         tell = say.steps(lambda: agent.last_heard(), awaited)
         kept = KeptHistory(home, own.file.federation)
         ports = Ports(own.signer, ledger, transport, store.journal, store.blobs, kept, store.shares)
+        own = own if own.task is None else replace(own, task=partial(_closed_with, stack, own.task))
         agent = _agent(home, own, index, ports, tell, roster.named)
         running = Running(home, own, run, control, store, ledger, transport, agent, names)
         duties: tuple[Duty, ...] = chain.duty, roster.duty, door_duty, condition.duty, *more
@@ -160,6 +163,14 @@ def _run(
         if stop.is_set():
             raise Stopped
         stop.wait(LINGER_SECONDS)
+
+
+def _closed_with(stack: ExitStack, make: TaskMaker, node: NodeContext) -> NodeTask:
+    """Return a node's task; one that works beside the agent ends before the links and the store do."""
+    task = make(node)
+    if (close := getattr(task, "close", None)) is not None:
+        stack.callback(close)
+    return task
 
 
 def _announcing(announce: Announce, _: Running) -> AbstractContextManager[Look]:
@@ -207,8 +218,15 @@ def _tell_start(running: Running) -> None:
         tell_privacy(running.control.tell, file.config)
 
 
-def _with_task(home: Path, own: Equipment, tell: Reporter) -> Equipment:
-    """Return the equipment of a risk node with its task, once its files are read; any other as it is."""
+def _with_task(home: Path, own: Equipment, tell: Reporter, stack: ExitStack) -> Equipment:
+    """Return the equipment of a risk or network node with its task, once its files are read.
+
+    A network's workers end with the `stack`.
+    """
+    if own.file.config.network is not None and own.task is None:
+        from ledgerfed.runtime.network_node import network_task
+
+        return replace(own, task=stack.enter_context(network_task(home, own, tell)))
     basis, privacy = own.file.config.risk, own.file.config.privacy
     if basis is None or own.data is None:
         return own
@@ -265,10 +283,14 @@ def _keeper(
     names: Callable[[], dict[int, str]],
     tell: Callable[[Progress], None],
     say: Reporter,
-) -> Renewing | RiskRecord | None:
+) -> Keeper | None:
     """Return what keeps the results of rounds in the directory; None for a node that keeps none."""
     if own.data is None:
         return None
+    if own.file.config.network is not None:
+        from ledgerfed.runtime.network_record import NetworkRecord
+
+        return NetworkRecord.of(home, own.file, replace(own.data, index=index), names, tell, say)
     if own.file.config.risk is None:
         return Renewing(home, continued(home, own.data), names, tell, say)
     return RiskRecord(home, continued(home, replace(own.data, index=index)), names, tell)

@@ -19,6 +19,8 @@ from ledgerfed.membership.invitation import Invitation, fingerprint, node_docume
 from ledgerfed.membership.join_client import Welcome
 from ledgerfed.membership.join_server import APPROVED
 from ledgerfed.membership.modality_tables import Places, require_among, resolved_places
+from ledgerfed.membership.network_settings import AnyDecisions, NetworkDecisions, model_in_words
+from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.secure_settings import refusal_of_open, require_as_shown
 from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
@@ -46,6 +48,7 @@ from ledgerfed.runtime.directory import (
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.inputs import require_table_spared
+from ledgerfed.runtime.member import MemberData
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.progress import Reporter, tell_privacy, tell_table
 from ledgerfed.store.privacy import keep_private
@@ -73,6 +76,7 @@ class Partner:
     anchor_chain: str | None
     other_size: bool
     modalities: Places = field(default_factory=dict)
+    client: OwnClient = field(default_factory=OwnClient)
 
 
 def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> None:
@@ -96,6 +100,7 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
         _require_partners(home, partner.invitation)
         if (file := founded(home)) is not None:
             _require_as_invited(partner.invitation, file.config)
+        partner = replace(partner, client=partner.client.resolved(Path.cwd()))
         startup = remembered(home) or _admitted(home, partner, control)
         contacts = tuple(map(contact, partner.peers)) or startup.links.contacts
         country = partner.source.country or startup.source.country
@@ -109,9 +114,32 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
             family=partner.family or startup.family,
             modalities=resolved_places(partner.modalities) or startup.modalities,
         )
+        startup = with_client(home, startup, partner.client)
         _require_modalities_fit(home, startup)
         remember(home, startup)
         run_node(home, startup, run, control)
+
+
+def with_client(home: Path, startup: Startup, own: OwnClient) -> Startup:
+    """Return what a partner starts with after the changes `own`; ConfigurationError: they do not fit."""
+    config = require_founded(home).config
+    if config.network is None:
+        _require_table(config.name, startup.source, own)
+        return startup
+    from ledgerfed.runtime.own_learners import require_suitable
+
+    own = (startup.client or OwnClient()).changed(own)
+    require_suitable(
+        config.name, config.network, own, MemberData(startup.source, modalities=startup.modalities)
+    )
+    return replace(startup, client=own)
+
+
+def _require_table(name: str, source: Source, own: OwnClient) -> None:
+    if not own.is_empty or not source.place:
+        raise ConfigurationError(
+            f"{name!r} trains no network; name your table, and leave out --client and its options"
+        )
 
 
 def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
@@ -192,14 +220,17 @@ def _patiently(ask: Callable[[], Welcome], control: Control) -> Welcome:
 
 def _require_modalities_fit(home: Path, startup: Startup) -> None:
     """Raise ConfigurationError if a modality is named that the directory's federation does not have."""
-    if startup.modalities:
-        config = require_founded(home).config
+    if startup.modalities and (config := require_founded(home).config).network is None:
         basis = Basis.from_bytes(config.basis) if config.risk is None else config.risk
         require_among(startup.modalities, [encoding.name for encoding in basis.encodings])
 
 
-def _check_files(home: Path, partner: Partner, decisions: Decisions | RiskDecisions, tell: Reporter) -> None:
+def _check_files(home: Path, partner: Partner, decisions: AnyDecisions, tell: Reporter) -> None:
     """Hold the partner's files against what was decided, before anybody is asked for anything."""
+    if isinstance(decisions, NetworkDecisions):
+        _check_client(home, partner, decisions, tell)
+        return
+    _require_table(decisions.name, partner.source, partner.client)
     if not isinstance(decisions, RiskDecisions):
         _check_table(home, partner, decisions, tell)
         return
@@ -214,6 +245,20 @@ def _check_files(home: Path, partner: Partner, decisions: Decisions | RiskDecisi
     require_among(partner.modalities, basis.modalities)
     source, places = partner.source.resolved(), resolved_places(partner.modalities)
     told_files(home, source, places, basis, tell, hidden=decisions.privacy is not None)
+
+
+def _check_client(home: Path, partner: Partner, decisions: NetworkDecisions, tell: Reporter) -> None:
+    from ledgerfed.runtime.own_learners import learners_of
+
+    basis, source = decisions.require_basis(), decisions.source_of(partner.source.resolved())
+    tell("model", f"{decisions.name!r} trains {model_in_words(basis)}")
+    if basis.builtin is None and (partner.family or partner.other_size or source != Source(source.place)):
+        raise ConfigurationError(
+            f"the members of {decisions.name!r} train clients of their own; leave out the options of tables"
+        )
+    data = MemberData(source, horizon=decisions.horizon, modalities=resolved_places(partner.modalities))
+    with learners_of(home, decisions.name, basis, partner.client, data, tell):
+        tell("client", "your client fits it")
 
 
 def _check_table(home: Path, partner: Partner, decisions: Decisions, tell: Reporter) -> None:

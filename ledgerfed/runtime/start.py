@@ -10,6 +10,8 @@ from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership.door_note import read_door_note
 from ledgerfed.membership.federation_file import FOUNDED
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.risk_settings import FORECAST, RISK
 from ledgerfed.membership.settings_file import Founder, read_founder
 from ledgerfed.network.peer import peer_url
 from ledgerfed.runtime.closing import settle_founders_privacy
@@ -17,7 +19,7 @@ from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.directory import (
     CHAIN_PORT,
     held,
-    is_risk,
+    product_in,
     remember,
     remembered,
     require_key_kept,
@@ -25,6 +27,7 @@ from ledgerfed.runtime.directory import (
 from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.inputs import require_table_spared
 from ledgerfed.runtime.node import run_node
+from ledgerfed.runtime.partner import with_client
 from ledgerfed.store.chain_place import OWN_CHAIN, read_place, remembered_chain
 from ledgerfed.store.privacy import keep_private
 
@@ -42,14 +45,17 @@ def start_node(
     family: str | None = None,
     private: bool = False,
     listen: str | None = None,
+    client: OwnClient | None = None,
 ) -> None:
     """Hold the directory and run its node until its rounds are over; `file` has a founder's settings.
 
-    The directory remembers `rpc` and `private`, and a partner's also `anchor_chain`, `family` and `listen`.
+    The directory remembers `rpc` and `private`, and a partner's also `anchor_chain`, `family`, `listen`
+    and what `client` sets.
     Raises:
         ConfigurationError: the node runs already, or an argument is for the other kind of member.
         Stopped: `control.stop` ended it before its last round.
     """
+    client = (client or OwnClient()).resolved(Path.cwd())
     for url in (rpc, anchor_chain):
         if url is not None:
             require_endpoint(url)
@@ -62,6 +68,10 @@ def start_node(
         startup = remembered(directory)
         if startup is None:
             _require_no_partners_options(file, anchor_chain, family, listen)
+            if not client.is_empty:
+                raise ConfigurationError(
+                    f"--client and its options are for partners; set them under [own] in {file}"
+                )
             _start_founder(
                 directory, file, run, control, rpc, public_rpc, keep_unusual=keep_unusual, private=private
             )
@@ -69,11 +79,14 @@ def start_node(
         if public_rpc is not None:
             raise ConfigurationError(f"--public-rpc is for the founder, and {directory} is a partner's node")
         require_table_spared(directory, startup.source.place, *startup.modalities.values())
-        if family is not None and is_risk(directory):
-            raise ConfigurationError(f"the federation of {directory} predicts risks; leave out --family")
+        if family is not None and (product := product_in(directory)) not in (None, FORECAST):
+            does = "predicts risks" if product == RISK else "trains its members' own clients"
+            raise ConfigurationError(f"the federation of {directory} {does}; leave out --family")
+        if not client.is_empty:
+            startup = with_client(directory, startup, client)
         if private:
             keep_private(directory)
-        if rpc or anchor_chain or family or listen:
+        if rpc or anchor_chain or family or listen or not client.is_empty:
             startup = replace(
                 startup,
                 rpc=rpc or startup.rpc,

@@ -90,7 +90,7 @@ class Source:
     def resolved(self) -> Source:
         """Return the source with an absolute path, of a table or of a SQLite file."""
         before, sqlite, path = self.place.rpartition("sqlite:///")
-        if "://" in self.place and not (sqlite and path):
+        if not self.place or ("://" in self.place and not (sqlite and path)):
             return self
         return replace(self, place=f"{before}{sqlite}{Path(path).resolve()}")
 

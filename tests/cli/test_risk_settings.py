@@ -9,7 +9,8 @@ import pytest
 from support.node_processes import called
 from support.risk_files import tables, write_site
 
-from ledgerfed.membership.risk_settings import RiskDecisions, decisions_class
+from ledgerfed.membership.network_settings import decisions_class
+from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.runtime.risk_founding import settled_basis

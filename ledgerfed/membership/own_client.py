@@ -1,0 +1,150 @@
+"""The client that a member of a network federation trains, as flags and keys of `[own]` name it.
+
+These settings stay on the member's machine. Nothing that it receives names code to run.
+"""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import shutil
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field, fields, replace
+from pathlib import Path
+from typing import Any, Final
+
+from ledgerfed.errors import InvalidValueError
+
+TRANSFORMER: Final = "transformer"
+"""What `--client` calls the built-in model."""
+TIME_LIMIT: Final = 600.0
+_TEXTS: Final = ("client", "python", "workdir", "public")
+_TABLES: Final = ("options", "config")
+
+
+@dataclass(frozen=True, slots=True)
+class OwnClient:
+    """A member's settings for its worker; None stands for the default.
+
+    `client` is `file.py:name` or `module:name`, and None for the built-in Transformer. It runs under the
+    interpreter `python`, in the folder `workdir`, for at most `time_limit` seconds a call. `options` are the
+    keywords of the function that makes it, and `config` is given to its methods, as a Flower server's is.
+    `public` is the member's copy of the data set for distillation.
+    """
+
+    client: str | None = None
+    python: str | None = None
+    time_limit: float | None = None
+    options: Mapping[str, Any] = field(default_factory=dict)
+    config: Mapping[str, Any] = field(default_factory=dict)
+    workdir: str | None = None
+    public: str | None = None
+
+    def __post_init__(self) -> None:
+        for name in _TEXTS:
+            if (text := getattr(self, name)) is not None and not (isinstance(text, str) and text.strip()):
+                raise InvalidValueError(f"{name} is a text in quotes that is not empty, got {text!r}")
+        place, _, name = (self.client or "").rpartition(":")
+        if self.client is not None and not (place and name.isidentifier()):
+            raise InvalidValueError(
+                f"client names a file or module and an object in it, such as client.py:make_client; got "
+                f"{self.client!r}"
+            )
+        limit = self.time_limit
+        if limit is not None and not (type(limit) in (int, float) and 0 < limit < 1e6):
+            raise InvalidValueError(f"time_limit is a number of seconds below a million, got {limit!r}")
+        for name in _TABLES:
+            if not isinstance(table := getattr(self, name), Mapping) or not _is_plain(table):
+                raise InvalidValueError(
+                    f"{name} is a table of texts and numbers, such as {{epochs = 2}}; got {table!r:.200}"
+                )
+
+    @classmethod
+    def named(
+        cls,
+        client: str | None,
+        python: str | os.PathLike[str] | None,
+        time_limit: float | None,
+        options: Mapping[str, Any] | None,
+        config: Mapping[str, Any] | None,
+        public: str | os.PathLike[str] | None,
+    ) -> OwnClient:
+        """Return what the arguments of a command say; paths among the `options` become texts."""
+        given = {k: os.fspath(v) if isinstance(v, os.PathLike) else v for k, v in (options or {}).items()}
+        python, public = (None if path is None else os.fspath(path) for path in (python, public))
+        return cls(
+            None if client == TRANSFORMER else client, python, time_limit, given, config or {}, None, public
+        )
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether nothing is set."""
+        return self == OwnClient()
+
+    @property
+    def seconds(self) -> float:
+        """The time limit in force."""
+        return self.time_limit or TIME_LIMIT
+
+    @property
+    def file(self) -> str | None:
+        """The client's file; None for a module and for the Transformer."""
+        place = (self.client or "").rpartition(":")[0]
+        return place if place.endswith(".py") else None
+
+    def resolved(self, base: Path) -> OwnClient:
+        """Return the settings with absolute paths; relative ones start at `base`, the default `workdir`."""
+
+        def absolute(path: str) -> str:  # a link is not followed: it would lead out of a virtual environment
+            return os.path.abspath(base / os.path.expanduser(path))
+
+        python, client, workdir = self.python, self.client, self.workdir
+        if python is not None:
+            is_command = os.path.basename(python) == python and not (base / python).exists()
+            python = _interpreter(absolute((is_command and shutil.which(python)) or python))
+        if client is not None and self.file is not None:
+            client = absolute(self.file) + client.removeprefix(self.file)
+        if client is not None or workdir is not None:
+            workdir = absolute(workdir or ".")
+        public = self.public and absolute(self.public)
+        return replace(self, client=client, python=python, workdir=workdir, public=public)
+
+    def changed(self, by: OwnClient) -> OwnClient:
+        """Return the settings with those that `by` sets; another client gets none of the earlier options."""
+        given = {one.name: value for one in fields(by) if (value := getattr(by, one.name)) is not None}
+        if by.client in (None, self.client):
+            given |= {name: {**getattr(self, name), **given[name]} for name in _TABLES}
+        return replace(self, **given)
+
+
+def named_options(texts: Iterable[str] | None, flag: str = "--option") -> dict[str, Any]:
+    """Return what `--option KEY=VALUE` says: a value is read as JSON, and else stays text."""
+    options: dict[str, Any] = {}
+    for text in texts or ():
+        key, sign, value = text.partition("=")
+        if not sign or not key.strip():
+            raise InvalidValueError(f"{flag} wants KEY=VALUE, such as epochs=2, got {text!r}")
+        if key.strip() in options:
+            raise InvalidValueError(f"{flag} names {key.strip()!r} twice; give it one value")
+        options[key.strip()] = value
+        with suppress(ValueError, RecursionError):
+            if _is_plain(read := json.loads(value)):
+                options[key.strip()] = read
+    return options
+
+
+def _interpreter(path: str) -> str:
+    """Return the interpreter of a virtual environment's folder, and any other path as it is."""
+    inside = (os.path.join(path, *parts) for parts in (("bin", "python"), ("Scripts", "python.exe")))
+    return next(filter(os.path.isfile, inside), path)
+
+
+def _is_plain(value: object) -> bool:
+    """Return whether TOML and JSON can both hold a value."""
+    if isinstance(value, Mapping):
+        return all(isinstance(key, str) and _is_plain(item) for key, item in value.items())
+    if isinstance(value, list | tuple):
+        return all(map(_is_plain, value))
+    return isinstance(value, str | int) or (isinstance(value, float) and math.isfinite(value))
