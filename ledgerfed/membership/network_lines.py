@@ -60,6 +60,8 @@ def network_text(decisions: NetworkDecisions, inputs: str | None) -> str:
 def client_text(client: OwnClient) -> str:
     """Return the lines of `[own]` on the founder's client."""
     values = {name: getattr(client, name) for name in _OF_CLIENT} | {"time_limit": client.seconds}
+    if client.client is None and not client.config:
+        del values["config"]
     return _lines({name: value for name, value in values.items() if value is not None}, _OF_CLIENT)
 
 

@@ -53,6 +53,7 @@ NO_TABLE: Final = Source("")
 """The source of a member that trains a client of its own."""
 _AUTO: Final = "auto"
 _PUBLIC: Final = ("public_rpc", "public_anchor_chain")
+_OF_LINEAR: Final = ("min_series", "magnitude", "min_events", "min_units", "ridge", "site_intercepts")
 _LATER: Final = "; correct the unknown keys, or upgrade ledgerfed if a later release wrote them"
 _FORECAST: Final = """\
 target = {target}  # the column that every member forecasts
@@ -271,6 +272,8 @@ def _of_task(founder: Founder, values: Mapping[str, str], size: int | None) -> t
         if decisions.privacy is None
         else "no effect on secure sums: there is a round when enough members have a whole batch"
     )
+    if founder.client is not None:
+        optional["of_every"] = "no effect on a network: its rounds follow one another"
     optional["calendar"] = country + _YEARLY * decisions.yearly
     return _FORECAST.format_map({**values, **spans, **optional}), _MIN_SERIES.format(**values)
 
@@ -427,6 +430,8 @@ def _transformers_task(document: dict[str, Any]) -> str:
         return NETWORK
     if (task := document.pop("transformer")) not in (FORECAST, RISK):
         raise InvalidValueError(f'transformer is "{FORECAST}" or "{RISK}", got {task!r}')
+    for name in sorted(document.keys() & {*_OF_LINEAR}):  # ignored, a limit would seem to protect people
+        raise InvalidValueError(f"{name} has no effect on the Transformer; remove it, or use a linear task")
     return str(task)
 
 
