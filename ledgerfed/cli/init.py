@@ -77,18 +77,13 @@ def init(
     """
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.membership.network_settings import NetworkPlan
-    from ledgerfed.membership.own_client import TRANSFORMER
     from ledgerfed.runtime.init import Wanted, write_task_settings
     from ledgerfed.tables.member import Source
 
     source = Source(table, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)
     plan = NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps})
-    network = (
-        network_options.own_client(client, python, time_limit, option, config, public),
-        plan,
-        client == TRANSFORMER,
-    )
-    wanted = Wanted(task, named_places(modality), horizon, publish_units, family, privacy, epsilon, *network)
+    own = network_options.own_client(client, python, time_limit, option, config, public)
+    wanted = Wanted(task, named_places(modality), horizon, publish_units, family, privacy, epsilon, own, plan)
     written = write_task_settings(file, source, name, members, wanted, Teller(as_json=False))
     lines = [
         *written.table_notes,

@@ -83,7 +83,7 @@ def up(
     Example: ledgerfed up
     """
     changed = network_options.own_client(client, python, time_limit, option, config, public)
-    if simulate is not None and (client is not None or not changed.is_empty):
+    if simulate is not None and not changed.is_empty:
         raise ConfigurationError("--simulate trains no network; leave out --client and its options")
     own = freq, agg, timezone, country, sheet
     if simulate is not None and family is not None:

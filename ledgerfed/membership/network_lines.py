@@ -9,7 +9,7 @@ from typing import Any, Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.modality_tables import spelled
 from ledgerfed.membership.network_settings import NetworkDecisions
-from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.own_client import TRANSFORMER, OwnClient
 from ledgerfed.membership.table_options import OPTIONS
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.network_basis import NETWORK
@@ -60,8 +60,8 @@ def network_text(decisions: NetworkDecisions, inputs: str | None) -> str:
 def client_text(client: OwnClient) -> str:
     """Return the lines of `[own]` on the founder's client."""
     values = {name: getattr(client, name) for name in _OF_CLIENT} | {"time_limit": client.seconds}
-    if client.client is None and not client.config:
-        del values["config"]
+    if client.spec is None:
+        values |= {"client": None, "config": client.config or None}
     return _lines({name: value for name, value in values.items() if value is not None}, _OF_CLIENT)
 
 
@@ -85,8 +85,8 @@ def own_client(
         raise InvalidValueError(f"{name} concerns your own node; move it below [own]")
     for name in sorted(own.keys() - {*given, *_OF_NODE, *OPTIONS}):
         raise InvalidValueError(f"{name} is no setting of [own]; a client's are {', '.join(_OF_CLIENT)}")
-    if task == NETWORK and "client" not in given:
-        raise InvalidValueError('client in [own] names your client, such as "client.py:make_client"; add it')
+    if task == NETWORK and given.get("client", TRANSFORMER) == TRANSFORMER:
+        raise InvalidValueError('client in [own] names your client, such as "client.py:make_client"; set it')
     if task != NETWORK and "public" in given:
         raise InvalidValueError("public is for a client of your own; remove it, or remove transformer")
     return OwnClient(**given).resolved(file.parent)

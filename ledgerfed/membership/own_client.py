@@ -28,7 +28,7 @@ _TABLES: Final = ("options", "config")
 class OwnClient:
     """A member's settings for its worker; None stands for the default.
 
-    `client` is `file.py:name` or `module:name`, and None for the built-in Transformer. It runs under the
+    `client` is `file.py:name` or `module:name`, or TRANSFORMER. It runs under the
     interpreter `python`, in the folder `workdir`, for at most `time_limit` seconds a call. `options` are the
     keywords of the function that makes it, and `config` is given to its methods, as a Flower server's is.
     `public` is the member's copy of the data set for distillation.
@@ -47,7 +47,7 @@ class OwnClient:
             if (text := getattr(self, name)) is not None and not (isinstance(text, str) and text.strip()):
                 raise InvalidValueError(f"{name} is a text in quotes that is not empty, got {text!r}")
         place, _, name = (self.client or "").rpartition(":")
-        if self.client is not None and not (place and name.isidentifier()):
+        if self.spec is not None and not (place and name.isidentifier()):
             raise InvalidValueError(
                 f"client names a file or module and an object in it, such as client.py:make_client; got "
                 f"{self.client!r}"
@@ -74,14 +74,17 @@ class OwnClient:
         """Return what the arguments of a command say; paths among the `options` become texts."""
         given = {k: os.fspath(v) if isinstance(v, os.PathLike) else v for k, v in (options or {}).items()}
         python, public = (None if path is None else os.fspath(path) for path in (python, public))
-        return cls(
-            None if client == TRANSFORMER else client, python, time_limit, given, config or {}, None, public
-        )
+        return cls(client, python, time_limit, given, config or {}, None, public)
 
     @property
     def is_empty(self) -> bool:
         """Whether nothing is set."""
         return self == OwnClient()
+
+    @property
+    def spec(self) -> str | None:
+        """The member's own code; None for the built-in Transformer."""
+        return None if self.client == TRANSFORMER else self.client
 
     @property
     def seconds(self) -> float:
@@ -106,7 +109,7 @@ class OwnClient:
             python = _interpreter(absolute((is_command and shutil.which(python)) or python))
         if client is not None and self.file is not None:
             client = absolute(self.file) + client.removeprefix(self.file)
-        if client is not None or workdir is not None:
+        if self.spec is not None or workdir is not None:
             workdir = absolute(workdir or ".")
         public = self.public and absolute(self.public)
         return replace(self, client=client, python=python, workdir=workdir, public=public)
@@ -114,7 +117,7 @@ class OwnClient:
     def changed(self, by: OwnClient) -> OwnClient:
         """Return the settings with those that `by` sets; another client gets none of the earlier options."""
         given = {one.name: value for one in fields(by) if (value := getattr(by, one.name)) is not None}
-        if by.client in (None, self.client):
+        if by.client is None or by.spec == self.spec:
             given |= {name: {**getattr(self, name), **given[name]} for name in _TABLES}
         return replace(self, **given)
 

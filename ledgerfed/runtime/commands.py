@@ -20,7 +20,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.invitation import Invitation
 from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.membership.network_settings import NetworkPlan
-from ledgerfed.membership.own_client import TRANSFORMER, OwnClient
+from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.runtime.admission import approve_partners
 from ledgerfed.runtime.control import Control, Stopped
 from ledgerfed.runtime.directory import DEFAULT_FILE, DEFAULT_NODE, make_private
@@ -95,7 +95,6 @@ def init(
             epsilon,
             OwnClient.named(client, python, time_limit, options, config, public),
             NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps}),
-            client == TRANSFORMER,
         )
         written = write_task_settings(Path(file), source, name, members, wanted)
     return *written.table_notes, *written.choices

@@ -48,7 +48,7 @@ class Written:
 class Wanted:
     """The options of `init` that choose task and model; `horizon` and `publish_units` are `RiskPlan`'s.
 
-    A network is trained with a `client`, or with the built-in `transformer` on the files of the `task`.
+    With a `client`, members train a network by the `plan`; the Transformer reads the files of the `task`.
     """
 
     task: str = FORECAST
@@ -60,7 +60,6 @@ class Wanted:
     epsilon: float | None = None
     client: OwnClient = field(default_factory=OwnClient)
     plan: NetworkPlan = field(default_factory=NetworkPlan)
-    transformer: bool = False
 
 
 def write_task_settings(
@@ -68,7 +67,7 @@ def write_task_settings(
 ) -> Written:
     """Write the settings for the task that is `wanted`; it raises what `write_settings` raises."""
     require_task(wanted.task)
-    if wanted.transformer or wanted.client.client is not None:
+    if wanted.client.client is not None:
         from ledgerfed.runtime.network_init import write_network_settings
 
         return write_network_settings(file, source, name, members, wanted, tell)

@@ -54,7 +54,7 @@ def write_network_settings(
         raise ConfigurationError(NO_SECURE_SUMS)
     require_writable(file, source, wanted.modalities)
     place = "127.0.0.1", free_ports(FOUNDER_PORTS, file)
-    if own.client is None:
+    if own.spec is None:
         founder, encodings = _of_transformer(source, name, members, wanted, place, tell)
     else:
         founder, encodings = _of_client(source, name, members, wanted, place), _NO_ENCODINGS

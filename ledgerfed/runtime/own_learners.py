@@ -40,11 +40,11 @@ def worker_of(home: Path, own: OwnClient, builtin: str | None, data: MemberData)
 
     With both, the member's client gets the Transformer's options, and so can wrap it.
     """
-    spec, options = own.client or "", own.options
+    spec, options = own.spec or "", own.options
     if builtin is not None:
         require_torch(own)
         spec, usual = builtin_for(inputs_of(builtin)).worker(home.absolute(), builtin, data)
-        spec, options = own.client or spec, {**options, **usual}
+        spec, options = own.spec or spec, {**options, **usual}
     python, workdir = (None if path is None else Path(path) for path in (own.python, own.workdir))
     return WorkerClient(spec, python, own.seconds, options, cwd=workdir, log=home.absolute() / CLIENT_LOG)
 
@@ -63,7 +63,7 @@ def require_suitable(name: str, basis: NetworkBasis, own: OwnClient, data: Membe
                 f"{name!r} trains the built-in Transformer; name your table, and no --public"
             )
         return
-    if own.client is None or data.source.place or data.modalities:
+    if own.spec is None or data.source.place or data.modalities:
         raise ConfigurationError(
             f"the members of {name!r} train clients of their own; name yours with --client FILE.py:NAME, and "
             "no table: the client reads its own data, which --option KEY=VALUE can name"
@@ -109,7 +109,7 @@ def learners_of(
 @contextmanager
 def loading(own: OwnClient, tell: Reporter) -> Iterator[None]:
     """Say that a client is being tried before any round; its failure is then one of the member's settings."""
-    tell.once("client", f"loading {own.client or 'the built-in Transformer'}")
+    tell.once("client", f"loading {own.spec or 'the built-in Transformer'}")
     try:
         yield
     except FitError as error:

@@ -114,25 +114,30 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
             family=partner.family or startup.family,
             modalities=resolved_places(partner.modalities) or startup.modalities,
         )
-        startup = with_client(home, startup, partner.client)
+        startup = with_client(home, startup, partner.client, control.tell)
         _require_modalities_fit(home, startup)
         remember(home, startup)
         run_node(home, startup, run, control)
 
 
-def with_client(home: Path, startup: Startup, own: OwnClient) -> Startup:
-    """Return what a partner starts with after the changes `own`; ConfigurationError: they do not fit."""
+def with_client(home: Path, startup: Startup, changes: OwnClient, tell: Reporter) -> Startup:
+    """Return what a partner starts with after changes of its client; ConfigurationError: they do not work.
+
+    They are tried first, so that a mistake does not replace the settings that the directory keeps.
+    """
     config = require_founded(home).config
     if config.network is None:
-        _require_table(config.name, startup.source, own)
+        _require_table(config.name, startup.source, changes)
         return startup
-    from ledgerfed.runtime.own_learners import require_suitable
+    from ledgerfed.runtime.own_learners import learners_of, require_suitable
 
-    own = (startup.client or OwnClient()).changed(own)
-    require_suitable(
-        config.name, config.network, own, MemberData(startup.source, modalities=startup.modalities)
-    )
-    return replace(startup, client=own)
+    own = (startup.client or OwnClient()).changed(changes)
+    data = MemberData(startup.source, horizon=startup.horizon, modalities=startup.modalities)
+    require_suitable(config.name, config.network, own, data)
+    if startup.client in (None, own):  # a newcomer's was tried before it asked
+        return replace(startup, client=own)
+    with learners_of(home, config.name, config.network, own, data, tell):
+        return replace(startup, client=own)
 
 
 def _require_table(name: str, source: Source, own: OwnClient) -> None:

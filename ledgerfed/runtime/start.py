@@ -83,7 +83,7 @@ def start_node(
             does = "predicts risks" if product == RISK else "trains its members' own clients"
             raise ConfigurationError(f"the federation of {directory} {does}; leave out --family")
         if not client.is_empty:
-            startup = with_client(directory, startup, client)
+            startup = with_client(directory, startup, client, control.tell)
         if private:
             keep_private(directory)
         if rpc or anchor_chain or family or listen or not client.is_empty:

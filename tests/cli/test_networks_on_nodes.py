@@ -116,7 +116,9 @@ def test_rounds_go_on_through_a_hang_a_kill_a_newcomer_and_new_rules(nodes: Node
     done("backup east.backup --dir east --no-passphrase")
     nodes["east"].kill()
     nodes.hear("south", "round", "^without east", anew=True)
-    here = Path.cwd()
+    here, joined = Path.cwd(), Path("east/joined.json").read_bytes()
+    assert "has no 'Typo'" in refusal("up --dir east --client clients.py:Typo")
+    assert Path("east/joined.json").read_bytes() == joined
     with monkeypatch.context() as elsewhere:  # the client's relative path was resolved when it joined
         elsewhere.chdir(here / "south")
         nodes["east"] = Running(*PROGRAM, "up", "--dir", str(here / "east"), "--json", "--option", "steps=2")
