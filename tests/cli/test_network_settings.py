@@ -152,7 +152,7 @@ def test_a_partner_must_name_what_the_federation_trains() -> None:
         ((basis, OwnClient(), MemberData(Source("north.csv"))), "--client FILE.py:NAME"),
         ((basis, replace(own, public="p.npy"), nothing), "leave out --public"),
         ((replace(basis, public=b"\x01" * 32), own, nothing), "SHA-256 0101"),
-        ((replace(basis, builtin="{}"), own, nothing), "leave out --client"),
+        ((replace(basis, builtin="{}"), own, nothing), "name your table"),
     ]:
         with pytest.raises(ConfigurationError, match=words):
             require_suitable("x", *given)
