@@ -5,7 +5,8 @@ Rules:
 - V3 an update counts as available when f + 1 reveals hold it;
 - the task judges the updates that pass the gates V1-V6, weighs them and makes the model (`consensus.task`);
 - the round aborts if fewer than `min_updates` admitted updates have influence, or if none keeps any weight;
-  it never falls back to a plain mean. An aborted round changes nothing;
+  it never falls back to a plain mean. An aborted round changes nothing. A network counts its updates before
+  V7 and V8 (`consensus.network`);
 - hidden updates are not judged: their sum is verified (`consensus.hidden_sum`), and the task takes it whole.
 """
 

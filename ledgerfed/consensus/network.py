@@ -1,75 +1,94 @@
-"""Decides a round of the network task: which differences count, and how a robust rule combines them."""
+"""Decides a round of the network task: which differences count, and the model that they make.
+
+An honest update often makes another member's loss worse, since their data differ. So a bad score alone
+refuses next to nothing. Rules:
+- `min_updates` updates with influence must pass the gates V1-V6;
+- V7 refuses an update that is reversed (`consensus.network_direction`);
+- validators **find an update below** a score if more than f of them say so, and so does the median of the
+  scores that count, where there is one. So f liars refuse nothing, even if an honest validator is away;
+- V8 refuses an update that they find below `score_floor`;
+- V8 refuses one that they find below minus `regret_limit` if it is also long: `outlier_factor` times the
+  usual norm, or half that if it goes against the model's progress. The limit grows in proportion for a member
+  with more examples than usual, which takes more steps;
+- an update with too few scores is admitted: validators whose clients fail cost nobody else a round. V7, the
+  clipping and the rule need no scores;
+- the admitted updates must hold more than half of the influence. `consensus.network_weights` weighs them;
+- each has full quality: a member that is unlike the others may get less weight, but no bad name.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Sequence
 from dataclasses import replace
+from math import isqrt
 from typing import Final
 
-from ledgerfed.aggregation.information import ratio_cap
-from ledgerfed.aggregation.vectors import combined, gram, rule_weights
+from ledgerfed.consensus.collusion import scores_of
+from ledgerfed.consensus.network_direction import Direction, directions
 from ledgerfed.consensus.network_gates import vector_of
-from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput, order_key
+from ledgerfed.consensus.network_weights import Usual, clipping, next_shards, usual_of, weighed
+from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput, measured
 from ledgerfed.consensus.scores import ScorerWeights, counted_scores
-from ledgerfed.consensus.weights import discounted, influences, require_enough, require_weight
+from ledgerfed.consensus.weights import influences, require_weight
+from ledgerfed.errors import RoundAbortedError
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.model import vector_model
-from ledgerfed.protocol.network_basis import read_network_basis
-from ledgerfed.protocol.rule import BY_COORDINATE, Aggregation, Rule
-from ledgerfed.protocol.score import ONE, lower_median, weighted_median
+from ledgerfed.protocol.score import ONE, lower_median
 
-FACTOR_BITS: Final = 24
+AGAINST_PROGRESS: Final = -ONE // 8
+"""Below this share of agreement, an update goes against the model's progress."""
 
 
 def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights: ScorerWeights) -> Decision:
     """Return the verdicts and the new model; RoundAbortedError: too few updates count."""
-    config, basis = given.config, read_network_basis(given.config.basis)
-    verdicts = [_judge(given, c, scorer_weights) for c in candidates]
-    admitted = [c for c in candidates if verdicts[c.index].admitted]
-    influence = influences(given, admitted)
-    voters = sorted(
-        (c for c in admitted if influence[c.index]),
-        key=lambda c: order_key(given.evidence.opened_at, c.index),
-    )
-    require_enough(given, len(voters))
-    rule, n, shards = Rule(config.aggregation.rule), len(voters), [vector_of(c) for c in voters]
-    hostile = 0 if rule is Rule.MEAN else (n - 1) // 3
-    earned = _earned(given, voters, influence)
-    if rule in BY_COORDINATE:
-        weights, trim = [discounted(given, ONE, c.staleness) for c in voters], hostile
-        trim = (n - 1) // 2 if rule is Rule.MEDIAN else hostile
-    else:
-        parts = rule_weights(rule, gram(basis, shards, given.shard), hostile, range(n))
-        raw = [part * earned[c.index] for part, c in zip(parts, voters, strict=True)]
-        weights, trim = [(w << 16) // max(1, sum(raw)) for w in raw], None
-    for c, weight in zip(voters, weights, strict=True):
-        verdicts[c.index] = replace(verdicts[c.index], weight=weight)
-    found = require_weight(tuple(verdicts))
-    factors = [weight << FACTOR_BITS - 16 for weight in weights]
-    made = tuple(combined(basis, given.base, shards, factors, given.shard, trim=trim))
-    model = vector_model(config.schema, sum(w > 0 for w in weights), config.width, tuple(map(keccak, made)))
-    qualities = {c.index: ONE for c in admitted}
-    return Decision(found, qualities, model, aggregation=Aggregation(str(rule), hostile), shards=made)
+    config, passed = given.config, [c for c in candidates if c.reason is None]
+    verdicts = [Verdict(c.index, c.reason or Reason.ADMITTED, measures=c.measures) for c in candidates]
+    influence = influences(given, passed)
+    if len(passed) < config.min_updates:  # else so many have influence
+        raise _aborted(f"{len(passed)} updates passed the gates, {config.min_updates} are needed", verdicts)
+    usual, found = usual_of(passed, influence), directions(given, passed, influence)
+    for c in passed:
+        verdicts[c.index] = _judge(given, c, usual, found[c.index], scorer_weights)
+    admitted = [c for c in passed if verdicts[c.index].admitted]
+    if 2 * sum(influence[c.index] for c in admitted) <= sum(influence.values()):
+        raise _aborted("the admitted updates hold no more than half of the influence", verdicts)
+    weights, rule = weighed(given, admitted, usual)
+    final = require_weight(tuple(replace(v, weight=weights.get(v.index, 0)) for v in verdicts))
+    shards, contributors = next_shards(given, admitted, weights, rule), sum(v.weight > 0 for v in final)
+    model = vector_model(config.schema, contributors, config.width, tuple(map(keccak, shards)))
+    return Decision(final, {c.index: ONE for c in admitted}, model, aggregation=rule, shards=shards)
 
 
-def _judge(given: RoundInput, candidate: Candidate, scorer_weights: ScorerWeights) -> Verdict:
-    verdict = Verdict(candidate.index, candidate.reason or Reason.ADMITTED, measures=candidate.measures)
-    scores = () if candidate.reason else counted_scores(given, scorer_weights, candidate.index)
-    if not scores:
-        return verdict
-    verdict = replace(verdict, score=lower_median(scores), heard=scores)
-    is_low = lower_median(scores) < given.config.gates.score_floor
-    return replace(verdict, reason=Reason.LOW_SCORE) if is_low else verdict
-
-
-def _earned(
-    given: RoundInput, voters: Sequence[Candidate], influence: Mapping[int, int]
-) -> Mapping[int, int]:
-    claimed = [vector_of(c).n_samples for c in voters]
-    usual = weighted_median(claimed, [influence[c.index] for c in voters])
-    return {
-        c.index: discounted(given, n * ratio_cap(n, given.config.gates.sample_cap, usual), c.staleness)
-        * influence[c.index]
-        for c, n in zip(voters, claimed, strict=True)
+def _judge(
+    given: RoundInput, candidate: Candidate, usual: Usual, direction: Direction, scorer_weights: ScorerWeights
+) -> Verdict:
+    gates, heard = given.config.gates, counted_scores(given, scorer_weights, candidate.index)
+    limit = gates.outlier_factor * usual.norm * max(usual.samples, vector_of(candidate).n_samples)
+    limit //= usual.samples * ONE * (2 if direction.progress < AGAINST_PROGRESS else 1)
+    measures = dict(candidate.measures) | {
+        "clipping": clipping(given, candidate, usual),
+        "lead": direction.lead,
+        "norm_limit": limit,
+        "progress": direction.progress,
     }
+    score = lower_median(heard) if heard else None
+    verdict = Verdict(candidate.index, Reason.ADMITTED, score, measures=measured(measures), heard=heard)
+    if direction.is_reversed:
+        return replace(verdict, reason=Reason.REVERSED)
+    is_long = isqrt(candidate.square) > limit
+    floor = max(gates.score_floor, -gates.regret_limit) if is_long else gates.score_floor
+    return replace(verdict, reason=Reason.LOW_SCORE) if _is_below(given, verdict, floor) else verdict
+
+
+def _is_below(given: RoundInput, verdict: Verdict, floor: int) -> bool:
+    say_so = sum(score < floor for score in scores_of(given, verdict.index).values())
+    return say_so > given.config.faults and (verdict.score is None or verdict.score < floor)
+
+
+def _aborted(why: str, verdicts: Sequence[Verdict]) -> RoundAbortedError:
+    """Return the error with the number of each refusal, since an aborted round leaves no manifest."""
+    refused = Counter(v.reason for v in verdicts if not v.admitted)
+    listed = ", ".join(f"{count} {reason}" for reason, count in sorted(refused.items()))
+    return RoundAbortedError(f"{why} ({listed}); the round aborts")

@@ -34,6 +34,7 @@ _PENALTY: Mapping[Reason, int] = dict.fromkeys(Reason, HARD) | {
     Reason.FALSE_PROOF: FAULT,
     Reason.EQUIVOCATION: FAULT,
     Reason.OUTLIER: STATISTICAL,
+    Reason.REVERSED: STATISTICAL,
     Reason.UNSCORED: STATISTICAL,
     Reason.LOW_SCORE: STATISTICAL,
     Reason.CONTRADICTS: STATISTICAL,

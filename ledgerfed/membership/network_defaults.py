@@ -31,8 +31,12 @@ NETWORK_GATES: Final = replace(
     stale_discount=7 * ONE // 8,
     copy_memory=8,
     norm_bound=ONE << 20,
-    score_floor=-3 * ONE // 4,
+    outlier_factor=4 * ONE,
+    score_floor=-63 * ONE // 64,
+    regret_limit=ONE // 5,
 )
+"""An update from a member five times slower keeps half of its weight. The two scores stand for a loss about
+64 times, and a quarter above, that of the usual update (`neural.scoring`)."""
 NETWORK_WINDOWS: Final = replace(WINDOWS, score=300, certify=120)
 """Shards travel and are evaluated within `score`, and are combined within `certify`."""
 _USUAL: Final = Training()

@@ -1,18 +1,31 @@
-"""Turns a validator's losses, of any sign and scale, into scores that validators can compare."""
+"""Turns a validator's losses, of any sign and scale, into scores that validators can compare.
+
+The gain of an update is the base model's loss less the loss with that update added. Rules:
+- an update is compared with the usual one, whose gain is the upper median. A validator whose data are unlike
+  all the others' sees only losses, and still gives the usual update 0;
+- the unit is the size of the base model's loss, plus that of the usual gain, plus the gains' median distance
+  from it. The last two keep scores moderate where the loss passes through zero;
+- an update that is x units better than usual scores x / (1 + |x|), and one without a finite loss -1.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from fractions import Fraction
 from math import isfinite
-from statistics import median
+from statistics import median_high, median_low
 
 from ledgerfed.protocol.score import ONE
 
 
 def scores_of_losses(before: float, after: Mapping[int, float]) -> dict[int, int]:
     """Return the Q16 score of each update, from the finite loss of the base model and those with each."""
-    gains = {index: before - loss for index, loss in after.items() if isfinite(before - loss)}
-    usual = median(gains.values()) if gains else 0.0
-    unit = max(abs(usual), abs(before))
-    scores = {i: (g - usual) / (abs(g - usual) + unit) if g != usual else 0 for i, g in gains.items()}
-    return {index: round(ONE * scores.get(index, -1)) for index in after}
+    base = Fraction(before)  # differences of huge floats would overflow
+    gains = {index: base - Fraction(loss) for index, loss in after.items() if isfinite(loss)}
+    scores = dict.fromkeys(after, -ONE)
+    if gains:
+        usual = median_high(gains.values())
+        leads = {index: gain - usual for index, gain in gains.items()}
+        unit = abs(base) + abs(usual) + median_low(map(abs, leads.values()))
+        scores |= {index: round(ONE * x / (abs(x) + unit)) if unit else 0 for index, x in leads.items()}
+    return scores

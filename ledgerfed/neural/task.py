@@ -3,7 +3,9 @@
 Rules of error feedback. The residual is what compression has left out so far:
 - a member that trains again from the same model, as after an aborted round, goes back to the residual that it
   had before. Otherwise the part of that training which it did not send would count twice;
-- after a refusal for its values the residual is dropped: it holds the rest of what was refused;
+- after validators found its update harmful the residual is dropped: it holds the rest of that update. After
+  any other refusal, or a missed round, what was sent is lost and the residual stays;
+- members that distil keep none: their next difference from the consensus holds what was left out;
 - it is not stored, so a restart loses it, and with it at most a few rounds' small values.
 """
 
@@ -32,7 +34,6 @@ from ledgerfed.training.self_check import unless_refused
 from ledgerfed.training.task import RoundStart
 
 _LOG: Final = logging.getLogger(__name__)
-_FOR_ITS_VALUES: Final = frozenset({Reason.OUT_OF_RANGE, Reason.OUTLIER, Reason.LOW_SCORE})
 
 
 class NetworkTask:
@@ -79,7 +80,7 @@ class NetworkTask:
         """Return validator `index`'s scores; it evaluates the base model and each other update once.
 
         If its client fails on the base model, it abstains: GATED says that it holds an update and gives no
-        score. The others then decide without it.
+        score. The others then decide without it. An update on which alone the client fails scores -1.
         """
         candidates = pass_gates(given, frozenset(i for i in held if _is_within_limit(given, i)))
         scores = [NOT_HELD] * given.config.capacity
@@ -104,7 +105,12 @@ class NetworkTask:
         for candidate in others:
             moved = read_difference(self._basis, vector_of(candidate), given.shard)
             moved += base
-            after[candidate.index] = self._learner.evaluate(moved, number).loss
+            try:
+                after[candidate.index] = self._learner.evaluate(moved, number).loss
+            except FitError as error:
+                self._learner.evaluate(base, number)  # raises too if the client is at fault, not the update
+                after[candidate.index] = np.inf
+                _LOG.info("round %d: the update of member %d fails here: %s", number, candidate.index, error)
         return scores_of_losses(before, after)
 
     def _compressor_for(self, start: RoundStart) -> Compressor:
@@ -114,10 +120,11 @@ class NetworkTask:
             self._training, self._compressor = training, Compressor(self._basis, training)
             self._compressor.residual = residual
         verdicts = () if start.last is None else start.last.verdicts
-        if self._before is not None and self._before[0] == start.base.hash():
-            self._compressor.residual = self._before[1]
-        elif start.index < len(verdicts) and verdicts[start.index].reason in _FOR_ITS_VALUES:
+        was_harmful = any(v.index == start.index and v.reason is Reason.LOW_SCORE for v in verdicts)
+        if was_harmful or self._basis.public is not None:
             self._compressor.residual = np.zeros_like(self._compressor.residual)
+        elif self._before is not None and self._before[0] == start.base.hash():
+            self._compressor.residual = self._before[1]
         return self._compressor
 
 

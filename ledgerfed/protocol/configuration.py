@@ -110,7 +110,8 @@ class Gates(Record):
       (`consensus.claims`), and V6 keeps the senior member of a ring (`consensus.copies`). 0, which a document
       leaves out, turns all three off.
 
-    A network federation reads only those that `consensus.network` and `consensus.network_gates` name.
+    A network federation reads only those that the modules `consensus.network*` name, and
+    `max_payload_bytes`, `stale_rounds` and `copy_memory`.
     """
 
     max_payload_bytes: Annotated[int, 1, 1 << 26]
@@ -232,6 +233,11 @@ class FederationConfig(Document):
 
     def _require_rule_for(self, training: Training) -> None:
         self.aggregation.require_for_networks()
+        if read_network_basis(self.basis).public and (training.top_k < ONE or training.gossip_steps):
+            raise InvalidValueError(
+                "members that distil send their predictions whole and do not gossip; leave out top_k and "
+                "gossip_steps"
+            )
         if self.aggregation.rule in BY_COORDINATE and training.top_k < ONE:
             raise InvalidValueError(
                 f"the rule {self.aggregation.rule} works on each coordinate, where most updates are zero "

@@ -56,6 +56,7 @@ class Reason(StrEnum):
     CONTRADICTS = "V8:contradicts"
     FALSE_PROOF = "V5:false-proof"
     OFF_ROSTER = "V3:off-roster"
+    REVERSED = "V7:reversed"
 
     @property
     def words(self) -> str:
@@ -87,6 +88,7 @@ _IN_WORDS = {
     Reason.CONTRADICTS: "sent an update that contradicts the other members' outcomes",
     Reason.FALSE_PROOF: "signed a false proof that its hidden update is bounded",
     Reason.OFF_ROSTER: "is not in the sum, as too few holders had its shares in time",
+    Reason.REVERSED: "sent an update that points against the others'",
 }
 
 
@@ -95,7 +97,7 @@ class Verdict(Record):
     """The round's decision about one registry index.
 
     `score` is the lower median of `heard` in Q16 (None when it was not scored), `heard` the validators'
-    scores that counted, by ascending index, `weight` the Q16 factor on its information (0 unless admitted),
+    scores that counted, by ascending index, `weight` the Q16 factor on its update (0 unless admitted),
     `measures` the named integers that the gates compared, in ascending name.
     """
 

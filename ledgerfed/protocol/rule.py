@@ -39,11 +39,11 @@ class Rule(StrEnum):
 BY_COORDINATE: Final = frozenset((Rule.MEDIAN, Rule.TRIMMED_MEAN))
 """These rules give no update a weight."""
 NETWORK_RULES: Final = (
+    Rule.CENTERED_CLIPPING,
     Rule.COVARIANCE_FILTER,
     Rule.MULTI_KRUM,
     Rule.KRUM,
     Rule.GEOMETRIC_MEDIAN,
-    Rule.CENTERED_CLIPPING,
     Rule.TRIMMED_MEAN,
     Rule.MEDIAN,
     Rule.MEAN,
