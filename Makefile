@@ -14,6 +14,9 @@ PROGRAMS := $(VENV)/programs/installed
 BROWSER := $(VENV)/browser/installed
 API_CLIENTS := $(VENV)/api-clients/installed
 READERS := $(VENV)/readers
+TORCH := $(VENV)/torch
+FLOWER := $(VENV)/flower
+WITH_TORCH := LEDGERFED_FLOWER_PYTHON=$(abspath $(FLOWER)/bin/python) $(TORCH)/bin/python
 # Three workers for two cores, since one often waits for a server; a file's tests stay together, since they
 # share chains and databases.
 PYTEST := $(BIN)/pytest -n 3 --dist loadfile --no-loadscope-reorder --durations 10 --durations-min 1
@@ -25,9 +28,9 @@ COMPILE = $(UV) pip compile --quiet --upgrade $(SYSTEMS) --generate-hashes --cus
 # Python keeps compiled tests, whatever the environment says: rewriting their assertions takes ten seconds.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo check test test-all test-timm test-installed test-lowest test-newest update lint analyse
+.PHONY: demo check test test-all test-timm test-torch test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
-.PHONY: bench-accuracy bench-cross-validation bench-rounds
+.PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -42,12 +45,19 @@ test-installed: $(VENV)/installed-test $(CLIENTS)
 	$(PYTEST)
 
 test-all: lint analyse $(CLIENTS) $(BROWSER) $(API_CLIENTS)
-	$(PYTEST) -m "slow or not slow" --hypothesis-profile "more examples" --ignore $(KILLS)
+	$(PYTEST) -m "not torch" --hypothesis-profile "more examples" --ignore $(KILLS)
 	$(BIN)/pytest -s -m slow $(KILLS)
 
 # Image networks against timm, with the published weights. PyTorch and torchvision take about 5 GB.
 test-timm: $(VENV)/timm/installed
 	PYTHONPATH=tests $(VENV)/timm/bin/python tests/modalities/against_timm.py
+
+# The tests that need PyTorch or Flower. `make bench-network BENCH=distillation` runs one of their benchmarks.
+test-torch: $(TORCH)/installed-torch $(FLOWER)/installed
+	$(WITH_TORCH) -m pytest -m torch --durations 10
+
+bench-network: $(TORCH)/installed-torch $(FLOWER)/installed
+	@$(WITH_TORCH) benchmarks/network_$(or $(BENCH),accuracy).py $(ARGS)
 
 # The suite with the oldest versions that pyproject.toml allows, and with the newest of today. Each has an
 # environment of its own. Linters run with the newest only: their rules change with their version.
@@ -145,6 +155,18 @@ $(VENV)/$(BYZFL)/installed: $(VENV)/installed-test
 	$(PYTHON) -m venv $(VENV)/$(BYZFL)
 	$(subst $(BIN),$(VENV)/$(BYZFL)/bin,$(PIP)) torch==2.13.0 numpy==2.4.6 scipy==1.17.1
 	$(subst $(BIN),$(VENV)/$(BYZFL)/bin,$(PIP)) --no-deps $(subst -,==,$(BYZFL))
+	@touch $@
+
+# The locked test environment once more, with PyTorch; as for byzfl, that has no hashes.
+$(TORCH)/installed-torch: $(LOCKS)/test.txt pyproject.toml
+	$(MAKE) $(TORCH)/installed-test VENV=$(TORCH)
+	$(subst $(BIN),$(@D)/bin,$(PIP)) torch==2.13.0 safetensors==0.8.0
+	@touch $@
+
+# A member's own environment, which has Flower and no ledgerfed.
+$(FLOWER)/installed: | $(VENV)/ready
+	$(PYTHON) -m venv $(@D)
+	$(subst $(BIN),$(@D)/bin,$(PIP)) flwr==1.42.0 torch==2.13.0 scikit-learn
 	@touch $@
 
 # What reads the .rda and .xls files of the accuracy benchmark, kept apart from the locked packages.

@@ -21,6 +21,7 @@ _TYPES: Final = {
 }
 _NAMES: Final = {np.dtype(code).name: name for name, code in _TYPES.items()}
 _METADATA: Final = "__metadata__"
+_UNREADABLE: Final = (OSError, ValueError, LookupError, TypeError, AttributeError)
 
 
 def read_tensors(file: Path) -> dict[str, Singles]:
@@ -35,17 +36,32 @@ def read_tensors(file: Path) -> dict[str, Singles]:
 def read_stored(file: Path) -> dict[str, np.ndarray[Any, Any]]:
     """Return the tensors of a file in their own types, mapped read-only; it raises as `read_tensors` does."""
     try:
-        data = np.memmap(file, np.uint8, "r")
-        start = 8 + int(data[:8].view("<u8")[0])
+        data, listed = _parts(file)
         return {
-            name: data[start + at["data_offsets"][0] : start + at["data_offsets"][1]]
+            name: data[at["data_offsets"][0] : at["data_offsets"][1]]
             .view(_TYPES[at["dtype"]])
             .reshape(at["shape"])
-            for name, at in json.loads(data[8:start].tobytes()).items()
+            for name, at in listed.items()
             if name != _METADATA
         }
-    except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:
+    except _UNREADABLE as error:
         raise InvalidValueError(str(error)) from error
+
+
+def read_metadata(file: Path) -> dict[str, str]:
+    """Return the texts in a file's header by name; it raises as `read_tensors` does."""
+    try:
+        _, listed = _parts(file)
+        return {name: text for name, text in listed.get(_METADATA, {}).items() if isinstance(text, str)}
+    except _UNREADABLE as error:
+        raise InvalidValueError(str(error)) from error
+
+
+def _parts(file: Path) -> tuple[np.ndarray[Any, Any], Any]:
+    """Return the bytes of a file's tensors, and its header."""
+    data = np.memmap(file, np.uint8, "r")
+    start = 8 + int(data[:8].view("<u8")[0])
+    return data[start:], json.loads(data[8:start].tobytes())
 
 
 def header(tensors: Iterable[tuple[str, Sequence[int], str]], metadata: Mapping[str, str]) -> bytes:

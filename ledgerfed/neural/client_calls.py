@@ -35,7 +35,7 @@ _log = logging.getLogger(__name__)
 
 
 @contextmanager
-def members_code(what: str, remedy: str = "correct the client") -> Iterator[None]:
+def members_code(what: str) -> Iterator[None]:
     """Turn what the block raises into a FitError that begins with `what`; its cause has the traceback."""
     try:
         yield
@@ -43,12 +43,15 @@ def members_code(what: str, remedy: str = "correct the client") -> Iterator[None
         raise
     except BaseException as error:
         _log.debug("%s failed", what, exc_info=True)
+        remedy = "correct the client"
         if isinstance(error, SystemExit):
             cause, remedy = f"called sys.exit({error.code!r})", "let it return instead"
         else:
             cause = f"raised {type(error).__name__}: {error}".removesuffix(": ")
         if isinstance(error, ImportError):
             remedy = "install what it imports, or name the interpreter that has it"
+        elif isinstance(error, KeyError) and error.args:
+            remedy += f", or give {_shown(error.args[0])} as an option or in its config if a server sent it"
         raise FitError(f"{what} {_one_line(cause)}{_place(error)}; {remedy}") from error
 
 
@@ -62,14 +65,18 @@ class CheckedClient:
         self._client, self._limit = getattr(client, "numpy_client", client), limit  # Flower's to_client()
 
     def get_parameters(self, config: Config) -> list[Array]:
-        """Return the model's arrays; those of its PyTorch module, if the client leaves that to a server."""
+        """Return the model's arrays. If the client leaves that to a server: its PyTorch module's, or none."""
         with members_code("the client's get_parameters"):
             own = self._client.get_parameters(config) if hasattr(self._client, "get_parameters") else []
             arrays = self._arrays("get_parameters", own)
-            arrays = arrays or self._arrays("get_parameters", list(self._state().values()))
+            return arrays or self._arrays("get_parameters", list(self._state().values()))
+
+    def named_arrays(self, config: Config) -> dict[str, Array]:
+        """Return the model's arrays by name, or by position as text; FitError: it has none."""
+        arrays = self.get_parameters(config)
         if not arrays:
             raise FitError(f"the client has no parameters; give it {_SIGNATURES['get_parameters']}")
-        return arrays
+        return dict(zip(self.tensor_names(arrays) or map(str, range(len(arrays))), arrays, strict=True))
 
     def tensor_names(self, arrays: Sequence[Array]) -> list[str] | None:
         """Return the names of what `get_parameters` has just returned; None if the client has none.
@@ -82,9 +89,11 @@ class CheckedClient:
                 state = self._state()
                 return list(state) if _holds(state, arrays) else None
             names = list(names)
-        if len(names) != len(arrays) or not all(isinstance(name, str) for name in names):
+        if not all(isinstance(name, str) for name in names) or not len(set(names)) == len(names) == len(
+            arrays
+        ):
             raise FitError(
-                f"the client's parameter_names are {_shown(names)}; give one text for each of its "
+                f"the client's parameter_names are {_shown(names)}; give a name of its own to each of its "
                 f"{len(arrays)} arrays"
             )
         return names

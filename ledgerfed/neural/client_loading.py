@@ -102,6 +102,8 @@ def _made(spec: str, make: Any, options: Mapping[str, Any]) -> Any:
         (only,) = signature.parameters.values()
         if only.name == "context" or "Context" in str(only.annotation):
             return make(_context(options))
+        if only.name == "cid" and "cid" in options:  # older Flower gives it as text
+            options = {**options, "cid": str(options["cid"])}
     try:
         signature.bind(**options)
     except TypeError as error:

@@ -78,6 +78,8 @@ class ClientLearner:
 
     def _check(self) -> None:
         arrays = self._client.get_parameters(round_config(self._config, 0))
+        if not arrays:  # as under Flower, only the founder needs a model to begin with
+            return
         _require_shapes("get_parameters", self._tensors, arrays)
         own, agreed = self._client.tensor_names(arrays) or [], [tensor.name for tensor in self._tensors]
         if own != agreed and sorted(own) == sorted(agreed):
@@ -112,15 +114,11 @@ def found(
     Raises:
         FitError: the client fails, or no federation can train its model.
     """
-    checked = CheckedClient(client, MAX_VALUES)
-    arrays = checked.get_parameters(round_config(config or {}, 0))
-    names = checked.tensor_names(arrays) or [str(at) for at in range(len(arrays))]
+    named = CheckedClient(client, MAX_VALUES).named_arrays(round_config(config or {}, 0))
     try:
-        tensors = tuple(
-            Tensor(name, array.shape, array.dtype.name) for name, array in zip(names, arrays, strict=True)
-        )
+        tensors = tuple(Tensor(name, array.shape, array.dtype.name) for name, array in named.items())
         require_tensors(tensors)
-        shards = model_shards(_initial(tensors, arrays), shard_size, SCALE)
+        shards = model_shards(_initial(tensors, list(named.values())), shard_size, SCALE)
         return NetworkBasis(tensors, tuple(map(keccak, shards)), shard_size, SCALE, builtin=builtin), shards
     except InvalidValueError as error:
         raise FitError(str(error)) from None

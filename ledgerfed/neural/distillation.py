@@ -28,6 +28,7 @@ from ledgerfed.protocol.network_basis import MAX_VALUES, SCALE, SHARD_SIZE, Netw
 
 PREDICTIONS: Final = "predictions"
 """The name of the basis's one tensor, [examples, ...]."""
+_REHEARSED: Final = 8
 _DIVERGED: Final = "lower the learning rate, or look for gaps in the data"
 
 
@@ -63,11 +64,11 @@ def found_distillation(
     """Return the basis of a federation that distils on `public`, and the shards of its genesis: all zeros.
 
     Raises:
-        FitError: the client cannot predict on the public set.
+        FitError: the client cannot predict on the public set, or learn from predictions.
     """
     checked = CheckedClient(client, MAX_VALUES)
-    checked.get_parameters(round_config(config or {}, 0))
     predictions = _predictions(checked, public)
+    _rehearse(checked, public, predictions, round_config(config or {}, 0))
     try:
         tensors = (Tensor(PREDICTIONS, predictions.shape),)
         shards = model_shards(np.zeros(predictions.size, np.float32), shard_size, SCALE)
@@ -126,8 +127,9 @@ class DistillingLearner:
         """Try the client on the public set and on its stored model, before any round; FitError: it fails."""
 
         def check() -> None:
-            self._starting_point(round_config(self._config, 0))
-            self._predict()
+            config = round_config(self._config, 0)
+            self._starting_point(config)
+            _rehearse(self._client, self._public, self._predict(), config)
 
         self._turns.run("predict", check)
 
@@ -179,26 +181,24 @@ class DistillingLearner:
 
     def _measured(self, arrays: dict[str, Array], config: Config) -> _Own:
         self._client.set_parameters(_copies(list(arrays.values())), config)
-        predictions = self._predict()
+        predictions = self._predict().reshape(-1)
         loss, _, metrics = self._client.evaluate(_copies(list(arrays.values())), config)
         return _Own(arrays, predictions, {**metrics, "own_loss": loss})
 
-    def _predict(self) -> Vector:
+    def _predict(self) -> Array:
         predictions = _predictions(self._client, self._public)
         if predictions.shape != self._shape:
             raise FitError(
                 f"the client's predict returned the shape {list(predictions.shape)}, and the federation's is "
                 f"{list(self._shape)}; predict the same classes or outputs as the founder"
             )
-        return predictions.reshape(-1)
+        return predictions
 
     def _starting_point(self, config: Config) -> dict[str, Array]:
         """Return the model of the last round, from memory or from the file, or else the client's first."""
         if self._own is not None:
             return self._own.arrays
-        arrays = self._client.get_parameters(config)
-        names = self._client.tensor_names(arrays) or [str(at) for at in range(len(arrays))]
-        first = dict(zip(names, _copies(arrays), strict=True))
+        first = {name: array.copy() for name, array in self._client.named_arrays(config).items()}
         if self._state is None or not self._state.exists():
             return first
         remedy = "restore that file or its client, or move it away to start afresh"
@@ -209,6 +209,13 @@ class DistillingLearner:
         if {name: array.shape for name, array in kept.items()} != {n: a.shape for n, a in first.items()}:
             raise FitError(f"{self._state} holds another architecture than the client's; {remedy}")
         return {name: kept[name] for name in first}
+
+
+def _rehearse(client: CheckedClient, public: PublicSet, predictions: Array, config: Config) -> None:
+    """Let the client learn from a few of its own predictions, and put its model back."""
+    arrays = _copies(list(client.named_arrays(config).values()))
+    client.distil(public.x[:_REHEARSED].copy(), predictions[:_REHEARSED].copy(), config)
+    client.set_parameters(arrays, config)
 
 
 def _predictions(client: CheckedClient, public: PublicSet) -> Array:

@@ -30,11 +30,14 @@ def safetensors_pieces(
 ) -> Iterator[bytes]:
     """Yield a model's file: its tensors in their own types, with `model_hash` and `round` as metadata.
 
+    The built-in Transformer's description is the metadata `builtin`.
     Raises:
         NotFoundError: `read` lacks a shard.
         InvalidValueError: the model does not fit the basis.
     """
     metadata = {"model_hash": to_hex(model.hash())}
+    if basis.builtin is not None:
+        metadata["builtin"] = basis.builtin
     if round_number is not None:
         metadata["round"] = str(round_number)
     yield header(((tensor.name, tensor.shape, tensor.dtype) for tensor in basis.tensors), metadata)

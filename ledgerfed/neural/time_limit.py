@@ -33,7 +33,7 @@ class Turns:
             if self._overdue is not None and self._overdue.is_alive():
                 raise FitError(
                     f"the client is still in its {self._overdue.name} after more than {self._timeout:g} s; "
-                    "let it do less, or raise the timeout"
+                    "let it do less, or raise its time limit"
                 )
             result: Future[T] = Future()
             thread = threading.Thread(target=_settle, args=(result, call), name=what, daemon=True)
@@ -41,8 +41,8 @@ class Turns:
             if not wait([result], min(self._timeout, threading.TIMEOUT_MAX)).done:
                 self._overdue = thread
                 raise FitError(
-                    f"the client's {what} took more than {self._timeout:g} s; let it do less, or raise the "
-                    "timeout"
+                    f"the client's {what} took more than {self._timeout:g} s; let it do less, or raise its "
+                    "time limit"
                 )
             return result.result()
 

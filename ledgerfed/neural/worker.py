@@ -154,7 +154,7 @@ class WorkerClient:
         except TimeoutError:
             self._discard()
             raise FitError(
-                f"{what} took more than {limit:g} s and was stopped; let it do less, or raise its timeout"
+                f"{what} took more than {limit:g} s and was stopped; let it do less, or raise its time limit"
                 f"{printed}"
             ) from None
         except EOFError:

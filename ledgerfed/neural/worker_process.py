@@ -30,7 +30,7 @@ class WorkerProcess:
     """
 
     def __init__(self, python: Path, cwd: Path | None, log: Path | None) -> None:
-        self._overdue = False
+        self._overdue = self._killed = False
         self._ending = threading.Lock()
         with ExitStack() as kept, ExitStack() as handed:
             lifelines = []
@@ -88,7 +88,8 @@ class WorkerProcess:
     def kill(self) -> None:
         """End the worker and the processes that its client started; any thread may call this."""
         with self._ending:
-            if sys.platform != "win32" and self._process.returncode is None:
+            if sys.platform != "win32" and not self._killed:  # later, the number may be another group's
+                self._killed = True
                 with suppress(ProcessLookupError, PermissionError):
                     os.killpg(self._process.pid, signal.SIGKILL)
             self._process.kill()
