@@ -32,6 +32,6 @@ Shared: TypeAlias = GlobalModel | Network
 """What a federation has trained for its members' forecasts."""
 
 
-def linear_part(model: Shared, basis: Basis) -> GlobalModel:
-    """Return the global model; for a network, one on the basis to which nobody has contributed."""
+def linear_part(model: Shared | None, basis: Basis) -> GlobalModel:
+    """Return the global model; for a network or None, one on the basis to which nobody has contributed."""
     return model if isinstance(model, GlobalModel) else genesis_model(basis.basis_id, basis.width, 1, 0, 0)

@@ -25,13 +25,15 @@ EXPANSION: Final = 2
 class Branch(Record):
     """One modality: `length` steps of `channels` values, of which every `patch` steps make a token.
 
-    A plain vector of n features is `Branch(name, 1, n)`.
+    A plain vector of n features is `Branch(name, 1, n)`. A branch that is known `ahead` ends with the steps
+    that are forecast, and each of its channels also acts on the output of its step, with one weight for all.
     """
 
     name: str
     length: Annotated[int, 1, 1 << 16]
     channels: Annotated[int, 1, 4096] = 1
     patch: Annotated[int, 1, 4096] = 1
+    ahead: bool = False
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -73,6 +75,8 @@ class Architecture(Record):
             raise InvalidValueError(
                 f"a Transformer's width, {self.width}, must be a multiple of its heads, {self.heads}"
             )
+        if any(branch.ahead and branch.length < self.outputs for branch in self.branches):
+            raise InvalidValueError(f"a branch that is known ahead needs the {self.outputs} steps to come")
         sizes = (
             ("branches", len(self.branches), MAX_BRANCHES, "use fewer modalities"),
             ("patches", self.tokens, MAX_TOKENS, "choose longer patches or shorter inputs"),
@@ -110,6 +114,7 @@ class Architecture(Record):
 
         for place, branch in enumerate(self.branches):
             found[f"branches.{place}.position"] = branch.tokens, d
+            found.update({f"branches.{place}.effect": (branch.channels,)} if branch.ahead else {})
             affine(f"branches.{place}.embedding", d, 2 * branch.patch * branch.channels)
         for layer in (f"layers.{place}" for place in range(self.layers)):
             affine(f"{layer}.attention_norm", d)

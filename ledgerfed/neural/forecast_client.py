@@ -12,7 +12,7 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.models.safetensors import Singles
-from ledgerfed.neural.forecast_plan import ForecastPlan
+from ledgerfed.neural.forecast_plan import TARGET, ForecastPlan
 from ledgerfed.neural.forecast_windows import Batch, Windows
 from ledgerfed.neural.schedule import Schedule
 from ledgerfed.neural.transformer import PatchTransformer
@@ -20,7 +20,10 @@ from ledgerfed.neural.transformer import torch as torch  # from there, its absen
 
 SCORED: Final = 512
 """The most held-out windows that a model is scored on; they are spread evenly."""
-WEIGHT_DECAY: Final = 0.1
+WEIGHT_DECAY: Final = 3.0
+"""Far more than is usual: members have few rows, and a federation trains on them round after round."""
+NOISE: Final = 0.3
+"""The standard deviation of what is added to the target's past in training, in a window's spreads."""
 
 
 class ForecastClient:
@@ -49,10 +52,16 @@ class ForecastClient:
         windows, schedule = self._windows(number), self._schedule
         self._load(parameters)
         rng, weights = np.random.default_rng([self._seed, number]), [*self._network.parameters()]
-        optimiser = torch.optim.AdamW(weights, schedule.rate(number), weight_decay=WEIGHT_DECAY, fused=True)
+        groups = [
+            {"params": [one for one in weights if one.ndim > 1], "weight_decay": WEIGHT_DECAY},
+            {"params": [one for one in weights if one.ndim == 1], "weight_decay": 0.0},
+        ]
+        optimiser = torch.optim.AdamW(groups, schedule.rate(number), fused=True)
         for _ in range(schedule.steps):
             optimiser.zero_grad()
-            self._loss(windows.batch(rng.choice(windows.training, schedule.batch_size))).backward()
+            batch = windows.batch(rng.choice(windows.training, schedule.batch_size))
+            batch.inputs[TARGET] += NOISE * rng.standard_normal(batch.inputs[TARGET].shape, np.float32)
+            self._loss(batch).backward()
             optimiser.step()
         return self.get_parameters(config), len(windows.training), {}
 

@@ -75,8 +75,9 @@ class ForecastPlan(Document):
         branches = [Branch(TARGET, self.context, 1, self.patch)]
         branches += [Branch(TIME, 1, len(self.waves))] if self.waves else []
         for name, terms in self.covariates.items():
-            length = self.context + self.horizon * (not terms[0].lag)
-            branches.append(Branch(name, length, len(terms), max(self.patch, length // (2 * PATCHES))))
+            ahead = not terms[0].lag
+            length = self.context + self.horizon * ahead
+            branches.append(Branch(name, length, len(terms), max(self.patch, length // (2 * PATCHES)), ahead))
         return Architecture(tuple(branches), self.horizon, self.width, self.layers, self.heads, flatten=True)
 
     def document(self) -> Any:

@@ -74,7 +74,13 @@ def _forward(architecture: Architecture, weights: _Weights, values: list[Singles
     if architecture.flatten:
         every = [parts[1] / parts[1].shape[1] ** 0.5, *map(np.nan_to_num, values)]
         read[1] = np.concatenate([one.reshape(batch, -1) for one in every], axis=1)
-    return _linear(weights, "head", np.concatenate(read, axis=1))
+    found = _linear(weights, "head", np.concatenate(read, axis=1))
+    for place, branch in enumerate(architecture.branches):
+        if branch.ahead:
+            found += (
+                np.nan_to_num(values[place][:, -architecture.outputs :]) @ weights[f"branches.{place}.effect"]
+            )
+    return found
 
 
 def _patches(branch: Branch, weights: _Weights, name: str, values: Singles) -> tuple[Singles, Booleans]:

@@ -20,8 +20,8 @@ class Schedule:
     """A member's training in a round; InvalidValueError: a value is not a positive number."""
 
     steps: int = 20
-    batch_size: int = 64
-    learning_rate: float = 3e-3
+    batch_size: int = 32
+    learning_rate: float = 5e-3
 
     def __post_init__(self) -> None:
         checked_count("steps", self.steps)

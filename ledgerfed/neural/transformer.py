@@ -75,7 +75,11 @@ class PatchTransformer(nn.Module):  # type: ignore[misc]  # PyTorch is an extra,
             # Scaled down, so that a step of Adam moves the outputs no further for more tokens.
             every = parts[1].flatten(1) / counts[1] ** 0.5
             read[1] = torch.cat([every, *(one.nan_to_num(0.0).flatten(1) for one in values)], dim=1)
-        return self.head(torch.cat(read, dim=1))
+        found = self.head(torch.cat(read, dim=1))
+        for patches, one in zip(self.branches, values, strict=True):
+            if patches.effect is not None:
+                found = found + one[:, -found.shape[1] :].nan_to_num(0.0) @ patches.effect
+        return found
 
     def _complete(self, inputs: Mapping[str, torch.Tensor]) -> list[torch.Tensor]:
         shapes = {branch.name: (branch.length, branch.channels) for branch in self.architecture.branches}
@@ -95,6 +99,7 @@ class _Patches(nn.Module):  # type: ignore[misc]  # as above
         self.tokens, self.padding = branch.tokens, -branch.length % branch.patch
         self.embedding = nn.Linear(2 * branch.patch * branch.channels, width)
         self.position = nn.Parameter(_SMALL * torch.randn(branch.tokens, width))
+        self.effect = nn.Parameter(torch.zeros(branch.channels)) if branch.ahead else None
 
     def forward(self, values: torch.Tensor) -> tuple[torch.Tensor, torch.Tensor]:
         """Return the tokens [batch, tokens, width], and which of them hold a value [batch, tokens]."""

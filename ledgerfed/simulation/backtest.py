@@ -23,6 +23,7 @@ from ledgerfed.exchange.design import back
 from ledgerfed.forecasting.cold_start import FEWEST_VALUES, fewest_values
 from ledgerfed.forecasting.forecaster import Forecaster, trained
 from ledgerfed.forecasting.frame import forecast_columns
+from ledgerfed.forecasting.network import Shared
 from ledgerfed.forecasting.parallel import each
 from ledgerfed.forecasting.plugins import NONE, AddedModels, added_models
 from ledgerfed.forecasting.predict import affordable, failure, forecast_all, newest
@@ -30,7 +31,6 @@ from ledgerfed.forecasting.result import Forecast, Forecasts
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.measures.gain import Losses
 from ledgerfed.membership.settings import FEWEST_MEMBERS
-from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats, Integers, Times
 from ledgerfed.simulation.rounds import Played
@@ -94,7 +94,7 @@ def backtested(
 ) -> Backtest:
     """Return the errors of each series on the newest `rows`, which the rounds were `played` without."""
     added = added_models()
-    test = _Test(played.basis, played.model, played.ahead, h, rows, newest(panels), added)
+    test = _Test(played.basis, played.shared, played.ahead, h, rows, newest(panels), added)
     asked = [(panel, played.family_of(panel.name)) for panel in panels]
     losses: dict[str, Losses] = {}
     failed: dict[str, str] = {}
@@ -112,7 +112,7 @@ class _Test:
     """The test of a series with its family; `last` is the instant of the newest value of all series."""
 
     basis: Basis
-    model: GlobalModel
+    model: Shared
     ahead: int
     h: int
     rows: int
@@ -176,7 +176,7 @@ def _last_season(values: Floats, lag: int, steps: int) -> Floats:
 def forecasts_at(
     panels: Sequence[Panel],
     basis: Basis,
-    model: GlobalModel,
+    model: Shared,
     cutoffs: Sequence[int],
     h: int,
     levels: Sequence[float] = (),
@@ -208,7 +208,7 @@ def _before(panels: Sequence[Panel], last: np.datetime64, cutoff: int) -> tuple[
 def windows(
     panels: Sequence[Panel],
     basis: Basis,
-    model: GlobalModel,
+    model: Shared,
     cutoffs: Sequence[int],
     h: int,
     levels: Sequence[float],

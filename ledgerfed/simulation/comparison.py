@@ -17,6 +17,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.exchange import Basis
+from ledgerfed.forecasting.network import Shared
 from ledgerfed.forecasting.parallel import each
 from ledgerfed.forecasting.plugins import added_models
 from ledgerfed.forecasting.result import Forecast
@@ -24,7 +25,6 @@ from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.limits import some_of
 from ledgerfed.measures.gain import Gain, Losses, gain_over_time
 from ledgerfed.models.chronos import MEDIAN
-from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats, Integers, Times
 from ledgerfed.simulation.backtest import MOST_WINDOWS as MOST_WINDOWS
@@ -64,7 +64,7 @@ class Worth:
 def against_rivals(
     panels: Sequence[Panel],
     basis: Basis,
-    model: GlobalModel,
+    model: Shared,
     cutoffs: Sequence[int],
     h: int,
     on_progress: Callable[[str], None],

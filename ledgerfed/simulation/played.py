@@ -8,6 +8,7 @@ from functools import cached_property
 
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.forecaster import Forecaster, trained
+from ledgerfed.forecasting.network import Shared
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
@@ -49,11 +50,16 @@ class Played:
         """Whether any round was played."""
         return bool(self.decided or self.given_up)
 
+    @property
+    def shared(self) -> Shared:
+        """What the members forecast with."""
+        return self.model
+
     @cached_property
     def members(self) -> tuple[Forecaster, ...]:
         """The models of each of the `panels`."""
         return tuple(
-            trained(panel, self.basis, self.ahead, self.model, self.family_of(panel.name))
+            trained(panel, self.basis, self.ahead, self.shared, self.family_of(panel.name))
             for panel in self.panels
         )
 

@@ -18,12 +18,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.forecasting.network import TRANSFORMER
 from ledgerfed.forecasting.parallel import require_executor
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.limits import checked_horizon, some_of
 from ledgerfed.membership.defaults import BATCHES
 from ledgerfed.membership.secure_settings import require_mode
 from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.neural.schedule import Schedule
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.simulation.choices import ATTACKS as ATTACKS
 from ledgerfed.simulation.choices import attacks_of, families_of, require_families
@@ -33,6 +35,7 @@ from ledgerfed.simulation.gains import ENOUGH_HORIZONS as ENOUGH_HORIZONS
 from ledgerfed.simulation.members import grouped
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.trained_federation import Simulation as Simulation
+from ledgerfed.simulation.transformer_rounds import ROUNDS as TRANSFORMER_ROUNDS
 from ledgerfed.tables.dataframe import read_series
 from ledgerfed.tables.timing import Timing
 from ledgerfed.training.modalities import read_tables, settle_all, static_notes
@@ -71,6 +74,8 @@ def simulate(
     n_members: int | None = None,
     executor: Executor | None = None,
     privacy: str = OPEN,
+    client: str | None = None,
+    options: Mapping[str, Any] | None = None,
 ) -> Simulation:
     """Return a federation of the series of `df`, after it has trained together.
 
@@ -107,16 +112,20 @@ def simulate(
             the federation is used.
         privacy: "secure-sum" hides the members' updates, and opens only their sums. A hostile member is then
             limited, but not refused.
+        client: "transformer" trains the built-in patch Transformer in place of the linear model, by default
+            for 20 rounds. It needs the extra `torch`.
+        options: the Transformer's `steps` in a round, `batch_size` and `learning_rate`.
     Raises:
         InvalidValueError: the frame cannot be used or is beyond the `limits`, all series are too short, or
             there are too few members for an attack or a ledger.
         NotFoundError: there is no such member, family, attack or column to ignore.
-        ConfigurationError: the workspace is not empty.
+        ConfigurationError: the workspace is not empty, or PyTorch is missing.
     """
     h = checked_horizon(h)
     require_executor(executor)
     require_families(family)
-    rounds = _rounds(rounds, require_mode(privacy))
+    schedule = _schedule(client, options, hostile or {}, require_mode(privacy), ledger=ledger)
+    rounds = TRANSFORMER_ROUNDS if schedule and rounds is None else _rounds(rounds, privacy)
     if directory is not None and not ledger:
         raise InvalidValueError("only the ledger needs a directory; give ledger=True, too")
     timing = Timing(freq, agg, timezone, country).checked()
@@ -156,7 +165,32 @@ def simulate(
         executor=executor,
         families=families,
         privacy=privacy,
+        schedule=schedule,
     )
+
+
+def _schedule(
+    client: str | None,
+    options: Mapping[str, Any] | None,
+    hostile: Mapping[Any, str],
+    privacy: str,
+    *,
+    ledger: bool,
+) -> Schedule | None:
+    """Return how the members train the Transformer; None if their model is linear."""
+    if client is None and not options:
+        return None
+    if client != TRANSFORMER:
+        raise InvalidValueError(
+            f'client and options are for client="{TRANSFORMER}", got {client!r:.60}; `simulate_network` '
+            "takes clients of your own"
+        )
+    if ledger or privacy != OPEN or {*hostile.values()} - {"sign flip"}:
+        raise InvalidValueError(
+            'the Transformer is simulated in memory, with open updates and the attack "sign flip"; leave out '
+            "ledger, privacy and other attacks"
+        )
+    return Schedule().chosen(options or {})
 
 
 def _rounds(rounds: int | None, privacy: str) -> int:

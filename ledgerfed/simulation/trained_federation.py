@@ -28,6 +28,7 @@ from ledgerfed.measures.gain import Gain
 from ledgerfed.membership.defaults import fewest_updates
 from ledgerfed.membership.log_transform import in_logarithms, suits_logarithm
 from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.neural.schedule import Schedule
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.series import Panel
@@ -41,6 +42,7 @@ from ledgerfed.simulation.members import UNGROUPED, Grouping
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.rounds import Played, play, steps_of
 from ledgerfed.simulation.secure_rounds import of_sums
+from ledgerfed.simulation.transformer_rounds import PlayedNetwork, play_transformer
 from ledgerfed.tables.dataframe import Columns, SeriesTable, read_series
 from ledgerfed.tables.timing import Timing
 from ledgerfed.training.modalities import read_tables
@@ -55,7 +57,7 @@ class Simulation:
 
     Every table is of the kind that was given, pandas for instance. `notes` say what of the table was used,
     and `member_of` whose each series is. `executor` may be replaced, by None for instance when it has closed.
-    `privacy` is "open" or "secure-sum".
+    `privacy` is "open" or "secure-sum". With a `schedule`, the members train the Transformer.
     """
 
     def __init__(
@@ -75,8 +77,9 @@ class Simulation:
         executor: Executor | None = None,
         families: Mapping[str, str] | None = None,
         privacy: str = OPEN,
+        schedule: Schedule | None = None,
     ) -> None:
-        self.privacy = privacy
+        self.privacy, self._schedule = privacy, schedule
         self._timing, self._grouping, self.executor = timing, grouping, executor
         self._of_members = grouping.of_members(frames)
         self._modalities = modalities or Modalities()
@@ -211,8 +214,8 @@ class Simulation:
     def models(self, h: int | None = None) -> Any:
         """Return the models behind `forecast`, with a row for each series and model that was tried.
 
-        `model` is a family, or `global`, `chronos-2` or `own`. `weight` is its share of the forecast, and
-        `weight_alone` that of the forecast without the federation, as means over the horizons.
+        `model` is a family, or `global`, `transformer`, `chronos-2` or `own`. `weight` is its share of the
+        forecast, and `weight_alone` that of the forecast without the federation, as means over the horizons.
         `validation_error` is its RMSE in rolling-origin validation, in the unit of the target; NaN if it was
         not validated. `chosen` marks the family that makes an open update, and `parameters` is a JSON object.
         Args:
@@ -275,7 +278,7 @@ class Simulation:
             return against_rivals(
                 panels,
                 played.basis,
-                played.model,
+                played.shared,
                 cutoffs,
                 self.h,
                 tell,
@@ -317,7 +320,7 @@ class Simulation:
         cutoffs = [steps + stride * number for number in reversed(range(count))]
         levels, warn = checked_levels(level or ()), partial(warnings.warn, stacklevel=4)
         played = self._without(max(cutoffs[0], self.tested_rows))
-        given = panels, played.basis, played.model, cutoffs, steps, levels, self._names, warn
+        given = panels, played.basis, played.shared, cutoffs, steps, levels, self._names, warn
         with progress_bar(len(panels) * count) as tell:
             return self._frames.made(
                 windows(*given, family=self._families, executor=self.executor, on_progress=tell)
@@ -330,6 +333,19 @@ class Simulation:
         return self._of_members.made(
             {name: [row[place] for row in found] for place, name in enumerate(names)}
         )
+
+    def save(self, path: str | Path) -> None:
+        """Write the certified Transformer as safetensors, for `load_transformer`.
+
+        Raises:
+            InvalidValueError: the federation trained no Transformer.
+            StoreError: the file cannot be written.
+        """
+        if not isinstance(self._played, PlayedNetwork):
+            raise InvalidValueError(
+                'only a network has weights to save; give client="transformer" to simulate'
+            )
+        self._played.save(Path(path))
 
     def plot(self, path: str | Path | None = None, level: float = 80, members: int = 8) -> Figure:
         """Return a figure of the first series' forecasts, and write it to `path` if given.
@@ -351,7 +367,7 @@ class Simulation:
     def _forecast(
         self, panels: Sequence[Panel], steps: int, levels: Iterable[float], after: np.datetime64 | None
     ) -> Forecasts:
-        given = panels, self._played.basis, self._played.model, steps, levels, after, added_models()
+        given = panels, self._played.basis, self._played.shared, steps, levels, after, added_models()
         with progress_bar(len(panels)) as tell:
             return forecast_all(*given, family=self._families, executor=self.executor, on_progress=tell)
 
@@ -418,6 +434,16 @@ class Simulation:
         table = self._table
         basis = chosen_basis(table, ahead, self._modalities.encodings, logarithm=self._logarithm)
         given, owners = (table.panels, basis, ahead, self._attacks, self._rounds), [*self.member_of.values()]
+        if self._schedule is not None:
+            with progress_bar(self._rounds) as tell:
+                return play_transformer(
+                    *given,
+                    tell,
+                    steps=self.h,
+                    owners=owners,
+                    families=self._families,
+                    schedule=self._schedule,
+                )
         with progress_bar(steps_of(len(owners), len(self.members), self._rounds)) as tell:
             return play(
                 *given,
