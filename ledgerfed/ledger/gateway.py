@@ -62,6 +62,11 @@ class LedgerGateway(LedgerReader):
             waiting = {"receipt_timeout": receipt_timeout, "poll_interval": poll_interval}
             self._outbox = Outbox(rpc, store, federation, **waiting, sleep=sleep, clock=clock)
 
+    @property
+    def mines_on_demand(self) -> bool:
+        """Whether `wait_for_block` mines the blocks that it waits for."""
+        return self._mine_on_demand
+
     @classmethod
     def connect(
         cls,

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import threading
 from collections import defaultdict, deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import count
@@ -123,6 +123,14 @@ class InProcessTransport:
     def has_unread(self, sender: int, receiver: int) -> bool:
         return self._inboxes[receiver].has_from(sender)
 
+    def wake(self, peer: int) -> None:
+        """End the peer's wait for messages, as if one had come."""
+        self._inboxes[peer].arrived.set()
+
+    def neighbours(self, own: int, members: Collection[int]) -> tuple[int, ...]:
+        """Return those of the `members` that are next to `own` in its topology; here, all others."""
+        return tuple(sorted({*members} - {own}))
+
     def _listeners(self, topic: str, sender: int) -> list[int]:
         inboxes = tuple(self._inboxes.items())
         return sorted(peer for peer, inbox in inboxes if peer != sender and inbox.listens_to(topic))
@@ -137,6 +145,10 @@ class InProcessTransport:
         if handler is None:
             raise NotFoundError(f"peer {peer} does not speak {protocol!r}")
         return handler(sender, data)
+
+    def request_bulk(self, peer: int, protocol: str, data: bytes, sender: int, _seconds: float) -> bytes:
+        """Ask one peer for a long answer, and wait up to so many seconds; otherwise as `request`."""
+        return self.request(peer, protocol, data, sender)
 
     def request_all(self, protocol: str, data: bytes, sender: int) -> Iterator[tuple[int, bytes]]:
         """Ask all other peers that serve the protocol; yield (peer, answer) without empty answers."""

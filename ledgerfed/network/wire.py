@@ -130,8 +130,20 @@ class Wire:
                 block = zenoh.CongestionControl.BLOCK
                 self._session.put(f"{self._gossip}/*", data, attachment=credentials, congestion_control=block)
 
-    def get(self, receiver: int, data: bytes, credentials: bytes, seconds: float, handler: Any = None) -> Any:
-        """Ask one node or EVERYONE; return the replies as they come, or pass them to `handler`."""
+    def get(
+        self,
+        receiver: int,
+        data: bytes,
+        credentials: bytes,
+        seconds: float,
+        handler: Any = None,
+        *,
+        is_bulk: bool = False,
+    ) -> Any:
+        """Ask one node or EVERYONE; return the replies as they come, or pass them to `handler`.
+
+        A reply has the priority of its question, which is low if it `is_bulk`.
+        """
         with self._surviving(session := self._session):
             if session is not None:
                 return session.get(
@@ -140,6 +152,7 @@ class Wire:
                     target=zenoh.QueryTarget.ALL,  # whoever claims the key first is not believed
                     consolidation=zenoh.ConsolidationMode.NONE,
                     timeout=seconds,
+                    priority=zenoh.Priority.DATA_LOW if is_bulk else None,
                     payload=data,
                     attachment=credentials,
                 )

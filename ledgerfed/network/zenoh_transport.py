@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from math import inf
@@ -145,6 +145,10 @@ class ZenohTransport(InProcessTransport):
         """Return the status of the other members, by registry index."""
         return self._peers.sights(self._wire.neighbours())
 
+    def neighbours(self, own: int, members: Collection[int]) -> tuple[int, ...]:
+        """Return those of the `members` that are next to `own` in this node's topology."""
+        return self._links.neighbours(own, members)
+
     # --- what leaves ----------------------------------------------------------------------------------
 
     def publish(self, topic: str, sender: int, data: bytes) -> None:
@@ -162,6 +166,19 @@ class ZenohTransport(InProcessTransport):
             if member == peer:
                 return answer
         raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r}; ask another")
+
+    def request_bulk(self, peer: int, protocol: str, data: bytes, _sender: int, seconds: float) -> bytes:
+        """Ask one peer for a long answer, which other messages overtake; WaitTimeoutError: none in time.
+
+        The peer does not count as silent then: the link may only be full.
+        """
+        credentials, digest = self._seal(Kind.REQUEST, protocol, peer, data)
+        for reply in self._wire.get(peer, data, credentials, seconds, is_bulk=True):
+            with suppress(LedgerFedError):
+                member, answer = self._authentic(reply, digest)
+                if member == peer:
+                    return answer
+        raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r} in {seconds:g} s; ask another")
 
     def request_all(self, protocol: str, data: bytes, _sender: int) -> Iterator[tuple[int, bytes]]:
         """Ask all others at once; yield (peer, answer) as answers arrive, without empty ones.

@@ -27,6 +27,7 @@ from ledgerfed.node.forecast_sums import forecast_sums
 from ledgerfed.node.forecast_task import NodeForecasting
 from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.messages import Statement
+from ledgerfed.node.network_task import NodeNetwork
 from ledgerfed.node.recovery import Recovery
 from ledgerfed.node.relayer import Relayer
 from ledgerfed.node.reporting import Progress
@@ -38,6 +39,7 @@ from ledgerfed.node.task import NodeTask, TaskMaker
 from ledgerfed.node.trainer import Trainer
 from ledgerfed.node.validator import Validator
 from ledgerfed.node.witnesses import Witnesses, settled_transcript
+from ledgerfed.node.work import PendingError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
@@ -116,6 +118,13 @@ class NodeAgent:
                 f"the updates of {node.chain.config.name!r} are {wanted}, and this node's task makes others; "
                 "start it with `ledgerfed up` or `ledgerfed join`"
             )
+        network = self._network = task if isinstance(task, NodeNetwork) else None
+        if (network is None) != (node.chain.config.network is None):
+            raise ConfigurationError(
+                f"{node.chain.config.name!r} trains {'a' if network is None else 'no'} network, and this "
+                "node has another task; start it with `ledgerfed up` or `ledgerfed join`"
+            )
+        pacing = network.pacing if network else None
         chain, inbox, timing, signing = node.chain, node.inbox, node.timing, node.signing
         publisher, reporter, ports = node.publisher, node.reporter, node.ports
         self.witnesses = Witnesses(
@@ -142,9 +151,10 @@ class NodeAgent:
             self.witnesses,
             self._statements,
             before_opening=self._sums.dealer.show if self._sums else lambda: None,
+            release=network.release if network else lambda *_: None,
         )
         self._validator = Validator(
-            chain, inbox, timing, signing, publisher, node.fetcher, reporter, ports.blobs, task
+            chain, inbox, timing, signing, publisher, node.fetcher, reporter, ports.blobs, task, pacing
         )
         self._relayer = Relayer(
             chain,
@@ -157,6 +167,7 @@ class NodeAgent:
             ports.ledger,
             self._validator,
             self.witnesses.seeing,
+            pacing,
         )
         self._challenger = Challenger(
             chain, inbox, signing, node.archive, reporter, ports.ledger, self._validator
@@ -182,6 +193,8 @@ class NodeAgent:
             self._statements.listen()
             if self._sums is not None:
                 self._sums.follow()
+            if self._network is not None:
+                self._network.follow()
             if node.chain.obstacle:
                 self._leave_epoch()
                 return before != (node.chain.view.transcript, node.reporter.actions_taken)
@@ -255,6 +268,10 @@ class NodeAgent:
         """Return whether further rounds would add nothing to the node's task, as after a fit converged."""
         return self._task.is_finished()
 
+    def has_more_to_tell(self) -> bool:
+        """Return whether the member has yet to learn how well the newest model does on its own data."""
+        return self._network is not None and self._network.is_evaluating()
+
     def _first_fit(self) -> tuple[PreparedSeries, LocalModel]:
         if self._rows is None:
             raise FitError(f"node {self.index} was given a task of its own, and fits no series")
@@ -309,9 +326,9 @@ class NodeAgent:
             self._trainer.while_open(self._news.occasion() if self.node.timing.is_idle() else None)
 
     def _take_parts(self, *parts: Callable[[], None]) -> None:
-        """Run each part; skip one that would sign something new while the journal may be incomplete."""
+        """Run each part; skip one whose work is not done, or that may sign nothing new (`node.recovery`)."""
         for part in parts:
-            with suppress(SilentError):
+            with suppress(PendingError, SilentError):
                 part()
 
     def _open_epoch(self) -> None:

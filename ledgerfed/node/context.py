@@ -20,6 +20,7 @@ from ledgerfed.node.publishing import Publisher
 from ledgerfed.node.reporting import Progress, Reporter
 from ledgerfed.node.signing import Signing
 from ledgerfed.node.timing import Timing
+from ledgerfed.node.work import AtOnce, Threads, Work
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import encode_model
@@ -42,7 +43,8 @@ if TYPE_CHECKING:
 class Ports:
     """The adapters through which a node reaches its key, ledger, network, journal and blob store.
 
-    Without a `history`, each start reads all events from the chain. Secure sums need `shares`.
+    Without a `history`, each start reads all events from the chain. Secure sums need `shares`. Without
+    `work`, long jobs get threads, unless the chain mines on demand.
     """
 
     signer: Signer
@@ -52,6 +54,7 @@ class Ports:
     blobs: BlobStore
     history: KeptHistory | None = None
     shares: ShareStore | None = None
+    work: Work | None = None
 
 
 class NodeContext:
@@ -79,12 +82,15 @@ class NodeContext:
         )
         self._history = History(unread, ports.history)
         transport, blobs = ports.transport, ports.blobs
+        self.work: Work = ports.work or (
+            AtOnce() if ports.ledger.mines_on_demand else Threads(lambda: transport.wake(index))
+        )
         self.chain = chain = ChainView(index, config, unread)
         self.inbox = inbox = Inbox(chain)
         self.timing = Timing(chain, inbox)
         self.signing = Signing(chain, ports.journal, transport, ports.signer)
         self.reporter = Reporter(chain, on_progress)
-        self.fetcher = Fetcher(chain, transport, blobs)
+        self.fetcher = Fetcher(chain, transport, blobs, self.work)
         self.archive = self.fetcher.archive
         self.publisher = Publisher(chain, inbox, self.reporter, transport)
         self.listener = Listener(chain, inbox, self.publisher, self.fetcher, transport, blobs)

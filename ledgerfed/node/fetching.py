@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from ledgerfed.consensus import RoundInput
+from ledgerfed.consensus import RoundInput, needed_shards
 from ledgerfed.errors import LedgerFedError, NotFoundError, StoreError
 from ledgerfed.node.archive import Archive
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.messages import ANYBODY, BLOB, SHORT_BYTES
+from ledgerfed.node.shards import Shards
+from ledgerfed.node.work import AtOnce, PendingError, Work
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak, to_hex
+from ledgerfed.protocol.leaf import Opening
 
 if TYPE_CHECKING:
     from ledgerfed.network import InProcessTransport
@@ -22,19 +25,27 @@ MAX_FETCHED_BYTES = 1 << 24
 
 
 class Fetcher:
-    """Fetches documents and payloads, and serves this node's; `archive` decodes those of certified rounds."""
+    """Fetches documents and payloads, and serves this node's; `archive` decodes those of certified rounds.
 
-    def __init__(self, chain: ChainView, transport: InProcessTransport, blobs: BlobStore) -> None:
+    `shards` pulls the parts of a network's models and updates, as `work`.
+    """
+
+    def __init__(
+        self, chain: ChainView, transport: InProcessTransport, blobs: BlobStore, work: Work | None = None
+    ) -> None:
         self._chain = chain
         self._transport = transport
         self._blobs = blobs
         self.archive = Archive(self.fetch)
+        self.shards = Shards(chain, transport, blobs, work or AtOnce())
         self._missed: dict[bytes, int] = {}
         self._held: set[tuple[bytes, int]] = set()
+        self._named: dict[Opening, tuple[bytes, ...]] = {}
 
     def begin_round(self) -> None:
         """Forget which hashes nobody had, and which were here."""
-        self._missed, self._held = {}, set()
+        self._missed, self._held, self._named = {}, set(), {}
+        self.shards.begin_round()
 
     def fetch(self, digest: bytes, at_most: int = MAX_FETCHED_BYTES) -> bytes:
         """Return the bytes with this hash, from this node or a peer; NotFoundError: nobody has them.
@@ -82,12 +93,29 @@ class Fetcher:
         """Return whether the payload with this hash is here, within the configuration's size limit."""
         return self.has(digest, self._chain.config.gates.max_payload_bytes)
 
+    def holds(self, opening: Opening) -> bool:
+        """Return whether an update is here: its payload, and the shards that it names, which are pulled."""
+        config, digest = self._chain.config, opening.update_hash
+        if not self.has_payload(digest):
+            return False
+        if config.network is None:
+            return True
+        if opening not in self._named:
+            self._named[opening] = needed_shards(config, opening, self.fetch(digest))
+        return self.shards.has_all(self._named[opening], f"the update of node {opening.index}", opening.index)
+
     def round_input(self, evidence: RoundEvidence, held: Iterable[bytes]) -> RoundInput:
-        """Return the input of `decide` for this evidence; NotFoundError: a document has not arrived yet."""
+        """Return the input of `decide` for this evidence; NotFoundError: a document has not arrived yet.
+
+        PendingError: the model's shards are being pulled. Those of the updates are pulled by `holds`.
+        """
         config, view = self._chain.config, self._chain.view
+        base = self.archive.base_model(view)
+        if base.shards and not self.shards.has_all(base.shards, "the model"):
+            raise PendingError("the model has not arrived yet")
         return RoundInput(
             config,
-            self.archive.base_model(view),
+            base,
             self.archive.reputations(config, view),
             evidence,
             {digest: self.fetch(digest, config.gates.max_payload_bytes) for digest in held},
@@ -98,13 +126,14 @@ class Fetcher:
             view.batch_of(view.round),
             view.epoch.holders,
             self.archive.last(view),
+            self.shards.get,
         )
 
     def serve_blob(self, _sender: int, question: bytes) -> bytes:
         """Return the answer to a `blob` request (`node.messages`)."""
         digest, to_all = question[:32], question[32:] == ANYBODY
         try:
-            data = self._blobs.get(digest)
+            is_long = to_all and (self._blobs.size(digest) or 0) > SHORT_BYTES
+            return digest if is_long else self._blobs.get(digest)
         except LedgerFedError:
             return b""
-        return digest if to_all and len(data) > SHORT_BYTES else data

@@ -20,6 +20,8 @@ Rules:
   (`membership.ballot_box`), and an `inquiry` asks the others to publish both again;
 - with hidden updates, a `share` request is a `ShareRequest`, and the answer the holder's share under HPKE. A
   `vote` message is a holder's signature of a roster, and a `part` message its share of the sum;
+- the shards of a network's models and updates are requested as `blob`s (`node.shards`), and a `pace` message
+  says how long the sender's training and scoring take (`node.pacing`);
 - a receipt and a certificate signature are each a `Statement`, in the bytes below.
 """
 
@@ -38,6 +40,7 @@ TOPICS = (EVIDENCE, PAYLOAD, PROPOSAL, RECEIPT, SIGNATURE)
 SETTLED = "settled"
 STATEMENT = "statement"
 BALLOT, INQUIRY = f"{ASIDE}ballot", f"{ASIDE}inquiry"
+PACE = f"{ASIDE}pace"
 BLOB, WORD, HELD = "blob", "word", "held"
 SHARE, VOTE, PART = "share", "vote", "part"
 ANYBODY = b"?"

@@ -34,6 +34,7 @@ from ledgerfed.protocol.signature import SIGNATURE_BYTES
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
+    from ledgerfed.node.pacing import Pacing
 
 SEAL, ANCHOR, SENT = "seal", "anchor", "sent certificate"
 
@@ -58,9 +59,14 @@ class Relayer:
         ledger: LedgerGateway,
         validator: Validator,
         seeing: Callable[[bytes], Collection[int]] | None = None,
+        pacing: Pacing | None = None,
     ) -> None:
-        """`seeing` returns the validators that have confirmed a transcript; without it, all count as here."""
+        """`seeing` returns the validators that have confirmed a transcript; without it, all count as here.
+
+        `pacing` says how long to wait for members; without it, that is a fraction of the window.
+        """
         self._seeing = seeing
+        self._pacing = pacing
         self._chain = chain
         self._inbox = inbox
         self._timing = timing
@@ -108,11 +114,13 @@ class Relayer:
         and enough for a seal, had published theirs, as a round can begin at any time. Where the round must
         be sealed within the window, its last eighth is left for that."""
         view, config = self._chain.view, self._chain.config
+        late = view.leaf_deadline - max(1, view.window // 8)
+        if self._pacing is not None:
+            return self._pacing.awaits_leaves() and self._chain.head < late
         if self._called_for is None or self._called_for[0] != view.opened_at:
             if len(self._inbox.notebook.leaves) < max(config.faults + 1, config.min_updates):
                 return True
             self._called_for = view.opened_at, max(self._chain.head, view.end)
-        late = view.leaf_deadline - max(1, view.window // 8)
         return self._chain.head < min(self._called_for[1] + view.window // 4, late)
 
     def _seal(self, fragment: RoundEvidence) -> MinedTransaction:
@@ -133,8 +141,7 @@ class Relayer:
         committed = {item.index for item in anchorable.commitments} - view.discredited
         if len(committed) < self._chain.config.quorum:
             return
-        # validators wait 2/8 of the window for openings; longer than that, so that all can still commit
-        if self._timing.should_wait(eighths=3, spare=16) and self._scorers() - committed:
+        if self._awaits_scores(committed):
             return
         fragment = RoundEvidence.from_bytes(
             self._signing.remembered(ANCHOR, view.sealed_transcript, anchorable.to_bytes)
@@ -144,6 +151,12 @@ class Relayer:
         self._reporter.sent(
             "scores", self._ledger.scores(self._signing.signer, view.round, view.transcript, root)
         )
+
+    def _awaits_scores(self, committed: set[int]) -> bool:
+        if self._pacing is not None:
+            return self._pacing.awaits_scores(self._scorers(), committed)
+        # validators wait 2/8 of the window for openings; longer than that, so that all can still commit
+        return self._timing.should_wait(eighths=3, spare=16) and bool(self._scorers() - committed)
 
     def _scorers(self) -> set[int]:
         """Return the validators whose scores are worth waiting for.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import TypeVar
@@ -40,6 +41,7 @@ class Reporter:
         self.actions_taken = 0
         self.sits_out: dict[str, object] | None = None
         self._noted: dict[tuple[str, str], object] = {}
+        self._queued: deque[tuple[str, str]] = deque()
 
     def begin_round(self) -> None:
         """Let obstacles be reported again, except those that are reported once EVER."""
@@ -54,6 +56,14 @@ class Reporter:
         elif step == "commit":
             self.sits_out = None
         self._on_progress(progress)
+
+    def queue(self, step: str, detail: str) -> None:
+        """Leave a report for `report_queued`; only this may be called from other threads than the agent's."""
+        self._queued.append((step, detail))
+
+    def report_queued(self) -> None:
+        while self._queued:
+            self.report(*self._queued.popleft())
 
     def note(self, step: str, detail: str, once_in: object = None) -> None:
         """Report an obstacle once per block, or `once_in` a round (its transcript) or EVER.

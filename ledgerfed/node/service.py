@@ -6,7 +6,8 @@ Rules:
 - an error that makes the endpoint or the store untrustworthy ends the node: it must not go on signing;
 - a certified round is used only after other members confirm its epoch (`node.witnesses`);
 - the documents of every certified round are fetched, so that each node can serve and export the whole
-  history; a restart skips the rounds that are complete here.
+  history; a restart skips the rounds that are complete here. Of a network, so are the shards
+  (`node.kept_shards`).
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ from ledgerfed.errors import (
     VerificationError,
 )
 from ledgerfed.node.agent import NodeAgent
+from ledgerfed.node.kept_shards import KeptShards
 from ledgerfed.node.looks import Looks
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -77,7 +79,7 @@ class NodeService:
             busy = self._step(last_round)
             self._keep_documents()
             over = last_round is not None and (self.agent.view.round > last_round or self.agent.is_finished())
-            if over and not self._missing():
+            if over and not self._missing() and not self.agent.has_more_to_tell():
                 return
             if not busy:
                 self._rest()
@@ -160,6 +162,7 @@ class NodeService:
         node, block = self.agent.node, self.agent.view.block
         if self._asked_at == block or not self.agent.witnesses.confirm_epoch():
             return
+        shards = KeptShards(node.chain, node.fetcher, node.ports.blobs)
         for done in self._missing():
             try:
                 manifest = node.archive.manifest(done.manifest)
@@ -167,6 +170,9 @@ class NodeService:
                     node.archive.config(done.config_hash), manifest, node.fetcher.fetch
                 ):
                     node.fetcher.fetch(digest)
+                if not shards.has_round(done):
+                    return
+                shards.tidy(done)
             except NotFoundError:
                 self._asked_at = block
                 return

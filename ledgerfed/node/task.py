@@ -1,7 +1,7 @@
 """What the roles of a node ask of its task: updates, scores, and when a round is due.
 
 `node.forecast_task` and `node.risk_task` are the implementations for a member's own files, `node.sum_task`
-that for hidden updates.
+that for hidden updates, and `node.network_task` that for a network.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from ledgerfed.consensus import RoundInput
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.protocol.entry import Entry
 from ledgerfed.protocol.payload import Update
+from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.training.self_check import unless_refused
 from ledgerfed.training.task import RoundStart, Task, is_honest
 
@@ -24,11 +25,11 @@ if TYPE_CHECKING:
 class NodeTask(Protocol):
     """A task whose data change while the node runs, and which may have too few of them to send anything."""
 
-    def update(self, start: RoundStart) -> Update | Entry:
-        """Return the member's update, or the entry that hides it; raises as `Task.update`."""
+    def update(self, start: RoundStart) -> Update | Entry | VectorUpdate:
+        """Return the member's update, or the entry that hides it; errors: PendingError, `Task.update`'s."""
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
-        """Return what `Task.scores` does."""
+        """Return what `Task.scores` does; PendingError: not yet."""
 
     def renew(self) -> None:
         """Read the member's data again if that is due; an error is reported, and the old data stay."""
@@ -59,7 +60,7 @@ class EveryRound:
     _chain: ChainView
     _task: Task
 
-    def update(self, start: RoundStart) -> Update:
+    def update(self, start: RoundStart) -> Update | VectorUpdate:
         update = self._task.update(start)
         return unless_refused(start, update) if is_honest(self._task) else update
 

@@ -77,6 +77,10 @@ class Timing:
             over = min(max(0, late, self.quorum_since - begun) + patience, window - 1 - window // spare)
         return chain.head + ahead < begun + over
 
+    def waits_since(self) -> int:
+        """Return the block from which on this node and a quorum of validators could exchange updates."""
+        return max(self._chain.view.end, self._receives_since(), self.quorum_since)
+
     def _receives_since(self) -> int:
         """Return the block from which on this node could use the phase's messages.
 

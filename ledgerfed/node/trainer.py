@@ -25,6 +25,7 @@ from ledgerfed.node.witnesses import Witnesses
 from ledgerfed.protocol.commitment import commit_to_payload
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.update import write_payload
@@ -46,7 +47,8 @@ class Trainer:
     """Commits to an update, forces its leaf in if the relayer left it out, and opens it.
 
     Payload and opening stay in the journal until the force window is over and other members confirm it, so
-    that nobody can see an update that could still be copied (threats N2, C6).
+    that nobody can see an update that could still be copied (threats N2, C6). Then `release` makes the shards
+    that the payload names available.
     """
 
     _chain: ChainView
@@ -64,6 +66,7 @@ class Trainer:
     _sat_out: object = None
     _told: tuple[bytes, str] | None = None
     before_opening: Callable[[], None] = lambda: None
+    release: Callable[[Opening, bytes], None] = lambda _opening, _payload: None
 
     def while_open(self, occasion: object = None) -> None:
         """Fit, commit and publish the signed leaf.
@@ -119,6 +122,7 @@ class Trainer:
         self.before_opening()
         draft, opening = self._signing.recalled(DRAFT, view.opened_at), mine.openings[0]
         if draft is not None and self._publisher.is_due("opening"):
+            self.release(opening, draft[_BOUND.size :])
             self._blobs.put(draft[_BOUND.size :])
         if self._publisher.publish_evidence("opening", self._inbox.notebook.fragment(openings=(opening,))):
             self._reporter.report("open", to_hex(opening.update_hash))

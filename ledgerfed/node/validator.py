@@ -35,6 +35,7 @@ from ledgerfed.node.reporting import Reporter
 from ledgerfed.node.signing import Signing
 from ledgerfed.node.task import NodeTask
 from ledgerfed.node.timing import Timing
+from ledgerfed.node.work import PendingError
 from ledgerfed.protocol.evidence import RoundEvidence, SignedScoreCommitment
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Outcome, certified_transcript
@@ -43,6 +44,7 @@ from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.typed_data import certificate_digest
 
 if TYPE_CHECKING:
+    from ledgerfed.node.pacing import Pacing
     from ledgerfed.store.blobs import BlobStore
 
 SCORES, CERTIFICATE, SIGNED = "scores", "certificate", "signed certificate"
@@ -63,7 +65,9 @@ class Validator:
         reporter: Reporter,
         blobs: BlobStore,
         task: NodeTask,
+        pacing: Pacing | None = None,
     ) -> None:
+        self._pacing = pacing
         self._chain = chain
         self._inbox = inbox
         self._timing = timing
@@ -101,9 +105,7 @@ class Validator:
         if self._chain.head < view.end or self._inbox.notebook.sealed is None:
             return
         try:
-            if not self._task.may_score() or (
-                self._timing.should_wait(spare=8) and not self._holds_everything()
-            ):
+            if not self._task.may_score() or self._awaits_updates():
                 return
             fragment = RoundEvidence.from_bytes(
                 self._signing.remembered(SCORES, view.sealed_transcript, self._score)
@@ -130,16 +132,21 @@ class Validator:
         if self._certified is not None:
             self._publish_signature(self._certified)
 
-    def _holds_everything(self) -> bool:
+    def _awaits_updates(self) -> bool:
+        if self._pacing is not None:
+            return self._pacing.awaits_updates(self._held())
+        due = self._inbox.notebook.effective_leaves()
+        return self._timing.should_wait(spare=8) and len(self._held()) < len(due)
+
+    def _held(self) -> frozenset[int]:
         openings = self._inbox.notebook.openings
-        held = [self._fetcher.has_payload(opening.update_hash) for opening in openings.values()]
-        return all(held) and len(openings) == len(self._inbox.notebook.effective_leaves())
+        return frozenset(index for index, opening in openings.items() if self._fetcher.holds(opening))
 
     def _score(self) -> bytes:
         view = self._chain.view
         evidence = self._inbox.notebook.evidence()
-        held = {o.update_hash for o in evidence.openings if self._fetcher.has_payload(o.update_hash)}
-        indices = frozenset(o.index for o in evidence.openings if o.update_hash in held)
+        indices = self._held()
+        held = {o.update_hash for o in evidence.openings if o.index in indices}
         scores = self._task.scores(self._chain.index, self._fetcher.round_input(evidence, held), indices)
         vector = ScoreVector(view.round, self._chain.index, scores, self._signing.secret_salt("scores"))
         commitment = vector.commitment(view.federation)
@@ -183,6 +190,8 @@ class Validator:
         except NotFoundError as error:  # a payload that f + 1 validators hold has not arrived yet
             self._reporter.note("wait", str(error))
             return
+        except PendingError:  # another proposal may need less; a long transfer reports its own progress
+            return
         is_complete = {reveal.index for reveal in proposal.reveals} >= self._heard_in_time
         if outcome is not None and (is_complete or self._is_vouched_for(outcome)):
             self._certify(proposal, outcome)
@@ -197,7 +206,7 @@ class Validator:
             self._decided[digest] = None
             try:
                 self._decided[digest] = self._replay(proposal)
-            except NotFoundError:
+            except (NotFoundError, PendingError):
                 del self._decided[digest]
                 raise
             except (InvalidValueError, VerificationError, RoundAbortedError) as error:
@@ -211,12 +220,16 @@ class Validator:
             raise VerificationError(
                 f"round {view.round}: the proposal leads to another transcript than the ledger's"
             )
-        held = {opening.update_hash for opening in held_openings(config, proposal)}
-        return decide(self._fetcher.round_input(proposal, held))
+        held = held_openings(config, proposal)
+        here = [self._fetcher.holds(opening) for opening in held] if config.network is not None else []
+        given = self._fetcher.round_input(proposal, {opening.update_hash for opening in held})
+        if not all(here):
+            raise PendingError("the shards of an update have not arrived yet")
+        return decide(given)
 
     def _certify(self, proposal: RoundEvidence, outcome: Outcome) -> None:
         document = proposal.to_bytes()
-        for data in (document, outcome.manifest().to_bytes(), encode_model(outcome.model)):
+        for data in (document, outcome.manifest().to_bytes(), encode_model(outcome.model), *outcome.shards):
             self._blobs.put(data)
         if self._signing.remembered(CERTIFICATE, self._chain.view.transcript, lambda: document) == document:
             self._certified = outcome

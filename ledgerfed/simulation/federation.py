@@ -26,8 +26,11 @@ from ledgerfed.membership.federation_file import (
     write_federation_file,
 )
 from ledgerfed.network import InProcessTransport, Peer
+from ledgerfed.neural.learner import Learner
 from ledgerfed.node import NodeAgent, Ports, Progress, run_rounds
 from ledgerfed.node.context import NodeContext
+from ledgerfed.node.kept_shards import KeptShards
+from ledgerfed.node.network_task import NodeNetwork
 from ledgerfed.node.service import documents_of
 from ledgerfed.node.sum_task import NodeSums
 from ledgerfed.node.task import EveryRound, NodeTask
@@ -72,6 +75,22 @@ class TaskMember:
         return (_Silent if self.silent else EveryRound)(node.chain, cast("Task", self.task))
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class NetworkMember:
+    """A node to simulate that trains a network; the founder has the genesis model's `shards`."""
+
+    name: str
+    learner: Learner
+    signer: Signer
+    shards: Sequence[bytes] = ()
+
+    def node_task(self, node: NodeContext) -> NodeTask:
+        """Return the task as a node runs it."""
+        for shard in self.shards:
+            node.ports.blobs.put(shard)
+        return NodeNetwork(node, self.learner)
+
+
 class _Silent(EveryRound):
     def may_send(self) -> bool:
         return False
@@ -96,11 +115,16 @@ class SimulatedFederation:
         """Run the agents until all have read that `rounds` rounds are over, certified or aborted.
 
         The workspace then has the last certified round's documents, so that it can be served and exported.
+        Of a network it has the shards that an audit needs, and the last model's.
         """
         run_rounds(self.agents, self.ledger, rounds)
         for manifest in self.agents[0].manifests()[-1:]:
             for digest in documents_of(self.file.config, manifest, self.fetch):
                 self.fetch(digest)
+        if self.file.config.network is not None:
+            node = self.agents[0].node
+            for done in node.chain.view.certified:
+                KeptShards(node.chain, node.fetcher, node.ports.blobs).has_round(done)
 
     def fetch(self, digest: bytes) -> bytes:
         """Return bytes by hash, which the workspace then has, from the first node that has them."""
@@ -145,7 +169,7 @@ def simulated_tasks(
     directory: Path,
     url: str,
     config: FederationConfig,
-    members: Sequence[TaskMember],
+    members: Sequence[TaskMember | NetworkMember],
     on_progress: Callable[[Progress], None] = lambda _: None,
     transport: InProcessTransport | None = None,
 ) -> Iterator[SimulatedFederation]:

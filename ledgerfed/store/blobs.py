@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
 
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
-from ledgerfed.files import disk_full, write_whole
+from ledgerfed.files import disk_full, sync_directory, write_whole
 from ledgerfed.protocol.hashing import keccak, require_hash
 
 MAX_BLOB_BYTES = 1 << 26
+DRAFTS = "drafts"
 
 
 class BlobStore:
@@ -70,6 +72,44 @@ class BlobStore:
     def has(self, digest: bytes) -> bool:
         """Return whether a file with this name exists; its bytes are checked by `get`."""
         return self._path(digest).is_file()
+
+    def size(self, digest: bytes) -> int | None:
+        """Return the length of the file with this name, None if there is none."""
+        try:
+            return self._path(digest).stat().st_size
+        except OSError:
+            return None
+
+    def delete(self, digest: bytes) -> None:
+        """Delete a blob if it is here; StoreError: the disk refuses."""
+        try:
+            self._path(digest).unlink(missing_ok=True)
+        except OSError as error:
+            raise StoreError(f"the blob {self._path(digest)} cannot be deleted: {error.strerror}") from error
+
+    def drafts(self) -> BlobStore:
+        """Return the store, within this one, of blobs that are still secret: `get` does not find them."""
+        return BlobStore(self._directory / DRAFTS, self._max_bytes)
+
+    def take(self, drafts: BlobStore, digest: bytes) -> None:
+        """Move a blob here from `drafts`, if it is there; StoreError: the disk refuses."""
+        path = self._path(digest)
+        try:
+            if drafts.has(digest):
+                path.parent.mkdir(parents=True, exist_ok=True)
+                drafts._path(digest).replace(path)
+                sync_directory(path.parent)
+        except OSError as error:
+            refused = StoreError(f"the blob {digest.hex()} cannot be written: {error.strerror}")
+            raise disk_full(error, path) or refused from error
+
+    def clear(self) -> None:
+        """Delete all blobs; StoreError: the disk refuses."""
+        try:
+            for folder in self._directory.glob("??"):
+                shutil.rmtree(folder)
+        except OSError as error:
+            raise StoreError(f"{self._directory} cannot be emptied: {error.strerror}") from error
 
     def _path(self, digest: bytes) -> Path:
         name = require_hash("the digest of a blob", digest).hex()
