@@ -41,6 +41,7 @@ from ledgerfed.runtime.directory import CLIENT_LOG, ENCODINGS, JOINED, KEY, OWN_
 from ledgerfed.runtime.member import remembered as member_data
 from ledgerfed.runtime.network_member import kept_blobs
 from ledgerfed.store import open_store
+from ledgerfed.store.blobs import DRAFTS
 from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
 from ledgerfed.store.directory_version import MARKER, require_known, version_in
@@ -95,7 +96,8 @@ def write_backup(
                 archive.writestr(ABOUT, json.dumps({"format": FORMAT, "address": address}, indent=1))
                 for name, path in _files(home, Path(scratch)):
                     if not (output.exists() and path.samefile(output)):
-                        archive.write(path, HOME + name)
+                        with suppress(FileNotFoundError) if name.startswith("blobs/") else nullcontext():
+                            archive.write(path, HOME + name)  # a running node lets old shards go
                 if not (home / JOINED).exists() and decisions.exists():
                     archive.write(decisions, HOME + DECISIONS)
             file.flush()
@@ -217,6 +219,9 @@ def _files(home: Path, scratch: Path) -> Iterator[tuple[str, Path]]:
     if (home / CHAIN).exists():
         yield CHAIN, _copied_exclusive(home / CHAIN, scratch)
     yield from _newest_model(home)
+    for draft in sorted((home / "blobs" / DRAFTS).rglob("*")):
+        if draft.is_file() and not draft.name.startswith("."):
+            yield draft.relative_to(home).as_posix(), draft
 
 
 def _newest_model(home: Path) -> Iterator[tuple[str, Path]]:

@@ -108,7 +108,7 @@ def test_rounds_go_on_through_a_hang_a_kill_a_newcomer_and_new_rules(nodes: Node
     assert "accuracy" in nodes.hear("south", "loss")["detail"]
 
     Path("hang").touch()
-    nodes.hear("west", "no update", "took more than 5 s")
+    nodes.hear("west", "sit out", "took more than 5 s")
     nodes.hear("south", "round", "^without west", anew=True)
     Path("hang").unlink()
     nodes.hear("south", "round", "^4 members trained together", anew=True)
