@@ -107,12 +107,14 @@ class Fetcher:
     def round_input(self, evidence: RoundEvidence, held: Iterable[bytes]) -> RoundInput:
         """Return the input of `decide` for this evidence; NotFoundError: a document has not arrived yet.
 
-        PendingError: the model's shards are being pulled. Those of the updates are pulled by `holds`.
+        PendingError: the shards of the base or the genesis model are being pulled; `holds` pulls updates'.
         """
         config, view = self._chain.config, self._chain.view
         base = self.archive.base_model(view)
-        if base.shards and not self.shards.has_all(base.shards, "the model"):
-            raise PendingError("the model has not arrived yet")
+        if config.network is not None:
+            has_first = self.shards.has_all(config.genesis_model().shards, "the first model")
+            if not (self.shards.has_all(base.shards, "the model") and has_first):
+                raise PendingError("the model has not arrived yet")
         return RoundInput(
             config,
             base,

@@ -1,0 +1,96 @@
+"""A network federation of real processes for benchmarks, made by the commands that people type.
+
+Its client does next to nothing, or sleeps; so what is measured is ledgerfed. CPU and memory are read from
+Linux's /proc.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import signal
+import sys
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
+
+from support.command_line import PROGRAM
+from support.consortium import three_ports
+from support.node_processes import Running, called
+
+PATIENCE = 900.0
+CLIENT = f"{Path(__file__).with_name('network_plain_client.py')}:PlainClient"
+
+
+@contextmanager
+def running_nodes(place: Path, options: Sequence[Mapping[str, object]]) -> Iterator[list[Running]]:
+    """Yield the nodes of members whose clients have these `options`; the first one hosts the chain.
+
+    All listen, and all settings are the defaults. Member i has the directory `place`/i.
+    """
+    file, nodes = place / "federation.toml", []
+    founder = "--dir", str(place / "0"), "--file", str(file)
+    names = [f"site{index}" for index in range(1, len(options))]
+
+    def client(index: int) -> list[str]:
+        own = {"seed": index, **options[index]}
+        return ["--client", CLIENT, *(f"--option={key}={value}" for key, value in own.items())]
+
+    try:
+        _run("init", "--name", "benchmark", "--members", str(len(options)), *client(0), "--file", str(file))
+        address = f'address = "127.0.0.1:{three_ports()}"'
+        file.write_text(re.sub(r'(?m)^address = "\S+"', address, file.read_text()))
+        nodes.append(Running(*PROGRAM, "up", *founder, "--json"))
+        lines = _run("invite", *names, *founder, "--json").document["invitations"]
+        for index, name in enumerate(names, 1):
+            own = "--dir", str(place / str(index)), "--listen", f"127.0.0.1:{three_ports()}"
+            nodes.append(Running(*PROGRAM, "join", lines[name].split()[-1], *client(index), *own, "--json"))
+        _run("approve", *names, "--yes", *founder)
+        yield nodes
+    finally:
+        for node in nodes:
+            if node.process.poll() is None:
+                node.process.send_signal(signal.SIGINT)
+        for node in nodes:
+            node.end()
+
+
+def certifications(nodes: Sequence[Running], rounds: int) -> Iterator[tuple[int, int]]:
+    """Yield a node's place and its count of certified rounds whenever that grows, up to `rounds`."""
+    counts, deadline = [0] * len(nodes), time.monotonic() + PATIENCE
+    while min(counts) < rounds:
+        for place, node in enumerate(nodes):
+            if node.process.poll() is not None or time.monotonic() > deadline:
+                raise SystemExit(f"node {place} has stopped or is stuck: {node.said[-3:]} {node.errors[-5:]}")
+            count = sum(line["event"] == "certified" for line in tuple(node.said))
+            while counts[place] < min(count, rounds):
+                counts[place], deadline = counts[place] + 1, time.monotonic() + PATIENCE
+                yield place, counts[place]
+        time.sleep(0.05)
+
+
+def family(pid: int) -> list[int]:
+    """Return a process and its descendants."""
+    lists = (path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/children") if path.exists())
+    return [pid, *(one for children in lists for child in children.split() for one in family(int(child)))]
+
+
+def cpu_seconds(pid: int) -> float:
+    """Return the user and system time of all threads of a process."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def peak_bytes(pid: int) -> int:
+    """Return the most memory that a process has had resident."""
+    return 1024 * int(Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0])
+
+
+def _run(*arguments: str):
+    ended = called(*arguments)
+    if ended.code:
+        raise SystemExit(ended.err)
+    return ended
