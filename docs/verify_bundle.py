@@ -15,17 +15,17 @@ This is a second opinion: it shares no line with `ledgerfed audit verify`.
 
 import argparse
 import hashlib
-import io
 import json
 import re
 import secrets
 import struct
 import sys
+import tempfile
 import zipfile
 from fractions import Fraction
 from functools import cache
 from itertools import accumulate, count, groupby, pairwise
-from math import isqrt, sqrt
+from math import isqrt, prod, sqrt
 from operator import mul
 from pathlib import Path
 
@@ -73,7 +73,7 @@ NOT_SCORED = {-(1 << 31), -(1 << 31) + 1}  # the first: never held
 WINDOWS = ("commit", "force", "score", "certify", "challenge")
 FIXED = ("name", "basis", "width", "depth", "windows", "prior", "theta_scale", "precision_scale")
 FIXED += ("leaves_on_chain", "exchange", "privacy")
-FORMATS = [("ledgerfed-audit-bundle-1", "LFR-2"), ("ledgerfed-audit-bundle-2", "LFR-2")]
+FORMATS = [(f"ledgerfed-audit-bundle-{version}", "LFR-2") for version in (1, 2, 3)]
 FIRST_CONTRACT = bytes.fromhex("81b83affc3d5e038a95f836574782f861634169b12b026b5d4db0daa5ac8b8c3")  # H(code)
 LEFT_OPEN = (
     "whether the blocks before the newest one are on its chain: any explorer tells, by their hashes",
@@ -81,6 +81,7 @@ LEFT_OPEN = (
     "who signed the statements of members: `ledgerfed audit verify` tells",
 )
 LEFT_OPEN_OF_SUMS = "the proofs of members outside a roster, and so whether they deserved their verdicts"
+LEFT_OPEN_OF_NETWORKS = "how members trained, gossiped and scored: no bundle shows it, and no verifier tells"
 # What Python raises where bytes have another form than they should; `need` raises a ValueError, too.
 BROKEN = (ArithmeticError, AttributeError, LookupError, OSError, RuntimeError, TypeError, ValueError)
 BROKEN += (EOFError, struct.error, zipfile.BadZipFile)
@@ -154,28 +155,35 @@ def signer(home, kind, fields, signature):
 
 
 def read_archive(path):
-    """Return manifest.json, the other files by name, and the blobs among them by their hash."""
-    data = Path(path).read_bytes()
-    with zipfile.ZipFile(io.BytesIO(data)) as archive:
-        entries = archive.infolist()
-        need(sum(e.file_size for e in entries) <= len(data), "the files claim more bytes than there are")
-        files = {entry.filename: archive.read(entry) for entry in entries}
-    again = io.BytesIO()
-    with zipfile.ZipFile(again, "w", zipfile.ZIP_STORED) as archive:
-        for name in sorted(files):
-            entry = zipfile.ZipInfo(name, (1980, 1, 1, 0, 0, 0))
-            entry.create_system, entry.external_attr = 3, 0o644 << 16
-            archive.writestr(entry, files[name])
-    need(again.getvalue() == data, "the archive holds bytes besides its files")
+    """Return manifest.json, the other files by name, the blobs among them, and the shards' sizes by hash."""
+    files, shards = {}, {}
+    with open(path, "rb") as given, zipfile.ZipFile(given) as archive, tempfile.TemporaryFile() as again:
+        claimed = sum(entry.file_size for entry in archive.infolist())
+        need(claimed <= Path(path).stat().st_size, "the files claim more bytes than there are")
+        with zipfile.ZipFile(again, "w", zipfile.ZIP_STORED) as copy:
+            for name in sorted({*archive.namelist()}):
+                entry, content = zipfile.ZipInfo(name, (1980, 1, 1, 0, 0, 0)), archive.read(name)
+                entry.create_system, entry.external_attr = 3, 0o644 << 16
+                copy.writestr(entry, content)
+                if name.startswith("shards/"):
+                    same("the name of a shard", name, f"shards/{H(content).hex()}")
+                    shards[bytes.fromhex(name[7:])] = len(content)
+                else:
+                    files[name] = content
+        given.seek(0), again.seek(0)
+        while (part := given.read(1 << 20)) == (expected := again.read(1 << 20)) != b"":
+            pass
+        need(part == expected, "the archive holds bytes besides its files")
     manifest = document(files.pop("manifest.json"))
     formats = manifest["format"], manifest["protocol"]
     need(formats in FORMATS, f"this verifier does not know the format {formats}; take a newer one")
+    same("whether the bundle has shards", bool(shards), formats == FORMATS[2])
     same("SHA-256", {name: hashlib.sha256(files[name]).digest() for name in files}, manifest["files"])
     blobs = {H(content): content for name, content in files.items() if name.startswith("blobs/")}
     names = {"chain.json", "config.json", *(f"blobs/{digest.hex()}" for digest in blobs)}
     names |= set() if formats == FORMATS[0] else {"proofs.rlp"}
     same("the names of the files", sorted(files), sorted(names))
-    return manifest, files, blobs
+    return manifest, files, blobs, shards
 
 
 def rlp(data):
@@ -584,6 +592,125 @@ def newton_step(config, manifest, openings, blobs):
         "cases": sum(openings[index]["n_samples"] for index in weights),
         "events": sum(steps[index][0]["events"] for index in weights),
     }
+
+
+# --- networks: from shards of differences to shards of a model -------------------------------------------
+
+
+def signed_values(data, width):
+    return [int.from_bytes(part, "little", signed=True) for part in chunks(data, width)]
+
+
+def write_shard(values):
+    width = max(max(values), ~min(values)).bit_length() // 8 + 1
+    return bytes([width]) + b"".join(value.to_bytes(width, "little", signed=True) for value in values)
+
+
+def read_positions(data, total, size):
+    """Return so many positions below a size from their Elias-Fano code, and the bytes behind it."""
+    if not total:
+        return [], data
+    low = (size // total).bit_length() - 1
+    upper = total + (size - 1 >> low)
+    length = (upper + low * total + 7) // 8
+    bits = f"{int.from_bytes(data[:length], 'little'):0{8 * length}b}"[::-1]
+    marks = [place for place in range(upper) if bits[place] == "1"]
+    lows = (bits[upper + i : upper + low * total : total][::-1] or "0" for i in range(total))
+    return [
+        mark - i << low | int(own, 2) for (i, mark), own in zip(enumerate(marks), lows, strict=True)
+    ], data[length:]
+
+
+def read_difference(data, size):
+    """Return the values in a shard of an update."""
+    (total, width), rest, positions = struct.unpack_from("<IB", data), data[5:], range(size)
+    if 2 * total <= size:
+        positions, rest = read_positions(rest, total, size)
+    mantissas, end = [0] * size, width * len(positions)
+    for place, mantissa in zip(positions, signed_values(rest[:end], width), strict=True):
+        mantissas[place] = mantissa
+    blocks = chunks(mantissas, 256)
+    for block, shift in zip(filter(any, blocks), rest[end:], strict=True):
+        block[:] = [mantissa << shift for mantissa in block]
+    return [value for block in blocks for value in block]
+
+
+class Network:
+    """The shards of the model in force, which each round computes anew; those of updates stay on the disk."""
+
+    def __init__(self, path, sizes, config, first):
+        self.path, self.sizes, self.used, self.basis = path, sizes, set(), config["basis"]
+        self.width, self.schema = config["width"], H(canonical(self.basis))
+        self.limit = 5 + 6 * min(self.basis["shard_size"], self.width)
+        ends = [*accumulate(prod(tensor["shape"]) for tensor in self.basis["tensors"])]
+        same("the number of values", ends[-1], self.width)
+        pairs = zip(self.basis["tensors"], pairwise([0, *ends]), strict=True)
+        self.halves = [span for tensor, span in pairs if tensor["dtype"] == "float16"]
+        with zipfile.ZipFile(path) as archive:
+            self.shards = [self.read(archive, digest) for digest in self.held(first)]
+
+    def held(self, digests):
+        for digest in digests:
+            need(digest in self.sizes, f"the shard {digest.hex()} is missing")
+            need(self.sizes[digest] <= self.limit, f"the shard {digest.hex()} is too large")
+        self.used |= {*digests}
+        return digests
+
+    def read(self, archive, digest):
+        return archive.read(f"shards/{digest.hex()}")
+
+    def named(self, config, opening, payload):
+        """Return the hashes of an update's shards; none if its payload is not one of this federation."""
+        head, size = b"LFV1" + struct.pack("<I", self.width), 8 + 32 * len(self.shards)
+        fits = payload[:8] == head and len(payload) == size <= config["gates"]["max_payload_bytes"]
+        return self.held(chunks(payload[8:], 32) if fits and opening["schema"] == self.schema else [])
+
+    def advance(self, config, manifest, openings, blobs):
+        """Move the model by the certified weights of a round's updates, and return its hash."""
+        named = {i: self.named(config, item, blobs[item["update_hash"]]) for i, item in openings.items()}
+        weights = {
+            verdict["index"]: verdict["weight"] for verdict in manifest["verdicts"] if verdict["weight"]
+        }
+        rule, n, step = manifest["aggregation"]["rule"], len(weights), self.basis["shard_size"]
+        same(f"the rule of round {manifest['round']}", rule, config["aggregation"]["rule"])
+        trim = {"median": (n - 1) // 2, "trimmed-mean": max(n >= 3, (n - 1) // 3)}.get(rule)
+
+        def move(column):
+            if trim is None:
+                return half_even(dot(weights.values(), column), ONE)
+            scaled = sorted(
+                half_even(w * value, ONE) for w, value in zip(weights.values(), column, strict=True)
+            )
+            return half_even(sum(scaled[trim : n - trim]), n - 2 * trim)
+
+        with zipfile.ZipFile(self.path) as archive:
+            for k, shard in enumerate(self.shards):
+                before = signed_values(shard[1:], shard[0])
+                updates = [read_difference(self.read(archive, named[i][k]), len(before)) for i in weights]
+                moves = map(move, zip(*updates, strict=True))
+                values = [within(old + by, 1 << 44) for old, by in zip(before, moves, strict=True)]
+                for start, end in self.halves:
+                    part = slice(max(0, start - k * step), max(0, end - k * step))
+                    values[part] = [within(value, 65504 << self.basis["scale"]) for value in values[part]]
+                self.shards[k] = write_shard(values)
+        return H(network_model(config, n, map(H, self.shards)))
+
+
+def network_model(config, contributors, shards):
+    head = b"LFN1" + H(canonical(config["basis"])) + struct.pack("<II", contributors, config["width"])
+    return head + b"".join(shards)
+
+
+def first_model(config):
+    """Return the hash of a federation's first model, and those of its shards if it is a network."""
+    d, is_network = config["width"], config["exchange"] == "vector"
+    if "predecessor" in config:
+        model = config["predecessor"]["model"]
+        return H(model), chunks(model[44:], 32) if is_network else []
+    if is_network:
+        return H(network_model(config, 0, config["basis"]["initial"])), config["basis"]["initial"]
+    prior = [int(config["prior"]) * (a == b) for a in range(d) for b in range(a, d)]
+    return model_hash(config, 0, [0] * d, prior), []
 
 
 # --- secure sums: proofs, rosters and totals -------------------------------------------------------------
@@ -1137,6 +1264,9 @@ def check_outcome(turn, config, evidence, manifest, openings, blobs, home):
     if "privacy" in config:
         model, fit = secure_sum(turn, config, evidence, manifest, openings, blobs, home)
         found = model, None, {"flagged": 0, "of": 0, "declared": False}
+    elif config["exchange"] == "vector":
+        model, fit = turn["network"].advance(config, manifest, openings, blobs), None
+        found = model, None, {"flagged": 0, "of": 0, "declared": False}
     elif config["exchange"] == "newton":
         model, fit = newton_step(config, manifest, openings, blobs)
         found = model, None, {"flagged": 0, "of": 0, "declared": False}
@@ -1151,16 +1281,17 @@ def check_outcome(turn, config, evidence, manifest, openings, blobs, home):
 
 def verify(path, genesis="", block="", code=""):
     """Yield PASS or SKIPPED and a sentence for each part of a bundle; raise one of BROKEN where it fails."""
-    told, files, blobs = read_archive(path)
-    yield "PASS", f"{len(files)} files are whole"
+    told, files, blobs, shards = read_archive(path)
+    yield "PASS", f"{len(files) + len(shards)} files are whole"
     chain, config = document(files["chain.json"]), document(files["config.json"])
     home, events, head = words(chain["chain_id"], chain["contract"]), chain["events"], chain["head"]
     same("the federation", words(told["chain_id"], told["contract"]), home)
     rules = config.get("rules", 2)
-    need(rules <= 5, f"this verifier does not know rules {rules}; take a newer one")
+    need(rules <= 6, f"this verifier does not know rules {rules}; take a newer one")
     same("whether updates are hidden", "privacy" in config, rules == 5)
     of_risk = rules == 4 or (rules == 5 and config["basis"].get("task") == "risk")
-    same("what members exchange", config["exchange"], "newton" if of_risk else "information")
+    exchange = "vector" if rules == 6 else "newton" if of_risk else "information"
+    same("what members exchange", config["exchange"], exchange)
     certified = [event for event in events if event["name"] == "Certified"]
     for event, certificate in zip(certified, chain["certificates"], strict=True):
         same("the round of a certificate", certificate["round"], event["round"])
@@ -1178,11 +1309,11 @@ def verify(path, genesis="", block="", code=""):
     first = next(event for event in events if event["name"] == "Genesis")
     fixed = [config["depth"], *(config["windows"][name] for name in WINDOWS), config["leaves_on_chain"]]
     same("what never changes", [first["depth"], *first["windows"], first["leaves_on_chain"]], fixed)
-    d, founders = config["width"], sum("member" in event and event["epoch"] == 0 for event in events)
-    prior = [int(config["prior"]) * (a == b) for a in range(d) for b in range(a, d)]
-    model, rows = model_hash(config, 0, [0] * d, prior), [config["genesis_reputation"]] * founders
+    founders = sum("member" in event and event["epoch"] == 0 for event in events)
+    (model, initial), rows = first_model(config), [config["genesis_reputation"]] * founders
+    network = Network(path, shards, config, initial) if initial else None
     if "predecessor" in config:
-        model, rows = H(config["predecessor"]["model"]), config["predecessor"]["reputations"]
+        rows = config["predecessor"]["reputations"]
         yield (
             "SKIPPED",
             "what it took over from its predecessor: `ledgerfed audit verify --predecessor` tells",
@@ -1223,12 +1354,14 @@ def verify(path, genesis="", block="", code=""):
         same("what a manifest is about", words(*about), home + words(turn["number"], base, end["model"]))
         turn["silenced"] = turn["removed"] | (set() if is_first else turn["faulted"])
         openings = check_evidence(turn, evidence, config["depth"], home, blobs)
-        check_outcome(turn | {"base": base, "last": last}, now, evidence, manifest, openings, blobs, home)
+        turn |= {"base": base, "last": last, "network": network}
+        check_outcome(turn, now, evidence, manifest, openings, blobs, home)
         last = end["manifest"]
         base, salts = end["model"], {item["salt"] for item in evidence["openings"]} & {*blobs}
         known |= {end["manifest"], manifest["evidence"], base, *salts, *(blobs[salt][:32] for salt in salts)}
         known |= {item["update_hash"] for item in evidence["openings"]}
     same("blobs that belong to nothing", [*{*blobs} - known], [])
+    same("shards that belong to nothing", [*{*shards} - (network.used if network else set())], [])
     if rules == 5:
         yield "PASS", "signatures, openings and receipts hold, and a quorum signed each roster"
         yield "PASS", "each update on a roster is proved to be bounded, and each total is their sum"
@@ -1239,6 +1372,8 @@ def verify(path, genesis="", block="", code=""):
         yield "PASS", "each model is what the certified weights make of the updates, bit for bit"
     if rules == 4:
         yield "PASS", "each fit has members' votes as its ridge, and its counts, step and convergence hold"
+    if rules == 6:
+        yield "SKIPPED", LEFT_OPEN_OF_NETWORKS
     yield from (("SKIPPED", question) for question in LEFT_OPEN)
 
 

@@ -4,6 +4,8 @@ Rules of a bundle:
 - a zip of stored entries in ascending name: `blobs/<keccak-256>`, chain.json, config.json, manifest.json and
   proofs.rlp, which version 1 of the format lacks;
 - manifest.json (RFC 8785) names the format, the federation and the SHA-256 of every other file;
+- version 3 is that of a network federation, and only that: `shards/<keccak-256>` follow, whose names are
+  their digests. They are written and read one at a time, and count for no limit of size;
 - its files together are no longer than the archive, so that reading it cannot take more memory than its size;
 - the bytes equal their own re-encoding, so the same history gives the same archive, and nothing can hide
   between entries, in a second entry of the same name or in a compressed one that expands.
@@ -18,13 +20,15 @@ import os
 import re
 import zipfile
 import zlib
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
 from importlib.metadata import version
+from itertools import chain
 from pathlib import Path
-from typing import ClassVar
+from typing import BinaryIO, ClassVar
 
 from ledgerfed.audit.history import NO_PROOFS, FederationHistory, read_history, without_log_indices
+from ledgerfed.audit.shards import ShardFile, Shards, require_shard
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError, VerificationError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.canonical import fields
@@ -34,11 +38,16 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import BUNDLE
 
-FORMAT = BUNDLE.named(2)
+_PLAIN, _WITH_SHARDS = 2, 3
+FORMAT = BUNDLE.named(_PLAIN)
 MAX_BUNDLE_BYTES = 1 << 30
+"""Of all files but the shards, which are held in memory together, and of each shard."""
 MANIFEST, CONFIG, CHAIN, PROOFS = "manifest.json", "config.json", "chain.json", "proofs.rlp"
-BLOBS = "blobs/"
+BLOBS, SHARDS = "blobs/", "shards/"
 _BLOB_NAME = re.compile(r"blobs/[0-9a-f]{64}")
+_HASHED_NAME = re.compile(r"(blobs|shards)/[0-9a-f]{64}")
+_HEADER_BYTES = 30
+"""Of a zip entry, before its name."""
 _EPOCH = (1980, 1, 1, 0, 0, 0)
 
 
@@ -63,12 +72,14 @@ class Archive:
     """The files of a bundle by name, digests checked, and the SHA-256 of the whole archive.
 
     `federation` is that in the manifest, which `history` compares with chain.json; `version` is the format's.
+    The `shards` are not among the `files`.
     """
 
     digest: bytes
     federation: Federation
     files: Mapping[str, bytes]
-    version: int = BUNDLE.version
+    version: int = _PLAIN
+    shards: ShardFile = field(default_factory=lambda: ShardFile(Path(), {}))
 
     def history(self) -> FederationHistory:
         """Return the history in the files; InvalidValueError: there is none."""
@@ -77,8 +88,9 @@ class Archive:
             for name, data in self.files.items()
             if name.startswith(BLOBS)
         }
-        chain = self.files[CHAIN] if self.version > 1 else without_log_indices(self.files[CHAIN])
-        history = read_history(self.files[CONFIG], chain, self.files.get(PROOFS, NO_PROOFS), blobs)
+        told = self.files[CHAIN] if self.version > 1 else without_log_indices(self.files[CHAIN])
+        shards = Shards(self.shards.places, self.shards.read)
+        history = read_history(self.files[CONFIG], told, self.files.get(PROOFS, NO_PROOFS), blobs, shards)
         if history.federation != self.federation:
             raise InvalidValueError(
                 f"{MANIFEST} is about {_name(self.federation)}, {CHAIN} about {_name(history.federation)}"
@@ -92,21 +104,30 @@ def write_bundle(history: FederationHistory, path: Path) -> bytes:
     Raises:
         VerificationError: the history is larger than a bundle may be.
         StoreError: the file cannot be written.
+        NotFoundError: a shard is nowhere to be had.
     """
     files = {CONFIG: history.config, CHAIN: history.chain_bytes(), PROOFS: history.proof_bytes()}
     files |= {BLOBS + name.hex(): blob for name, blob in history.blobs.items()}
-    manifest = manifest_bytes(files, history.federation, f"ledgerfed {version('ledgerfed')}")
-    archive = encode_archive({**files, MANIFEST: manifest})
-    _require_size(path, len(archive))
+    software = f"ledgerfed {version('ledgerfed')}"
+    files[MANIFEST] = manifest_bytes(files, history.federation, software, has_shards=bool(history.shards))
+    _require_size(path, sum(map(len, files.values())))
+    shards = ((SHARDS + d.hex(), require_shard(d, history.shards[d])) for d in sorted(history.shards))
+    digest = hashlib.sha256()
+
+    def hashed() -> Iterator[bytes]:
+        for piece in _pieces(chain(sorted(files.items()), shards)):
+            digest.update(piece)
+            yield piece
+
     try:
-        write_whole(path, archive)
+        write_whole(path, hashed())
     except OSError as error:
         raise StoreError(f"cannot write the audit bundle {path}: {error.strerror}") from error
-    return hashlib.sha256(archive).digest()
+    return digest.digest()
 
 
 def open_archive(path: Path) -> Archive:
-    """Return the files of the bundle at `path`, every digest checked.
+    """Return the files of the bundle at `path`, every digest checked; its shards stay on the disk.
 
     Raises:
         NotFoundError: there is no file.
@@ -114,63 +135,127 @@ def open_archive(path: Path) -> Archive:
         VerificationError: the archive is damaged, a digest differs, or it holds other files.
     """
     try:
-        with path.open("rb") as stream:
-            _require_size(path, os.fstat(stream.fileno()).st_size)
-            data = stream.read(MAX_BUNDLE_BYTES)
+        with _Bounded(io.FileIO(path)) as file, _seekable(file) as stream, zipfile.ZipFile(stream) as archive:
+            return _opened(path, stream, archive)
     except (FileNotFoundError, IsADirectoryError) as error:
         raise NotFoundError(
             f"there is no audit bundle at {path}; give the path of an exported one"
         ) from error
-    format_version, files = _entries(path, data)
-    if encode_archive(files) != data:
-        raise VerificationError(f"{path} carries bytes besides its files; export it again")
-    federation = _check_digests(path, files, files.pop(MANIFEST))
-    return Archive(hashlib.sha256(data).digest(), federation, files, format_version)
-
-
-def manifest_bytes(files: Mapping[str, bytes], federation: Federation, software: str) -> bytes:
-    """Return manifest.json for the other files of a bundle."""
-    return _Manifest(FORMAT, federation, software, _digests(files)).to_bytes()
-
-
-def encode_archive(files: Mapping[str, bytes]) -> bytes:
-    """Return the archive of `files`: names ascending, not compressed, with fixed times and modes."""
-    stream = io.BytesIO()
-    with zipfile.ZipFile(stream, "w", zipfile.ZIP_STORED) as archive:
-        for name in sorted(files):
-            entry = zipfile.ZipInfo(name, _EPOCH)
-            entry.create_system = 3
-            entry.external_attr = 0o644 << 16
-            archive.writestr(entry, files[name])
-    return stream.getvalue()
-
-
-def _entries(path: Path, data: bytes) -> tuple[int, dict[str, bytes]]:
-    """Return the version of the format, and the files."""
-    try:
-        with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            found = _version(path, archive, len(data))
-            _require_names(path, archive.infolist(), found)
-            _require_apart(path, archive.infolist(), len(data))
-            return found, {entry.filename: archive.read(entry) for entry in archive.infolist()}
     except (zipfile.BadZipFile, EOFError, NotImplementedError, ValueError, RuntimeError, zlib.error) as error:
         raise VerificationError(
             f"{path} is not a whole audit bundle ({str(error) or 'it ends early'}); fetch or export it again"
         ) from error
 
 
+def manifest_bytes(
+    files: Mapping[str, bytes], federation: Federation, software: str, *, has_shards: bool = False
+) -> bytes:
+    """Return manifest.json for the other files of a bundle, its shards apart."""
+    named = BUNDLE.named(_WITH_SHARDS) if has_shards else FORMAT
+    return _Manifest(named, federation, software, _digests(files)).to_bytes()
+
+
+def encode_archive(files: Mapping[str, bytes]) -> bytes:
+    """Return the archive of `files`: names ascending, not compressed, with fixed times and modes."""
+    return b"".join(_pieces(sorted(files.items())))
+
+
+class _Unwritten(io.BytesIO):
+    """The end of an archive that is being written; `take` removes what is finished."""
+
+    _taken = 0
+
+    def tell(self) -> int:
+        return self._taken + super().tell()
+
+    def seek(self, position: int, whence: int = os.SEEK_SET, /) -> int:
+        return self._taken + super().seek(position - self._taken * (whence == os.SEEK_SET), whence)
+
+    def take(self) -> bytes:
+        piece = self.getvalue()
+        super().seek(0)
+        self.truncate()
+        self._taken += len(piece)
+        return piece
+
+
+class _Bounded(io.BufferedReader):
+    """An archive whose directory cannot claim more memory than its files may; no place lies outside it."""
+
+    def read(self, size: int | None = -1, /) -> bytes:
+        _require_size(Path(self.name), size or 0)
+        return super().read(size)
+
+    def seek(self, position: int, whence: int = os.SEEK_SET, /) -> int:
+        if whence == os.SEEK_SET and not 0 <= position <= os.fstat(self.fileno()).st_size:
+            raise zipfile.BadZipFile(f"it points to byte {position}")
+        return super().seek(position, whence)
+
+
+def _seekable(file: BinaryIO) -> BinaryIO:
+    """Return the file, or what comes through it if it is a pipe."""
+    return file if file.seekable() else io.BytesIO(file.read(MAX_BUNDLE_BYTES))
+
+
+def _pieces(files: Iterable[tuple[str, bytes]]) -> Iterator[bytes]:
+    """Yield the archive of files in this order: a piece for each, and one for the directory."""
+    stream = _Unwritten()
+    with zipfile.ZipFile(stream, "w", zipfile.ZIP_STORED) as archive:
+        for name, data in files:
+            entry = zipfile.ZipInfo(name, _EPOCH)
+            entry.create_system = 3
+            entry.external_attr = 0o644 << 16
+            archive.writestr(entry, data)
+            yield stream.take()
+    yield stream.take()
+
+
+def _opened(path: Path, stream: BinaryIO, archive: zipfile.ZipFile) -> Archive:
+    size, entries = stream.seek(0, os.SEEK_END), archive.infolist()
+    format_version = _version(path, archive, min(size, MAX_BUNDLE_BYTES))
+    _require_names(path, entries, format_version)
+    _require_apart(path, entries, size)
+    shards = {bytes.fromhex(e.filename[-64:]): e for e in entries if e.filename.startswith(SHARDS)}
+    if shards and isinstance(stream, io.BytesIO):
+        raise VerificationError(f"{path} has shards, which cannot be read from a pipe; save it as a file")
+    others = [entry for entry in entries if not entry.filename.startswith(SHARDS)]
+    _require_size(path, sum(entry.file_size for entry in others))
+    files = {entry.filename: archive.read(entry) for entry in others}
+    read = ((e.filename, require_shard(d, archive.read(e))) for d, e in sorted(shards.items()))
+    digest = _require_encoding(path, stream, _pieces(chain(sorted(files.items()), read)), size)
+    federation = _check_digests(path, files, files.pop(MANIFEST))
+    places = {d: (e.header_offset + _HEADER_BYTES + len(e.filename), e.file_size) for d, e in shards.items()}
+    return Archive(digest, federation, files, format_version, ShardFile(path, places))
+
+
+def _require_encoding(path: Path, stream: BinaryIO, pieces: Iterable[bytes], size: int) -> bytes:
+    """Check that a file of this size consists of these pieces, and return its SHA-256."""
+    digest, start = hashlib.sha256(), 0
+    for piece in pieces:
+        stream.seek(start)
+        if stream.read(len(piece)) != piece:
+            break
+        digest.update(piece)
+        start += len(piece)
+    else:
+        if start == size:
+            return digest.digest()
+    raise VerificationError(f"{path} carries bytes besides its files; export it again")
+
+
 def _version(path: Path, archive: zipfile.ZipFile, size: int) -> int:
     """Return the version that the manifest names, before any rule of today's format is applied.
 
-    Where it names none, today's is assumed, and the checks that follow say what is wrong.
+    Where it names none, the files say which is meant, and the checks that follow say what is wrong.
     """
+    assumed = _WITH_SHARDS if any(name.startswith(SHARDS) for name in archive.namelist()) else _PLAIN
     try:
         if archive.getinfo(MANIFEST).compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
-            return BUNDLE.version
+            return assumed
         with archive.open(MANIFEST) as stream:
             named = dict(json.loads(stream.read(size)))
     except (KeyError, TypeError, ValueError, RecursionError):
-        return BUNDLE.version
+        return assumed
     require_known_protocol(named, path)
     try:
         return BUNDLE.read(named.get("format"), f"{MANIFEST} of {path}")
@@ -181,9 +266,10 @@ def _version(path: Path, archive: zipfile.ZipFile, size: int) -> int:
 def _require_names(path: Path, entries: list[zipfile.ZipInfo], format_version: int) -> None:
     seen: set[str] = set()
     needed = {MANIFEST, CONFIG, CHAIN} | ({PROOFS} if format_version > 1 else set())
+    hashed = _HASHED_NAME if format_version >= _WITH_SHARDS else _BLOB_NAME
     for entry in entries:
         name = entry.filename
-        if name not in needed and not _BLOB_NAME.fullmatch(name):
+        if name not in needed and not hashed.fullmatch(name):
             raise VerificationError(f"{path} holds {name!r}, which has no place in an audit bundle")
         if name in seen:
             raise VerificationError(f"{path} holds {name} twice; export it again")
@@ -192,6 +278,8 @@ def _require_names(path: Path, entries: list[zipfile.ZipInfo], format_version: i
         seen.add(name)
     if missing := needed - seen:
         raise VerificationError(f"{path} has no {', '.join(sorted(missing))}; it is not an audit bundle")
+    if format_version >= _WITH_SHARDS and not any(name.startswith(SHARDS) for name in seen):
+        raise VerificationError(f"{path} has no shards, and its format is that of a bundle with shards")
 
 
 def _require_apart(path: Path, entries: list[zipfile.ZipInfo], size: int) -> None:
@@ -219,7 +307,9 @@ def _digests(files: Mapping[str, bytes]) -> dict[str, str]:
 
 def _require_size(path: Path, size: int) -> None:
     if size > MAX_BUNDLE_BYTES:
-        raise VerificationError(f"{path} has {size} bytes; an audit bundle has at most {MAX_BUNDLE_BYTES}")
+        raise VerificationError(
+            f"{path} has {size} bytes; an audit bundle has at most {MAX_BUNDLE_BYTES} besides its shards"
+        )
 
 
 def _name(federation: Federation) -> str:

@@ -2,7 +2,8 @@
 
 A round is decided from the model, the reputations and the evidence of the certified rounds before it. The
 bundle holds all of these, bound by the hashes on the ledger. So if every round follows from the recorded
-results of the rounds before it, all of them follow from genesis.
+results of the rounds before it, all of them follow from genesis. Only the weights of a network
+are not in the bundle (`audit.weights`).
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.reputation import NEWCOMER, Reputation
+from ledgerfed.protocol.vector import ReadShard, no_shards
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 from ledgerfed.replay.rounds import RoundTrace
 
@@ -56,8 +58,8 @@ class Decision:
     batch: int = 1
     last: Manifest | None = None
 
-    def replay(self) -> None:
-        """Decide the round again; VerificationError: the result is another manifest.
+    def replay(self, shard: ReadShard = no_shards) -> tuple[bytes, ...]:
+        """Decide the round again, and return its model's shards; VerificationError: it has another manifest.
 
         The manifest holds the hash of the model and the root of the reputations, so these are checked too.
         Of hidden updates, the decision verifies the proofs, the roster and the sum (`consensus.hidden_sum`).
@@ -86,11 +88,12 @@ class Decision:
                 self.last,
             )
             try:
-                manifest = decide(RoundInput(config, *standing)).manifest()
+                outcome = decide(RoundInput(config, *standing, shard))
             except RoundAbortedError as error:
                 raise VerificationError(f"certified, but the replay aborts: {error}") from error
-            if manifest.hash() != documents.event.manifest:
+            if (manifest := outcome.manifest()).hash() != documents.event.manifest:
                 raise VerificationError(_difference(manifest, documents.manifest))
+        return outcome.shards
 
 
 def _difference(replayed: Manifest, certified: Manifest) -> str:
@@ -149,7 +152,7 @@ def replay_all(
             progress(done, count)
 
 
-def _replayed(found: Iterable[Decision], workers: int, chunk: int) -> Iterator[None]:
+def _replayed(found: Iterable[Decision], workers: int, chunk: int) -> Iterator[object]:
     if workers < 2:
         yield from map(Decision.replay, found)
         return

@@ -9,7 +9,7 @@ read chains or stores.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import Any
 
@@ -50,7 +50,8 @@ class FederationHistory:
     the chain (immutables included), `events` are in chain order, and `blobs` maps keccak-256 to bytes:
     manifests, evidences, payloads and models of the valid certificates, the genesis model, and the
     configurations of later epochs. `proofs` maps keccak-256 to block headers and trie nodes; it is empty
-    where the chain or its endpoint does not provide them.
+    where the chain or its endpoint does not provide them. `shards` are those of a network's genesis model and
+    available updates, by keccak-256; they may be read only when asked for (`audit.shards`).
 
     `log_index` counts the events here from 0: no proof shows how many logs of other contracts come before in
     a block.
@@ -63,6 +64,7 @@ class FederationHistory:
     head: ChainHead
     blobs: Mapping[bytes, bytes]
     proofs: Mapping[bytes, bytes]
+    shards: Mapping[bytes, bytes] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         require_hash("the code hash", self.code_hash)
@@ -102,9 +104,13 @@ class FederationHistory:
 
 
 def read_history(
-    config: bytes, chain: bytes, proofs: bytes, blobs: Mapping[bytes, bytes]
+    config: bytes,
+    chain: bytes,
+    proofs: bytes,
+    blobs: Mapping[bytes, bytes],
+    shards: Mapping[bytes, bytes] | None = None,
 ) -> FederationHistory:
-    """Decode a history from the configuration document, `chain.json`, the proofs and the blobs.
+    """Decode a history from the configuration document, `chain.json`, the proofs, blobs and shards.
 
     Raises:
         InvalidValueError: not canonical, unknown or missing keys, a value out of range, or a blob with a
@@ -119,6 +125,7 @@ def read_history(
         head=ChainHead.from_document(record["head"]),
         blobs=blobs,
         proofs=_read_proofs(proofs),
+        shards=shards or {},
     )
 
 

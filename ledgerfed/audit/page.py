@@ -11,8 +11,16 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 
 from ledgerfed.audit.conduct import is_refusal
+from ledgerfed.audit.networks import COVERED
 from ledgerfed.audit.report import AuditReport
-from ledgerfed.audit.risk_sections import predicted, questions, risk_sections, sum_sections, templates
+from ledgerfed.audit.risk_sections import (
+    network_sections,
+    predicted,
+    questions,
+    risk_sections,
+    sum_sections,
+    templates,
+)
 from ledgerfed.audit.sums import RELIABILITY
 from ledgerfed.measures.figures import NO_DEVICE
 from ledgerfed.protocol.canonical import parse_canonical
@@ -51,6 +59,8 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         no_device=NO_DEVICE,
         figures=report.risk and risk_sections(report.risk, name),
         sums=report.privacy and sum_sections(report.privacy, name),
+        trained=report.network and network_sections(report.network.design, report.network, name),
+        covered=COVERED,
         reliability=RELIABILITY,
         one=ONE,
         name=name,

@@ -8,8 +8,10 @@ from enum import StrEnum
 from typing import Any
 
 from ledgerfed.audit.history import ChainHead
+from ledgerfed.audit.networks import NetworkFigures
 from ledgerfed.audit.statements import StatementSummary
 from ledgerfed.audit.sums import NOT_PROVED, UNREVIEWED, SumFigures, SumSummary
+from ledgerfed.audit.weights import CertifiedWeights
 from ledgerfed.errors import VerificationError
 from ledgerfed.measures.figures import NO_DEVICE, NOISY, RiskFigures, modality_use
 from ledgerfed.protocol.configuration import FederationConfig
@@ -188,6 +190,7 @@ class AuditReport:
     configuration; it is None, and `members`, `rounds`, `disputes` and `epochs` are empty, if step 6 failed.
     `statements` are the members' own, which nobody can prove. `risk` has the figures of a risk
     federation's last model, and `privacy` the sums of one that hides updates, if the decisions were replayed.
+    So `network` has what a network federation trained; its `weights` are there only if no step failed.
     """
 
     digest: bytes | None
@@ -206,6 +209,8 @@ class AuditReport:
     located: bool = False
     risk: RiskFigures | None = None
     privacy: SumFigures | None = None
+    network: NetworkFigures | None = None
+    weights: CertifiedWeights | None = None
 
     @property
     def passed(self) -> bool:
@@ -236,6 +241,8 @@ class AuditReport:
             limits.append(FALLEN)
         if self.privacy is not None:
             limits += [NOT_PROVED, UNREVIEWED]
+        if self.network is not None:
+            limits += self.network.design.not_covered
         if not self.located:
             limits.append(BY_HASHES if self.proved_by else BY_WORD)
         return (*limits, *UNPROVEN)
@@ -263,7 +270,8 @@ class AuditReport:
 
     def document(self) -> dict[str, Any]:
         """Return the report as one JSON object."""
-        federation, figures = self.federation, {"risk": self.risk, "privacy": self.privacy}
+        federation = self.federation
+        figures = {"risk": self.risk, "privacy": self.privacy, "network": self.network}
         return {
             "passed": self.passed,
             "trusted": self.trusted,
@@ -304,6 +312,8 @@ class AuditReport:
             yield from self.privacy.lines()
         if self.risk is not None:
             yield from _risk_lines(self.risk)
+        if self.network is not None:
+            yield from self.network.lines()
         if self.stamp is not None:
             yield f"time stamp: {self.stamp}"
         yield self.verdict

@@ -1,4 +1,4 @@
-"""The sections about a risk model and secure sums, the same in the audit report and on the dashboard."""
+"""The sections about a risk model, secure sums and a network, the same in the report and on the dashboard."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup
 
 from ledgerfed.audit import risk_plots
+from ledgerfed.audit.networks import Design, NetworkFigures
 from ledgerfed.audit.sums import GIVEN_UP, VERIFIED, SumFigures
 from ledgerfed.display.text import on_page
 from ledgerfed.measures.figures import NOISY, UNREPORTED, RiskFigures, modality_use
@@ -31,6 +32,7 @@ _OF_WINDOWS: Final = {
     "age": "the time since the newest value",
 }
 """The statistics of the encoder "window" whose names do not say it."""
+_MOST_TENSORS: Final = 100
 
 
 def risk_sections(figures: RiskFigures, name: Callable[[int], str]) -> Markup:
@@ -71,6 +73,18 @@ def sum_sections(figures: SumFigures, name: Callable[[int], str]) -> Markup:
     )
 
 
+def network_sections(design: Design, figures: NetworkFigures | None, name: Callable[[int], str]) -> Markup:
+    """Return the sections about a network, in the form of `risk_sections`; only an audit has `figures`."""
+    stale: dict[tuple[int, int, float], list[int]] = {}
+    for one in figures.stale if figures else ():
+        stale.setdefault((one.node, one.staleness, one.discount), []).append(one.round)
+    return Markup(
+        templates()
+        .get_template("network.html")
+        .render(design=design, figures=figures, stale=sorted(stale.items()), most=_MOST_TENSORS, name=name)
+    )
+
+
 @cache
 def templates() -> Environment:
     """Return the templates of the report."""
@@ -93,9 +107,10 @@ def predicted(basis: RiskBasis) -> str:
 
 def questions(config: FederationConfig | None) -> Mapping[str, str]:
     """Return the questions of a statement in the words of a federation's task."""
-    if config is None or config.risk is None:
+    if config is None or (config.risk is None and config.network is None):
         return ANSWERS
-    return {key: question.replace("forecasts", "risk estimates") for key, question in ANSWERS.items()}
+    results = "predictions" if config.risk is None else "risk estimates"
+    return {key: question.replace("forecasts", results) for key, question in ANSWERS.items()}
 
 
 def _statistic(basis: RiskBasis, column: Column) -> str:

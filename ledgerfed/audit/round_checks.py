@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 
+from ledgerfed.consensus import needed_shards
 from ledgerfed.consensus.authenticate import (
     authenticate,
     require_complete,
@@ -121,6 +122,15 @@ def check_openings(config: FederationConfig, documents: RoundDocuments, blobs: M
     for opening in held_openings(config, evidence):
         blob(f"the payload of node {opening.index}", opening.update_hash, blobs)
     return len(evidence.openings)
+
+
+def available_shards(
+    config: FederationConfig, evidence: RoundEvidence, payloads: Mapping[bytes, bytes]
+) -> Iterator[tuple[int, bytes]]:
+    """Yield the hashes of the shards that a round's decision reads of its updates, each behind its author."""
+    for opening in held_openings(config, evidence):
+        for digest in needed_shards(config, opening, payloads[opening.update_hash]):
+            yield opening.index, digest
 
 
 def check_signatures(

@@ -20,6 +20,7 @@ from ledgerfed.audit.inclusion_proofs import check_places
 from ledgerfed.audit.replay import Replay, replay_events
 from ledgerfed.audit.round_checks import (
     RoundDocuments,
+    available_shards,
     blob,
     check_openings,
     check_reveals,
@@ -31,8 +32,11 @@ from ledgerfed.audit.round_checks import (
     stray_blobs,
     unfold,
 )
+from ledgerfed.audit.shards import Shards
 from ledgerfed.audit.statements import StatementSummary, statement_summaries
 from ledgerfed.audit.trust import TrustInputs
+from ledgerfed.audit.weights import CertifiedWeights, replay_network
+from ledgerfed.consensus import shard_limit
 from ledgerfed.consensus.hidden_sum import BoundError, RosterError, TotalError
 from ledgerfed.consensus.succession import Succession, require_succession
 from ledgerfed.errors import InvalidValueError, UnprovableError, VerificationError
@@ -54,7 +58,10 @@ _STEP_OF: Mapping[type[VerificationError], int] = {BoundError: 14, RosterError: 
 
 
 class Case:
-    """One bundle during verification; a check reads only the results of the steps that it needs."""
+    """One bundle during verification; a check reads only the results of the steps that it needs.
+
+    Of a network, the replay keeps the `weights` of the round `weights_of`, or else the last ones.
+    """
 
     archive: Archive
     history: FederationHistory
@@ -67,14 +74,21 @@ class Case:
     founded: FederationState
     replay: Replay
     statements: tuple[StatementSummary, ...]
+    weights: CertifiedWeights | None = None
 
     def __init__(
-        self, path: Path, trust: TrustInputs, workers: int = 1, progress: replayed.Progress | None = None
+        self,
+        path: Path,
+        trust: TrustInputs,
+        workers: int = 1,
+        progress: replayed.Progress | None = None,
+        weights_of: int | None = None,
     ) -> None:
         self.path = path
         self.trust = trust
         self.workers = workers
         self.progress = progress
+        self.weights_of = weights_of
 
     def certified(self) -> Iterator[tuple[FederationConfig, RoundTrace, RoundDocuments]]:
         """Yield the validly certified rounds in order, each with its configuration and documents."""
@@ -96,7 +110,14 @@ class Case:
         start = self.base, self.reputations(), self.history.blobs, self.contract, self.replay.state.batch_of
         found = replayed.decisions(certified, *start)
         try:
-            replayed.replay_all(found, len(certified), self.workers, self.progress, of_sums=hidden)
+            if (basis := self.config.network) is None:
+                replayed.replay_all(found, len(certified), self.workers, self.progress, of_sums=hidden)
+            else:
+                read = self.archive.shards.read
+                first = CertifiedWeights(0, basis, self.base, Shards(self.base.shards, read))
+                self.weights = replay_network(
+                    found, len(certified), first, read, self.weights_of, self.progress
+                )
         except VerificationError as error:
             return error
         return None
@@ -107,7 +128,10 @@ def archive(case: Case) -> str:
     """Check that the archive is complete and canonical, and every file has the digest in its manifest."""
     case.archive = open_archive(case.path)
     size = sum(len(data) for data in case.archive.files.values())
-    return f"{len(case.archive.files)} files, {size} bytes, as SHA-256 says"
+    found, shards = f"{len(case.archive.files)} files, {size} bytes, as SHA-256 says", case.archive.shards
+    if not shards.places:
+        return found
+    return f"{found}; {len(shards.places)} shards, {sum(map(shards.size, shards.places))} bytes, as named"
 
 
 # 2
@@ -215,6 +239,7 @@ def openings(case: Case) -> str:
     """Check that every opening is the preimage of its leaf, with its payload and enclosed statements.
 
     Each enclosed statement must be signed by the member and bound by the leaf; nothing else may be enclosed.
+    The shards must be exactly those of the genesis model and of the available updates.
     """
     found = 0
     for config, trace, item in case.certified():
@@ -230,7 +255,8 @@ def openings(case: Case) -> str:
             "that a member has signed and bound"
         )
     told = f", {len(case.statements)} statements of members" if case.statements else ""
-    return f"{found} openings{told}"
+    shards = _check_shards(case)
+    return f"{found} openings{f', {shards} shards' * bool(shards)}{told}"
 
 
 # 9
@@ -259,7 +285,8 @@ def decisions(case: Case) -> str:
     """Check that every decision, replayed, gives the same manifest, model and reputations byte by byte."""
     _require_replay(case, _REPLAY)
     used = sorted({rules_of(config, case.contract).version for config in case.configs.values()})
-    return f"{len(case.documents)} decisions under rules {' and '.join(map(str, used))}, bit for bit"
+    shards = " with every shard of their models" * (case.config.network is not None)
+    return f"{len(case.documents)} decisions under rules {' and '.join(map(str, used))}{shards}, bit for bit"
 
 
 # 12
@@ -314,6 +341,28 @@ def sums(case: Case) -> str:
     """Check that every total opens the sum of its roster's commitments."""
     _require_replay(case, _STEP_OF[TotalError])
     return f"{len(_sums(case))} totals, each the sum of what its roster has committed to"
+
+
+def _check_shards(case: Case) -> int:
+    """Check that the bundle has the shards that the replay reads, and no others; return how many."""
+    needed = dict.fromkeys(case.base.shards, "the genesis model")
+    for config, trace, item in case.certified():
+        for index, digest in available_shards(config, item.evidence, case.history.blobs):
+            needed.setdefault(digest, f"the update of node {index} in round {trace.number}")
+    held, limit = case.archive.shards, shard_limit(case.config)
+    for digest, whose in needed.items():
+        if digest not in held.places:
+            raise VerificationError(f"the shard {to_hex(digest)} of {whose} is not in the bundle")
+        if held.size(digest) > limit:
+            raise VerificationError(
+                f"the shard {to_hex(digest)} of {whose} has {held.size(digest)} bytes, and no validator "
+                f"holds one of more than {limit}"
+            )
+    if stray := held.places.keys() - needed:
+        raise VerificationError(
+            f"the shard {to_hex(min(stray))} belongs neither to the genesis model nor to an available update"
+        )
+    return len(needed)
 
 
 def _sums(case: Case) -> list[OpenedSum]:

@@ -15,6 +15,7 @@ from pathlib import Path
 from ledgerfed.audit import steps
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.decisions import Progress
+from ledgerfed.audit.networks import AdmittedUpdate, Design, NetworkFigures, admitted_updates
 from ledgerfed.audit.replay import Replay
 from ledgerfed.audit.report import (
     AuditReport,
@@ -78,17 +79,23 @@ NO_TRUST = TrustInputs()
 
 
 def verify_bundle(
-    path: Path, trust: TrustInputs = NO_TRUST, workers: int = 1, progress: Progress | None = None
+    path: Path,
+    trust: TrustInputs = NO_TRUST,
+    workers: int = 1,
+    progress: Progress | None = None,
+    *,
+    weights_of: int | None = None,
 ) -> AuditReport:
     """Verify the audit bundle at `path` from genesis to its last event, and report on every step.
 
     Without facts to `trust` from outside, the bundle can only be consistent with itself. Up to `workers`
     processes share the decisions of a long history; with more than one, the calling program must be safe to
     import, as always with `multiprocessing`. `progress` is told how many rounds are replayed, of how many.
+    The report of a network has the `weights` of the last certified round, or of the round `weights_of`.
     Raises:
         NotFoundError: there is no file.
     """
-    case = Case(path, trust, workers, progress)
+    case = Case(path, trust, workers, progress, weights_of)
     results: list[StepResult] = []
     for step in STEPS:
         results.append(_run(step, case, results))
@@ -112,6 +119,8 @@ def verify_bundle(
         located=trust.blocks is not None and 13 in passed,
         risk=_risk_figures(case) if 11 in passed else None,
         privacy=_sum_figures(case) if 11 in passed else None,
+        network=_network_figures(case) if 11 in passed else None,
+        weights=None if any(result.status is Status.FAIL for result in results) else case.weights,
     )
 
 
@@ -147,7 +156,7 @@ def _run(step: Step, case: Case, before: Sequence[StepResult]) -> StepResult:
 
 def _round_summaries(case: Case) -> tuple[RoundSummary, ...]:
     """Return a summary of each round; an aborted one keeps the model of the round before."""
-    found, model = [], case.genesis.model
+    found, model, has_drift = [], case.genesis.model, case.config.network is None
     last = case.replay.state.contestable(case.history.head.number + 1)
     for trace in case.replay.rounds:
         certified = trace.ended if isinstance(trace.ended, Certified) else None
@@ -168,7 +177,9 @@ def _round_summaries(case: Case) -> tuple[RoundSummary, ...]:
                 model_hash=model,
                 manifest_hash=certified.manifest if certified else None,
                 transcript=trace.closed_at,
-                drift=manifest.drift if manifest and not (manifest.fit or manifest.sums) else None,
+                drift=manifest.drift
+                if manifest and has_drift and not (manifest.fit or manifest.sums)
+                else None,
                 stabilised=manifest.stabilised if manifest else None,
                 ended=None if trace.ended is None else trace.ended.at.timestamp,
                 fit=manifest.fit if manifest else None,
@@ -179,7 +190,7 @@ def _round_summaries(case: Case) -> tuple[RoundSummary, ...]:
 
 
 def _risk_figures(case: Case) -> RiskFigures | None:
-    """Return the figures of the last model; None if there is none, or the members forecast."""
+    """Return the figures of the last model; None if there is none, or the task is another."""
     newest = [found for _, _, found in case.certified() if found.manifest.fit][-ROUNDS:]
     if not newest:
         return None
@@ -196,6 +207,19 @@ def _sum_figures(case: Case) -> SumFigures | None:
         sum_summary(c, trace.epoch, found.manifest, found.evidence) for c, trace, found in case.certified()
     )
     return SumFigures.of(_newest_config(case), case.replay.state, filter(None, sums))
+
+
+def _network_figures(case: Case) -> NetworkFigures | None:
+    """Return what a network federation trained; None for another task."""
+    if case.config.network is None:
+        return None
+    model, updates, size_of = case.base, list[AdmittedUpdate](), case.archive.shards.size
+    for config, _, found in case.certified():
+        model = found.model
+        updates += admitted_updates(config, found, case.history.blobs, size_of)
+    hashes = (epoch.config_hash for epoch in case.replay.state.epochs)
+    configs = tuple(case.configs[digest] for digest in hashes if digest in case.configs)
+    return NetworkFigures(Design(configs), model, tuple(updates))
 
 
 def _member_summaries(case: Case) -> tuple[MemberSummary, ...]:

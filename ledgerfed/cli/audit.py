@@ -14,7 +14,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit, say
-from ledgerfed.errors import InvalidValueError, VerificationError
+from ledgerfed.errors import InvalidValueError, NotFoundError, VerificationError
 from ledgerfed.files import require_spared
 from ledgerfed.protocol.hashing import EMPTY, from_hex, to_hex
 from ledgerfed.released import keep_released
@@ -25,6 +25,7 @@ _PAGES: Final = (".html", ".htm", ".pdf")
 _PROVENANCE: Final = ".intoto.json"
 _SIGNED: Final = ".intoto.jsonl"
 _LINEAGE: Final = ".prov.json"
+_WEIGHTS: Final = ".safetensors"
 _QUIET_SECONDS: Final = 5.0
 """Between two lines of progress, and before the first."""
 
@@ -85,6 +86,13 @@ def audit_verify(
         Path | None,
         typer.Option(help="The bundle of the federation that this one continues, if it has moved."),
     ] = None,
+    weights: Annotated[
+        Path | None, typer.Option(help="Write a network's certified weights (.safetensors), if all holds.")
+    ] = None,
+    of_round: Annotated[
+        int | None,
+        typer.Option("--round", min=0, help="The round of --weights; 0 is genesis, default: the last."),
+    ] = None,
 ) -> None:
     """Verify an audit bundle offline. Exit 0 only if every step holds, 3 if one fails.
 
@@ -95,8 +103,9 @@ def audit_verify(
     from ledgerfed.audit.trust import TrustInputs
     from ledgerfed.audit.verify import verify_bundle
 
-    require_spared([bundle, predecessor, authority, _stamp_of(bundle, authority)], [report])
+    require_spared([bundle, predecessor, authority, _stamp_of(bundle, authority)], [report, weights])
     _require_ending(report)
+    _require_weights_file(weights, of_round)
     if report is not None and report.name.endswith(_SIGNED):
         raise InvalidValueError(
             f"only members sign what `audit report` writes; let {report} end in {_PROVENANCE}"
@@ -115,7 +124,7 @@ def audit_verify(
     addresses = None if members is None else options.addresses_in(members)
     written = () if anchors is None else _anchors_of(history(), anchors)
     trusted = TrustInputs(members=addresses, anchors=written, predecessor=predecessor, **known)
-    found = verify_bundle(bundle, trusted, os.cpu_count() or 1, _progress())
+    found = verify_bundle(bundle, trusted, os.cpu_count() or 1, _progress(), weights_of=of_round)
     if authority is not None:
         from ledgerfed.audit.time_stamp import check_stamp
 
@@ -123,9 +132,41 @@ def audit_verify(
     if report is not None:
         people = [name.strip() for name in (names or "").split(",") if name.strip()]
         _write_report(found, history, report, people)
-    emit(found.document(), as_json=as_json, lines=found.lines())
+    document, lines = found.document(), [*found.lines()]
+    if weights is not None and found.passed:
+        written_round = _write_weights(found, weights, of_round)
+        document["weights"] = {"file": str(weights), "round": written_round}
+        lines.append(f"wrote the weights of round {written_round} to {weights}")
+    emit(document, as_json=as_json, lines=lines)
     if not found.passed:
         raise typer.Exit(VerificationError.exit_code)
+
+
+def _require_weights_file(weights: Path | None, of_round: int | None) -> None:
+    """Raise InvalidValueError before any work if the weights could not be written afterwards."""
+    if weights is None:
+        if of_round is not None:
+            raise InvalidValueError(f"--round {of_round} chooses weights; add --weights model.safetensors")
+    elif weights.suffix.lower() != _WEIGHTS:
+        raise InvalidValueError(f"weights are written as safetensors; let {weights} end in {_WEIGHTS}")
+    elif not weights.parent.is_dir():
+        raise InvalidValueError(f"there is no folder {weights.parent} for {weights.name}; make it first")
+
+
+def _write_weights(report: AuditReport, output: Path, of_round: int | None) -> int:
+    """Write the weights that the replay has computed, and return their round."""
+    from ledgerfed.neural.export import write_safetensors
+
+    if report.network is None:
+        raise InvalidValueError("the bundle holds, but its federation trains no network; leave --weights out")
+    if (found := report.weights) is None:
+        before = (r.number for r in report.rounds if r.phase == "certified" and r.number < (of_round or 0))
+        raise NotFoundError(
+            f"the bundle holds, but has no certified round {of_round}; the last model before it is that of "
+            f"--round {max(before, default=0)}"
+        )
+    write_safetensors(output, found.basis, found.model, found.read, round_number=found.round)
+    return found.round
 
 
 def _progress() -> Progress:

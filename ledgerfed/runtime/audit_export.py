@@ -11,7 +11,9 @@ from pathlib import Path
 
 from ledgerfed.audit.contract import transcript_slot
 from ledgerfed.audit.history import ChainHead, FederationHistory
+from ledgerfed.audit.round_checks import available_shards
 from ledgerfed.audit.round_checks import standing as standing_certificates
+from ledgerfed.audit.shards import Shards
 from ledgerfed.consensus.history import held_openings
 from ledgerfed.errors import NotFoundError, UnprovableError, VerificationError
 from ledgerfed.ledger.gateway import LedgerGateway
@@ -42,7 +44,7 @@ def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> Feder
     """Return the history up to the present head: events from the chain, documents by hash.
 
     It has no proofs where the chain or its endpoint tells none; a warning says why. NotFoundError: a document
-    is nowhere to be had.
+    is nowhere to be had. A network's shards are fetched only when they are read, as `write_bundle` does.
     """
     unread = FederationState(ledger.federation, contract=ledger.contract)
     head, events, proofs = _read_chain(ledger, deployed_in, unread)
@@ -55,14 +57,16 @@ def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> Feder
     except UnprovableError as error:
         _log.warning("the archive does not prove in which blocks its events stand: %s", error)
         proofs = {}
+    blobs, shards = _documents(unread, events, config, fetch)
     return FederationHistory(
         federation=ledger.federation,
         config=config,
         code_hash=keccak(ledger.code()),
         events=events,
         head=head,
-        blobs=_documents(unread, events, config, fetch),
+        blobs=blobs,
         proofs=proofs,
+        shards=Shards(shards, fetch),
     )
 
 
@@ -143,9 +147,12 @@ def gas_by_round(
 
 def _documents(
     state: FederationState, events: tuple[LedgerEvent, ...], config: bytes, fetch: Fetch
-) -> dict[bytes, bytes]:
+) -> tuple[dict[bytes, bytes], list[bytes]]:
     """Return what the history refers to by hash: of the certificates that stand manifests, evidences, models,
-    available payloads and members' statements, and the rules of the later epochs in which they came about."""
+    available payloads and members' statements, and the rules of the later epochs in which they came about.
+
+    The list has the hashes of the shards of the genesis model and of those payloads.
+    """
     blobs: dict[bytes, bytes] = {}
 
     def keep(digest: bytes) -> bytes:
@@ -153,7 +160,7 @@ def _documents(
         return blobs[digest]
 
     rules, standing = FederationConfig.from_bytes(config), frozenset(standing_certificates(events))
-    new_rules = EMPTY
+    new_rules, shards = EMPTY, [*rules.genesis_model().shards]
     for event in events:
         state = apply(state, event)
         if isinstance(event, Genesis):
@@ -167,9 +174,10 @@ def _documents(
             evidence = RoundEvidence.from_bytes(keep(Manifest.from_bytes(keep(event.manifest)).evidence))
             for opening in held_openings(rules, evidence):
                 keep(opening.update_hash)
+            shards += (digest for _, digest in available_shards(rules, evidence, blobs))
             for opening in evidence.openings:
                 blobs |= _said(opening, state, fetch)
-    return blobs
+    return blobs, shards
 
 
 def _said(opening: Opening, state: FederationState, fetch: Fetch) -> dict[bytes, bytes]:

@@ -117,7 +117,7 @@ class Walk(SimulatedFederation):
         held = {opening.update_hash: self.blobs[opening.update_hash] for opening in said.openings}
         models = [now.genesis.model, *(done.model for done in now.certified)]
         given = (said.model, said.reputations, evidence, held, past, now.faulted, tuple(models[-2::-1]))
-        return decide(RoundInput(self.decides_by or said.config, *given))
+        return decide(RoundInput(self.decides_by or said.config, *given, shard=self.blobs.__getitem__))
 
     @staticmethod
     def _after(state: FederationState, event: LedgerEvent) -> FederationState:

@@ -1,0 +1,228 @@
+"""What report, API and dashboard say of a federation that trains a network, from its public documents."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import asdict, dataclass
+from typing import Any, Final
+
+from ledgerfed.audit.round_checks import RoundDocuments
+from ledgerfed.consensus import needed_shards
+from ledgerfed.consensus.history import held_openings
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.document import plain
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.network_basis import NetworkBasis, Training, read_network_basis
+from ledgerfed.protocol.score import ONE
+
+COVERED: Final = (
+    "The audit replays each certified round's gates, weights and aggregation, and computes every shard of "
+    "every model again, bit for bit."
+)
+NO_TRAINING: Final = (
+    "local training is not checked: no audit can tell by which code, on which data or from which model a "
+    "member made its update, or on how many examples"
+)
+NO_EVALUATION: Final = (
+    "validators' evaluations are not checked: they are made on private data, so the audit proves only who "
+    "signed which score, and what followed from the scores"
+)
+NO_GOSSIP: Final = (
+    "gossip is not audited: between certified rounds, neighbours exchanged and averaged vectors that are in "
+    "no bundle; only each member's final difference was committed, scored and replayed"
+)
+NO_STUDENTS: Final = (
+    "the members' own networks are not audited: only their combined predictions on the public data set are "
+    "certified, and the bundle has that set's hash, not the set"
+)
+_FLOAT32_BYTES: Final = 4
+
+
+@dataclass(frozen=True, slots=True)
+class Design:
+    """What a network federation trains, and by which of its `configs`, oldest first."""
+
+    configs: tuple[FederationConfig, ...]
+
+    @property
+    def basis(self) -> NetworkBasis:
+        """The basis, which no epoch changes."""
+        return read_network_basis(self.configs[-1].basis)
+
+    @property
+    def training(self) -> Training:
+        """What honest members do under the newest configuration."""
+        return self.configs[-1].training or Training()
+
+    @property
+    def subject(self) -> str:
+        """What is trained, to follow "train"."""
+        return subject_of(self.basis)
+
+    @property
+    def facts(self) -> list[tuple[str, str]]:
+        """The settings, each behind its name; those that epochs changed are told in their order."""
+        basis = self.basis
+        shards = f"{len(basis.spans):,} of at most {basis.shard_size:,} values, on a grid of 2^-{basis.scale}"
+        found = [("shards of a model", shards)]
+        for name, told in _SETTINGS.items():
+            words = [*map(told, self.configs)]
+            changes = [now for now, before in zip(words, [None, *words], strict=False) if now != before]
+            found.append((name, "; later: ".join(changes)))
+        if basis.public is not None:
+            found.append(("SHA-256 of the public data set", basis.public.hex()))
+        return found
+
+    @property
+    def not_covered(self) -> tuple[str, ...]:
+        """Sentences on what no audit of this federation can check."""
+        gossips = any(config.training and config.training.gossip_steps for config in self.configs)
+        distils = self.basis.public is not None
+        return (NO_TRAINING, NO_EVALUATION, *[NO_GOSSIP] * gossips, *[NO_STUDENTS] * distils)
+
+    def document(self) -> dict[str, Any]:
+        """Return basis and newest settings as one JSON object; `top_k` and `stale_discount` are Q16."""
+        basis, config = self.basis, self.configs[-1]
+        return layout_of(basis) | {
+            "size": basis.size,
+            "public": plain(basis.public),
+            "builtin": basis.builtin,
+            "rule": str(config.aggregation.rule),
+            **self.training.document(),
+            "stale_rounds": config.gates.stale_rounds,
+            "stale_discount": config.gates.stale_discount,
+            "covered": COVERED,
+            "not_covered": [*self.not_covered],
+        }
+
+
+@dataclass(frozen=True, slots=True)
+class AdmittedUpdate:
+    """The update of member `node` in a `round`: its `bytes` with all shards, and its `weight` in Q16.
+
+    Its base model was `staleness` models older than the round's, so it counted with the factor `discount`.
+    """
+
+    round: int
+    node: int
+    bytes: int
+    weight: int
+    staleness: int
+    discount: float
+
+
+@dataclass(frozen=True, slots=True)
+class NetworkFigures:
+    """A network federation's `design`, its last `model`, and all admitted `updates`, oldest first."""
+
+    design: Design
+    model: GlobalModel
+    updates: tuple[AdmittedUpdate, ...]
+
+    @property
+    def sent_bytes(self) -> int:
+        """The size of all admitted updates."""
+        return sum(update.bytes for update in self.updates)
+
+    @property
+    def float32_bytes(self) -> int:
+        """The size of as many whole models in float32."""
+        return _FLOAT32_BYTES * self.model.width * len(self.updates)
+
+    @property
+    def stale(self) -> list[AdmittedUpdate]:
+        """The updates that were trained on an older model than their round's."""
+        return [update for update in self.updates if update.staleness]
+
+    @property
+    def traffic(self) -> str:
+        """The size of the admitted updates against float32, in a sentence."""
+        if not self.updates:
+            return "No update has been admitted yet."
+        return (
+            f"{_counted(len(self.updates), 'admitted update')} took {self.sent_bytes:,} bytes, against "
+            f"{self.float32_bytes:,} in float32: a ratio of 1 to {self.float32_bytes / self.sent_bytes:.1f}."
+        )
+
+    def document(self) -> dict[str, Any]:
+        """Return all of it as one JSON object."""
+        return self.design.document() | {
+            "model": to_hex(self.model.hash()),
+            "shards": plain(self.model.shards),
+            "sent_bytes": self.sent_bytes,
+            "float32_bytes": self.float32_bytes,
+            "updates": [*map(asdict, self.updates)],
+        }
+
+    def lines(self) -> Iterator[str]:
+        """Yield what the text report says besides the lines of the rounds and its notes."""
+        yield f"the members train {self.design.subject}"
+        yield from (f"{name}: {words}" for name, words in self.design.facts)
+        for one in self.stale:
+            yield (
+                f"round {one.round}: the update of member {one.node} was {_counted(one.staleness, 'model')} "
+                f"late, and counted with the factor {one.discount:.3g}"
+            )
+        yield from (self.traffic, COVERED)
+
+
+def subject_of(basis: NetworkBasis) -> str:
+    """Return what is trained, to follow "train"."""
+    if basis.public is not None:
+        return f"networks of their own, by distillation from {basis.size:,} shared predictions"
+    kind = "a neural network" if basis.builtin is None else "the built-in Transformer"
+    return f"{kind} of {basis.size:,} values in {_counted(len(basis.tensors), 'tensor')}"
+
+
+def layout_of(basis: NetworkBasis) -> dict[str, Any]:
+    """Return how shards make up a model's tensors, as a JSON object."""
+    tensors = [tensor.document() | {"trained": tensor.is_trained} for tensor in basis.tensors]
+    return {"tensors": tensors, "scale": basis.scale, "shard_size": basis.shard_size}
+
+
+def admitted_updates(
+    config: FederationConfig,
+    documents: RoundDocuments,
+    payloads: Mapping[bytes, bytes],
+    size_of: Callable[[bytes], int],
+) -> Iterator[AdmittedUpdate]:
+    """Yield the admitted updates of a round that was replayed; `size_of` returns the bytes of a shard."""
+    for opening in held_openings(config, documents.evidence):
+        verdict, payload = documents.manifest.verdicts[opening.index], payloads[opening.update_hash]
+        if verdict.admitted:
+            size = len(payload) + sum(map(size_of, needed_shards(config, opening, payload)))
+            late = dict(verdict.measures)["staleness"]
+            discount = (config.gates.stale_discount / ONE) ** late
+            yield AdmittedUpdate(opening.round, opening.index, size, verdict.weight, late, discount)
+
+
+def _compression(config: FederationConfig) -> str:
+    training = config.training or Training()
+    share = "all" if training.top_k == ONE else f"the largest {100 * training.top_k / ONE:.3g} %"
+    return f"{share} of an update's values, in {training.bits} bits each"
+
+
+def _lateness(config: FederationConfig) -> str:
+    gates = config.gates
+    if not gates.stale_rounds:
+        return "refused"
+    most, factor = _counted(gates.stale_rounds, "model"), gates.stale_discount / ONE
+    return f"up to {most} late, with a discount factor of {factor:.3g} for each"
+
+
+def _gossip(config: FederationConfig) -> str:
+    steps = (config.training or Training()).gossip_steps
+    return f"{_counted(steps, 'step')} before each certified round, not audited" if steps else "none"
+
+
+def _counted(number: int, thing: str) -> str:
+    return f"{number:,} {thing}{'s' * (number != 1)}"
+
+
+_SETTINGS: Final[Mapping[str, Callable[[FederationConfig], str]]] = {
+    "aggregation rule": lambda config: str(config.aggregation.rule),
+    "compression": _compression,
+    "stale updates": _lateness,
+    "gossip": _gossip,
+}
