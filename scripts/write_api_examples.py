@@ -19,12 +19,14 @@ from ledgerfed_api import Settings, create_app
 from ledgerfed_api.readers import admit
 from ledgerfed_api.routes.risks import EXAMPLE
 from support.forecasting_member import forecasting_member
+from support.network_walk import NetworkWalk, genesis_of
 from support.risk_walk import converged_walk, index
 from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 from support.sum_walk import eventful_sums
 
 from ledgerfed.observer import Finality, observe
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.network_basis import Tensor
 from ledgerfed.protocol.transition import Fault
 from ledgerfed.store import open_store
 
@@ -73,7 +75,7 @@ RISK_PATHS = {
 
 def examples() -> str:
     """Return the answers by operation."""
-    answers = _of_forecasts() | _of_risks() | _of_sums() | _of_a_member()
+    answers = _of_forecasts() | _of_risks() | _of_sums() | _of_networks() | _of_a_member()
     assert all(answer.status_code == 200 for answer in answers.values())
     bodies = {name: answer.json() for name, answer in sorted(answers.items())}
     return json.dumps(bodies, indent=1, ensure_ascii=False) + "\n"
@@ -109,6 +111,13 @@ def _of_sums() -> dict[str, Response]:
         index(walk := eventful_sums(), store)
         with TestClient(create_app(Settings(workspace=Path(directory)))) as client:
             return {"listSums": client.get(f"/v1/federations/0x{walk.federation.contract.hex()}/sums")}
+
+
+def _of_networks() -> dict[str, Response]:
+    with tempfile.TemporaryDirectory() as directory, open_store(Path(directory)) as store:
+        (walk := NetworkWalk(genesis_of((Tensor("weight", (4, 6)), Tensor("bias", (6,)))))).index(store)
+        with TestClient(create_app(Settings(workspace=Path(directory)))) as client:
+            return {"getNetwork": client.get(f"/v1/federations/0x{walk.federation.contract.hex()}/network")}
 
 
 def _of_forecasts() -> dict[str, Response]:

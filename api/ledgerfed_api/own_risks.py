@@ -79,10 +79,12 @@ class OwnRisks:
         return RiskAnswer(**now.source(asked.level, [*notes, *found.notes]), items=items)
 
     def _present(self) -> _Snapshot:
+        from ledgerfed.runtime.directory import require_own_data
         from ledgerfed.runtime.member import FILE
         from ledgerfed.runtime.risk_member import open_risk
 
         if not (self._directory / FILE).exists():
+            require_own_data(self._directory)
             raise NotFoundError("risks are a member's own; serve the directory of its node with --dir")
         member = open_risk(self._directory)
         version = _version(member)

@@ -8,11 +8,13 @@ from math import ldexp
 from typing import Any
 
 from ledgerfed.audit.conduct import conduct_of
+from ledgerfed.audit.networks import layout_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Verdict
-from ledgerfed.protocol.model import decode_model
+from ledgerfed.protocol.model import GlobalModel, decode_model
+from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD
@@ -37,7 +39,7 @@ def federation(view: View) -> schemas.Federation:
         contract=contract,
         first_block=view.record.first_block,
         name=view.title,
-        task=None if view.config is None else "forecast" if view.risk is None else "risk",
+        task=_task(view),
         privacy=None if view.config is None else SECURE_SUM if view.is_hidden else OPEN,
         genesis=None if start is None else _genesis(start),
         epoch=None if start is None else epochs.epoch(view, state.epoch),
@@ -47,6 +49,12 @@ def federation(view: View) -> schemas.Federation:
         round=None if start is None else state.round,
         transcript=None if start is None else to_hex(state.transcript),
     )
+
+
+def _task(view: View) -> schemas.Task | None:
+    if view.config is None:
+        return None
+    return "network" if view.network is not None else "forecast" if view.risk is None else "risk"
 
 
 def round_summary(view: View, found: RoundRecord) -> schemas.RoundSummary:
@@ -71,7 +79,7 @@ def round_detail(view: View, found: RoundRecord) -> schemas.Round:
         rejected=[
             schemas.Rejection(node=v.index, reason=v.reason, standing=conduct_of(v.reason)) for v in refused
         ],
-        drift=schemas.Drift(**decided.drift.document()) if is_weighed else None,
+        drift=schemas.Drift(**decided.drift.document()) if is_weighed and view.network is None else None,
         stabilised=decided.stabilised,
         aggregation=schemas.Aggregation(**decided.aggregation.document()) if is_weighed else None,
         scorers=[schemas.Scorer(**scorer.document()) for scorer in decided.scorers],
@@ -182,12 +190,19 @@ def model(view: View, left_by: RoundRecord, digest: bytes) -> schemas.Model:
         theta_scale=found.theta.scale,
         precision=[str(v) for v in found.precision.values],
         precision_scale=found.precision.scale,
+        network=None if config.network is None else _sharded(config.network, found),
     )
+
+
+def _sharded(basis: NetworkBasis, model: GlobalModel) -> schemas.ShardedModel:
+    return schemas.ShardedModel(**layout_of(basis), shards=[*map(to_hex, model.shards)])
 
 
 def _column_names(config: FederationConfig) -> list[str]:
     from ledgerfed.exchange.basis import Basis
 
+    if config.network is not None:
+        return []
     if (risk := config.risk) is not None:
         intercepts = [*(f"interval {k}" for k in range(2, risk.intervals + 1)), "intercept"]
         return [*(f"{column.modality}: {column.label}" for column in risk.columns), *intercepts]

@@ -26,7 +26,8 @@ def require_risk(view: View) -> RiskBasis:
     if view.config is None:
         raise NotFoundError("the federation's configuration is not here yet; try again")
     if (basis := view.config.risk) is None:
-        raise NotFoundError("this federation forecasts, and has no risk model; see rounds/latest/model")
+        does = "forecasts, and has no" if view.network is None else "trains a network, and has no linear"
+        raise NotFoundError(f"this federation {does} risk model; see rounds/latest/model")
     return basis
 
 

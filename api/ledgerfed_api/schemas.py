@@ -19,6 +19,7 @@ Q16 = Annotated[int, Field(description="65536 is 1", examples=[49152])]
 Decimal = Annotated[str, Field(pattern="^-?[0-9]+$", description="An integer", examples=["-1099511627776"])]
 Sentinel = Literal["NOT_HELD", "GATED"]
 Phase = Literal["GENESIS", "OPEN", "SEALED", "SCORED", "CERTIFIED", "ABORTED", "DISPUTED"]
+Task = Literal["forecast", "risk", "network"]
 Mode = Literal["open", "secure-sum"]
 _STANDING = (
     "missing: no update came, or too few of its shares, as after a crash; refused: it failed a check; "
@@ -190,7 +191,7 @@ class Federation(Schema):
     contract: Address
     first_block: int = Field(description="The block that the contract was deployed in")
     name: str | None = Field(description="From the configuration; null until that document is here")
-    task: Literal["forecast", "risk"] | None = Field(description="What the members predict; null as the name")
+    task: Task | None = Field(description="What the members train; null as the name")
     privacy: Mode | None = Field(description="secure-sum: only sums of updates are opened; null as the name")
     genesis: Genesis | None = Field(description="Null until the Genesis event was indexed")
     epoch: Epoch | None = Field(description="The present epoch; null until the Genesis event was indexed")
@@ -396,12 +397,14 @@ class Round(RoundSummary):
     )
     rejected: list[Rejection] | None
     drift: Drift | None = Field(
-        description="Null until the documents are here, if the task is risk, and if updates are hidden"
+        description="Null until the documents are here, for risks and networks, and if updates are hidden"
     )
     stabilised: int | None = Field(
         description="Q16 factor by which the roots of the model were contracted; null if they lay inside"
     )
-    aggregation: Aggregation | None = Field(description="Null as drift is")
+    aggregation: Aggregation | None = Field(
+        description="Null until the documents are here, if the task is risk, and if updates are hidden"
+    )
     scorers: list[Scorer] | None = Field(description="One line a committee member, by ascending index")
     fallen: list[Fallen] = Field(description="Certificates of the round that disputes voided")
     fit: Fit | None = Field(
@@ -522,8 +525,55 @@ class Coefficient(Schema):
     value: float
 
 
+class Tensor(Schema):
+    """One array of a network."""
+
+    name: str
+    shape: list[int]
+    dtype: str
+    trained: bool = Field(description="False if it is not floating-point: it keeps the founder's values")
+
+
+class Layout(Schema):
+    """The tensors, each in row-major order, make one vector of integers, which is cut into shards."""
+
+    tensors: list[Tensor]
+    scale: int = Field(description="A weight is its integer times 2^-scale")
+    shard_size: int = Field(description="The values in each shard but the last")
+
+
+class ShardedModel(Layout):
+    """A network's model; rounds/{round_id}/weights has its values."""
+
+    shards: list[Hash] = Field(description="The keccak-256 of each shard, in order")
+
+
+class Network(Layout):
+    """What a network federation trains, and the settings in force."""
+
+    size: int = Field(description="The values in all tensors")
+    public: Hash | None = Field(description="With distillation, the SHA-256 of the public data set")
+    builtin: str | None = Field(description="The built-in Transformer as JSON text; null for own clients")
+    rule: str
+    top_k: Q16 = Field(description="The share of its values that an update has; 65536 is all")
+    bits: int = Field(description="Of each value in an update")
+    gossip_steps: int = Field(description="Averagings with neighbours before a certified round; not audited")
+    stale_rounds: int = Field(description="By how many models an update's base may be older than its round's")
+    stale_discount: Q16 = Field(description="The factor that discounts it for each of them; 65536 is 1")
+    covered: str = Field(description="What an audit checks")
+    not_covered: list[str] = Field(description="What no audit can check")
+
+
+class NetworkAnswer(Schema):
+    network: Network
+    meta: Meta
+
+
 class Model(Schema):
-    """Coefficients on the shared basis, or predictions on the shared probe: theta[i] * 2^-theta_scale."""
+    """Coefficients on the shared basis, or predictions on the shared probe: theta[i] * 2^-theta_scale.
+
+    The model of a network has `width` values in shards, and its lists of coefficients are empty.
+    """
 
     hash: Hash
     schema_hash: Hash
@@ -539,6 +589,7 @@ class Model(Schema):
         description="Upper triangle of the precision by rows; one number for predictions"
     )
     precision_scale: int
+    network: ShardedModel | None = Field(description="Null unless the task is network")
 
 
 class ModelAnswer(Schema):

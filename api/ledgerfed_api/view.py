@@ -14,6 +14,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest, Verdict
+from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
@@ -64,7 +65,11 @@ class View:
         """The configuration of genesis, None until it is here; no epoch changes its name, task or basis."""
         if self.state.genesis is None or not self._has_configuration:
             return None
-        return _configuration(self.store.blobs, self.state.genesis.config_hash)
+        return self.configuration(self.state.genesis.config_hash)
+
+    def configuration(self, digest: bytes) -> FederationConfig:
+        """Return the configuration with a hash; raises NotFoundError when it is not here."""
+        return _configuration(self.store.blobs, digest)
 
     @property
     def title(self) -> str | None:
@@ -73,8 +78,13 @@ class View:
 
     @property
     def risk(self) -> RiskBasis | None:
-        """The basis of a risk federation; None if the members forecast, or the configuration is not here."""
+        """The basis of a risk federation; None for another task, or if the configuration is not here."""
         return None if (config := self.config) is None else config.risk
+
+    @property
+    def network(self) -> NetworkBasis | None:
+        """The basis of a network federation; None for another task, or if the configuration is not here."""
+        return None if (config := self.config) is None else config.network
 
     @property
     def is_hidden(self) -> bool:

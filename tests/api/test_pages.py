@@ -71,7 +71,7 @@ def test_the_first_page_says_how_it_goes_who_was_refused_and_why(show):
     assert "waits for new rows" not in text, "the updates of round 5 are sealed"
     assert "The newest shared model: round 4" in text
     assert "1 update was refused" in text
-    assert "West <b>&</b> Co was refused: it sent a model that makes the others' forecasts worse" in text
+    assert "West <b>&</b> Co was refused: it sent a model that makes the others' predictions worse" in text
     assert "North committed to an update that never arrived, as after a crash." in text
     assert "North was refused" not in text
 
@@ -203,7 +203,7 @@ def test_without_scripts_the_reference_shows_every_resource_with_what_it_may_be_
     text = str(show("/docs"))
     for path, operations in served.client.get("/openapi.json").json()["paths"].items():
         if operations["get"]["tags"] != ["dashboard"]:
-            assert (path in text) == (operations["get"]["tags"] not in (["risk"], ["sums"]))
+            assert (path in text) == (operations["get"]["tags"] not in (["risk"], ["sums"], ["networks"]))
     assert "verdict : Only what became of them" in text
     assert "(admitted, refused, missing, absent)" in text
 

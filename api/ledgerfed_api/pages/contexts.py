@@ -7,16 +7,20 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from ledgerfed.audit.conduct import is_refusal
-from ledgerfed.audit.risk_sections import predicted, questions, risk_sections, sum_sections
+from ledgerfed.audit.networks import COVERED, subject_of
+from ledgerfed.audit.risk_sections import network_sections, predicted, questions, risk_sections, sum_sections
 from ledgerfed.audit.sums import GIVEN_UP, RELIABILITY, VERIFIED
-from ledgerfed.errors import LedgerFedError
+from ledgerfed.errors import LedgerFedError, NewerVersionError
 from ledgerfed.ledger.transactions import ObservedTransaction
 from ledgerfed.measures.figures import NO_DEVICE, RiskRound
+from ledgerfed.membership.network_settings import product_of
+from ledgerfed.membership.risk_settings import FORECAST
 from ledgerfed.network.peers_note import read_note, sitting_out
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason, Verdict
+from ledgerfed.protocol.model import decode_model
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.transcript import Phase
@@ -33,11 +37,13 @@ from ledgerfed.store.reading import (
 )
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.event_names import EventPlace, event_name
+from ledgerfed_api.networks import design_of, has_weights
 from ledgerfed_api.pages.history import MOST, history, reputation_chart
 from ledgerfed_api.pages.peers import peer_graph
 from ledgerfed_api.pages.words import (
     NOW,
     STEPS,
+    STEPS_OF_NETWORKS,
     STEPS_OF_SUMS,
     ago,
     next_step,
@@ -80,16 +86,25 @@ class Page:
     def frame(self) -> Context:
         """Return what every page shows."""
         contract = to_hex(self.view.record.federation.contract)
-        basis = self.view.risk
+        basis, network = self.view.risk, self.view.network
         return {
             "federation": self.view.title or "A federation",
             "contract": contract,
             "name": self.name,
             "risk_of": None if basis is None else predicted(basis),
+            "trains": None if network is None else subject_of(network),
+            "forecasts": self._forecasts(),
             "no_device": NO_DEVICE,
             "hidden": self.view.is_hidden,
             "of_sums": {"verified": VERIFIED, "reputation": RELIABILITY, "given_up": GIVEN_UP},
         }
+
+    def _forecasts(self) -> bool:
+        """Return whether members get forecasts; those of a later release's model cannot be shown."""
+        try:
+            return self.view.config is None or product_of(self.view.config) == FORECAST
+        except NewerVersionError:
+            return False
 
     def known(self) -> dict[str, str]:
         """Return values of the API's parameters that lead to something in this federation."""
@@ -167,11 +182,25 @@ class Page:
         }
 
     def model(self, found: RoundRecord) -> Context:
-        """Return the figures of the risk model that a round left; NotFoundError: the members forecast."""
+        """Return the figures of the risk model that a round left; NotFoundError: the task is another."""
         require_risk(self.view)
         figures = figures_of(self.view, found)
         sections = figures and risk_sections(figures, self.name)
         return {"number": found.number, "sections": sections, "opened": sum_as_known(self.view, found)}
+
+    def network(self, found: RoundRecord) -> Context:
+        """Return what is trained, and the model that a round left; NotFoundError: the task is another."""
+        view, design = self.view, design_of(self.view, found.epoch)
+        is_here = found.model is not None and view.store.blobs.has(found.model)
+        model = decode_model(view.store.blobs.get(found.model)) if found.model and is_here else None
+        return {
+            "number": found.number,
+            "sections": network_sections(design, None, self.name),
+            "covered": COVERED,
+            "not_covered": design.not_covered,
+            "shards": [] if model is None else [*map(to_hex, model.shards)],
+            "has_weights": model is not None and has_weights(view, model),
+        }
 
     def sums(self, before: int | None) -> Context:
         """Return the sums of the rounds below a number; NotFoundError: updates are open."""
@@ -276,7 +305,7 @@ class Page:
     def _steps(self, head: RoundRecord) -> list[tuple[str, str, str]]:
         now = NOW[Phase(head.phase)]
         states = ["done" if place < now else "now" if place == now else "" for place in range(len(STEPS))]
-        steps = STEPS_OF_SUMS if self.view.is_hidden else STEPS
+        steps = STEPS_OF_SUMS if self.view.is_hidden else STEPS_OF_NETWORKS if self.view.network else STEPS
         return [(state, *step) for state, step in zip(states, steps, strict=True)]
 
     def _heard(self, head: RoundRecord) -> list[str]:

@@ -99,11 +99,13 @@ def _errors(view: View, rounds: Sequence[RoundRecord], decisions: Mapping[int, _
     """Return the chart of errors; nobody scores a hidden update, and it carries no report."""
     if view.is_hidden:
         return Markup("")
-    return _scores(rounds, decisions) if view.risk is None else _losses(view, rounds)
+    if view.risk is not None:
+        return _losses(view, rounds)
+    return _scores(rounds, decisions, "hold-out rows" if view.network is None else "the scorers' data")
 
 
-def _scores(rounds: Sequence[RoundRecord], decisions: Mapping[int, _Decision]) -> Markup:
-    """Return by how much the admitted updates changed the error on the committee's hold-out rows."""
+def _scores(rounds: Sequence[RoundRecord], decisions: Mapping[int, _Decision], data: str) -> Markup:
+    """Return by how much the admitted updates changed the error on the committee's `data`."""
     scores = [decisions[found.number].scores for found in rounds]
     curves = [
         Curve(name, kind, [pick(own) if own else None for own in scores])
@@ -114,7 +116,7 @@ def _scores(rounds: Sequence[RoundRecord], decisions: Mapping[int, _Decision]) -
         )
     ]
     axis = Axis([found.number for found in rounds])
-    return figure("errors", "Scores of the admitted updates on hold-out rows", axis, curves)
+    return figure("errors", f"Scores of the admitted updates on {data}", axis, curves)
 
 
 def _losses(view: View, rounds: Sequence[RoundRecord]) -> Markup:

@@ -36,7 +36,14 @@ HEADERS: Final = {
 }
 KINDS: Final = {".css": "text/css", ".js": "text/javascript", ".txt": "text/plain"}
 """The files under static/ that are served, by their ending."""
-_NO_FRAME: Final = {"federation": "ledgerfed", "contract": "", "risk_of": None, "hidden": False}
+_NO_FRAME: Final = {
+    "federation": "ledgerfed",
+    "contract": "",
+    "risk_of": None,
+    "hidden": False,
+    "trains": None,
+    "forecasts": True,
+}
 
 
 class PageRoute(APIRoute):

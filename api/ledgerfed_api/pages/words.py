@@ -15,6 +15,10 @@ STEPS: Final = (
     ("Show and score", "Members show their updates; the committee checks and scores them."),
     ("Decide and sign", "Everybody computes the same result, and most of the committee signs it."),
 )
+STEPS_OF_NETWORKS: Final = (
+    ("Train and commit", "Members train on their own data and commit the hashes of their updates."),
+    *STEPS[1:],
+)
 STEPS_OF_SUMS: Final = (
     ("Train and commit", "Members train on a new batch, and commit to hidden updates with proofs of bounds."),
     ("Deal and check", "Each holder fetches its shares, checks them and the proofs, and gives receipts."),

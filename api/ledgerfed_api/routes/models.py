@@ -25,7 +25,7 @@ ModelHash = Annotated[str, Path(pattern="^0x[0-9a-fA-F]{64}$", description="The 
 
 @router.get("", response_model=ModelList, summary="Every model, newest first")
 def list_models(desk: DeskOf, federation: FederationId, asked: PageAsked) -> Response:
-    """The last one is that of genesis, which knows nothing."""
+    """The last one is that of genesis."""
     with desk.look(federation) as view:
         page = cut(
             view,
@@ -49,7 +49,7 @@ def list_models(desk: DeskOf, federation: FederationId, asked: PageAsked) -> Res
 
 @router.get("/{model_hash}", response_model=ModelAnswer, summary="One model")
 def get_model(desk: DeskOf, federation: FederationId, model_hash: ModelHash) -> Response:
-    """Coefficients by column, and the exact integers behind them."""
+    """Coefficients by column, and the exact integers behind them; of a network, tensors and shards."""
     digest = from_hex("the model hash", model_hash.lower())
     with desk.look(federation) as view:
         found = (

@@ -167,12 +167,17 @@ def get_forecast_models(request: Request, desk: DeskOf) -> Response:
     return Response(newest_models(desk.settings.workspace), media_type=JSON, headers=HEADERS)
 
 
-@router.get("/model", summary="Page: the risk model", **_PAGE)
+@router.get("/model", summary="Page: the risk model, or the network", **_PAGE)
 def show_model(
     request: Request, desk: DeskOf, of_round: Annotated[str, Query(json_schema_extra=_ROUND)] = "latest"
 ) -> Response:
-    """A risk model: ROC, calibration, gain by member, odds ratios, convergence and modalities."""
+    """A risk model: ROC, calibration, gain by member, odds ratios, convergence and modalities.
+
+    A network: its tensors, rule and shards, and what an audit covers.
+    """
     with _page(desk) as page:
+        if page.view.network is not None:
+            return _rendered(request, page, "network.html", page.network(page.view.round(of_round)))
         return _rendered(request, page, "model.html", page.model(page.view.round(of_round)))
 
 
@@ -205,6 +210,7 @@ def show_docs(request: Request, desk: DeskOf) -> Response:
     """Swagger UI, from this server alone; without scripts, a list of the resources."""
     with _page(desk) as page:
         kind = {"of_risk": page.view.risk is not None, "of_sums": page.view.is_hidden}
+        kind["of_network"] = page.view.network is not None
         groups = resources(request.app.openapi(), page.known(), **kind)
         return _rendered(request, page, "docs.html", {"groups": groups, "known": json.dumps(page.known())})
 

@@ -209,7 +209,7 @@ def list_certificates(desk: DeskOf, federation: FederationId, round_id: RoundId)
 
 @router.get("/{round_id}/model", response_model=ModelAnswer, summary="The model that the round left")
 def get_round_model(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Response:
-    """Coefficients by column, and the exact integers behind them."""
+    """Coefficients by column, and the exact integers behind them; of a network, tensors and shards."""
     with desk.look(federation) as view:
         found = view.round(round_id)
         digest = found.model

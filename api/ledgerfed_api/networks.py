@@ -1,0 +1,30 @@
+"""What a network federation trains, read from its configurations."""
+
+from __future__ import annotations
+
+from ledgerfed.audit.networks import Design
+from ledgerfed.errors import NotFoundError
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed_api.view import View
+
+
+def require_network(view: View) -> NetworkBasis:
+    """Return the basis of a network federation; NotFoundError: it is none, as far as is known here."""
+    if view.config is None:
+        raise NotFoundError("the federation's configuration is not here yet; try again")
+    if (basis := view.network) is None:
+        raise NotFoundError("this federation trains no network; see rounds/latest/model")
+    return basis
+
+
+def design_of(view: View, epoch: int) -> Design:
+    """Return what is trained, by those configurations up to an epoch's that are here; raises as above."""
+    require_network(view)
+    hashes = (one.config_hash for one in view.state.epochs[: epoch + 1])
+    return Design(tuple(view.configuration(digest) for digest in hashes if view.store.blobs.has(digest)))
+
+
+def has_weights(view: View, model: GlobalModel) -> bool:
+    """Return whether all shards of a model are here; a node keeps only the first and the newest."""
+    return all(map(view.store.blobs.has, model.shards))

@@ -1,0 +1,56 @@
+"""What a network federation trains, and its certified weights."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fastapi import APIRouter
+from fastapi.responses import Response, StreamingResponse
+
+from ledgerfed.errors import NotFoundError
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.model import decode_model
+from ledgerfed_api.networks import design_of, has_weights, require_network
+from ledgerfed_api.replies import reply_live
+from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundId
+from ledgerfed_api.schemas import Network, NetworkAnswer
+
+router = APIRouter(prefix="/v1/federations/{federation}", tags=["networks"])
+_BYTES: Final = "application/octet-stream"
+
+
+@router.get("/network", response_model=NetworkAnswer, summary="What is trained, and how")
+def get_network(desk: DeskOf, federation: FederationId) -> Response:
+    """Tensors, rule, compression and gossip in force, and what an audit covers of them."""
+    with desk.look(federation) as view:
+        design = design_of(view, len(view.state.epochs) - 1)
+        return reply_live(NetworkAnswer(network=Network(**design.document()), meta=view.meta()))
+
+
+@router.get(
+    "/rounds/{round_id}/weights",
+    response_class=StreamingResponse,
+    responses={200: {"content": {_BYTES: {"schema": {"type": "string", "format": "binary"}}}}},
+    summary="The weights that the round certified, as safetensors",
+)
+def get_weights(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Response:
+    """While the model's shards are here: a node keeps those of genesis and of the newest rounds."""
+    from ledgerfed.neural.export import safetensors_pieces
+
+    with desk.look(federation) as view:
+        basis, found = require_network(view), view.round(round_id)
+        if found.model is None:
+            raise NotFoundError(f"round {found.number} left no model; see rounds/latest/weights")
+        model = decode_model(view.store.blobs.get(found.model))
+        if not has_weights(view, model):
+            raise NotFoundError(
+                f"the shards of round {found.number} are not here; `ledgerfed audit verify BUNDLE --weights "
+                f"model.safetensors --round {found.number}` computes them from an audit bundle"
+            )
+    headers = {
+        "Content-Disposition": f'attachment; filename="round-{found.number}.safetensors"',
+        "ETag": f'"{to_hex(found.model)}.{found.number}"',
+        "Cache-Control": "no-cache",
+    }
+    pieces = safetensors_pieces(basis, model, desk.store.blobs.get, round_number=found.number)
+    return StreamingResponse(pieces, 200, headers, _BYTES)
