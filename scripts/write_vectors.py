@@ -19,7 +19,11 @@ from math import isqrt
 from pathlib import Path
 from typing import Any
 
+import numpy as np
+
 from ledgerfed import secagg
+from ledgerfed.aggregation.differences import encode_difference
+from ledgerfed.aggregation.shards import encode_shard
 from ledgerfed.consensus import RoundInput, decide
 from ledgerfed.consensus.hidden_entries import batch_terms
 from ledgerfed.consensus.reputation import influence, train_step
@@ -38,6 +42,7 @@ from ledgerfed.protocol.hashing import EMPTY, keccak, to_hex
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Conduct, Drift, Manifest, Outcome, Reason, Scorer, Verdict
 from ledgerfed.protocol.model import GlobalModel, encode_model, genesis_model
+from ledgerfed.protocol.network_basis import NetworkBasis, Tensor, Training
 from ledgerfed.protocol.newton import NewtonUpdate, RiskBin, Summary, Validation, encode_newton
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.payload import INFORMATION, Update, encode_update, family_tag
@@ -45,7 +50,7 @@ from ledgerfed.protocol.predictions import PredictionsUpdate, encode_predictions
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.reputation import NEWCOMER, Evidence, Reputation, reputation_tree, result_hash
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
-from ledgerfed.protocol.rule import Aggregation
+from ledgerfed.protocol.rule import NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector, lower_median
 from ledgerfed.protocol.signature import address_of, sign_digest
 from ledgerfed.protocol.transition import (
@@ -61,6 +66,7 @@ from ledgerfed.protocol.transition import (
     tail_of,
 )
 from ledgerfed.protocol.update import Exchange
+from ledgerfed.protocol.vector import VectorUpdate, encode_vector
 from ledgerfed.secagg.pedersen import generator
 
 HERE = Path(__file__).parents[1] / "tests" / "vectors"
@@ -612,16 +618,25 @@ def newton_vectors() -> dict[str, Any]:
 
 
 def risk_round() -> RoundInput:
-    """Round 7 of a risk federation; deciding it reads no signature, so these are zeros."""
-    config, base, unsigned = risk_configuration(), risk_base(), bytes(65)
+    """Round 7 of a risk federation."""
+    config, base = risk_configuration(), risk_base()
     payloads = [encode_newton(newton_update(index)) for index in range(len(STEPS))]
     opened = tuple(
         Opening(7, i, base.hash(), keccak(payload), STEPS[i][0], config.schema, keccak(b"salt %d" % i))
         for i, payload in enumerate(payloads)
     )
-    scores = (*(step[2] for step in STEPS), NOT_HELD)
+    shown = _unsigned(config, opened, (*(step[2] for step in STEPS), NOT_HELD))
+    by_hash = {keccak(payload): payload for payload in payloads}
+    return RoundInput(config, base, (GENESIS_REPUTATION,) * len(STEPS), shown, by_hash, ())
+
+
+def _unsigned(
+    config: FederationConfig, opened: tuple[Opening, ...], scores: tuple[int, ...]
+) -> RoundEvidence:
+    """The evidence of round 7; deciding it reads no signature, so these are zeros."""
+    unsigned = bytes(65)
     reveals = tuple(ScoreVector(7, i, scores, keccak(b"score salt")) for i in config.committee)
-    shown = RoundEvidence(
+    return RoundEvidence(
         federation=FEDERATION,
         round=7,
         opened_at=OPENED_AT,
@@ -633,8 +648,6 @@ def risk_round() -> RoundInput:
         ),
         reveals=reveals,
     )
-    by_hash = {keccak(payload): payload for payload in payloads}
-    return RoundInput(config, base, (GENESIS_REPUTATION,) * len(STEPS), shown, by_hash, ())
 
 
 def risk_round_vectors() -> dict[str, Any]:
@@ -649,6 +662,94 @@ def risk_round_vectors() -> dict[str, Any]:
         "model": to_hex(encode_model(decided.model)),
         "manifest": decided.manifest().to_bytes().decode(),
         "manifest_hash": to_hex(decided.manifest().hash()),
+    }
+
+
+MODEL_SHARDS = ((0, 127, -128), (128, -1), (-32769, 5), (1 << 44, -1 << 44))
+DIFFERENCES = {
+    "zero": (5, {}),
+    "dense": (3, {0: 4, 1: -512, 2: 12}),
+    "wide": (3, {0: 129, 2: -3}),
+    "sparse": (600, {3: 6, 255: -2, 512: 1 << 40, 599: -1 << 39}),
+}
+"""The size of a shard, and its values that are not zero by position."""
+
+
+def shard_vectors() -> dict[str, Any]:
+    differences = {}
+    for name, (size, known) in DIFFERENCES.items():
+        shard = encode_difference(np.array([known.get(place, 0) for place in range(size)]))
+        differences[name] = {"size": size, "values": [*map(list, known.items())], "shard": to_hex(shard)}
+    models = [{"values": values, "shard": to_hex(encode_shard(np.array(values)))} for values in MODEL_SHARDS]
+    return {"models": models, "differences": differences}
+
+
+def network_round(rule: str) -> tuple[RoundInput, dict[bytes, bytes]]:
+    """Round 7 of a network and its shards; member 4 is one model late, 5 is clipped, and 6 flips its sign."""
+
+    def drawn(seed: str, most: int) -> Any:
+        values = [int.from_bytes(keccak(f"{seed} {k}".encode())) % (2 * most + 1) - most for k in range(51)]
+        return np.array([*values, 0])
+
+    def stored(parts: list[bytes]) -> tuple[bytes, ...]:
+        shards.update({keccak(part): part for part in parts})
+        return tuple(map(keccak, parts))
+
+    shards: dict[bytes, bytes] = {}
+    tensors = Tensor("weight", (6, 8)), Tensor("bias", (3,), "float16"), Tensor("batches", (), "int64")
+    initial = stored([*map(encode_shard, np.split(drawn("model", 1 << 20), [32]))])
+    basis, before, of_risk = (
+        NetworkBasis(tensors, initial, 32),
+        keccak(b"earlier model"),
+        risk_configuration(),
+    )
+    gates = replace(
+        of_risk.gates, stale_rounds=2, stale_discount=ONE // 2, norm_bound=16 * ONE, trace_cap=2 * ONE
+    )
+    config = replace(
+        of_risk,
+        basis=basis.to_bytes(),
+        width=basis.size,
+        depth=3,
+        gates=gates,
+        aggregation=Aggregation(rule),
+        exchange=Exchange.VECTOR,
+        training=Training(),
+    )
+    base, payloads, opened = config.genesis_model(), {}, []
+    for index in range(7):
+        values = (drawn("shared", 80) + drawn(f"member {index}", 40)) * {5: 512, 6: -64}.get(index, 64)
+        named, start = (
+            stored([*map(encode_difference, np.split(values, [32]))]),
+            before if index == 4 else base.hash(),
+        )
+        payload = encode_vector(VectorUpdate(config.schema, start, 50 + 10 * index, basis.size, named))
+        payloads[keccak(payload)], salt = payload, keccak(b"salt %d" % index)
+        opened.append(Opening(7, index, start, keccak(payload), 50 + 10 * index, config.schema, salt))
+    shown = _unsigned(config, tuple(opened), (*[ONE // 10] * 7, NOT_HELD))
+    given = RoundInput(config, base, (GENESIS_REPUTATION,) * 7, shown, payloads, (), earlier=(before,))
+    return replace(given, shard=shards.__getitem__), shards
+
+
+def network_round_vectors() -> dict[str, Any]:
+    given, shards = network_round(str(NETWORK_RULES[0]))
+    outcomes = {str(rule): decide(network_round(str(rule))[0]) for rule in NETWORK_RULES}
+    return {
+        "configuration": given.config.to_bytes().decode(),
+        "base_model": to_hex(encode_model(given.base)),
+        "earlier": [*map(to_hex, given.earlier)],
+        "reputations": [r.document() for r in given.reputations],
+        "evidence": given.evidence.to_bytes().decode(),
+        "payloads": [*map(to_hex, given.payloads.values())],
+        "shards": [*map(to_hex, shards.values())],
+        "by_rule": {
+            rule: {
+                "model": to_hex(encode_model(decided.model)),
+                "shards": [*map(to_hex, decided.shards)],
+                "manifest": decided.manifest().to_bytes().decode(),
+            }
+            for rule, decided in outcomes.items()
+        },
     }
 
 
@@ -782,6 +883,8 @@ VECTORS: dict[str, Callable[[], dict[str, Any]]] = {
     "documents": document_vectors,
     "newton": newton_vectors,
     "risk_round": risk_round_vectors,
+    "shards": shard_vectors,
+    "network_round": network_round_vectors,
     "secure_sum": secure_sum_vectors,
     "secure_steps": secure_step_vectors,
 }
