@@ -32,6 +32,10 @@ def read_rows(
         raise ConfigurationError("a node needs data: give --panel FILE, or --demo-station NAME to try it")
     if file.config.risk is not None:
         raise ConfigurationError(f"{file.config.name!r} predicts risks; start its nodes with `ledgerfed up`")
+    if file.config.network is not None:
+        raise ConfigurationError(
+            f"{file.config.name!r} trains a network; start its nodes with `ledgerfed up`"
+        )
     if file.config.privacy is not None:
         raise ConfigurationError(
             f"{file.config.name!r} opens only sums, and this command sends open updates; start its nodes "
