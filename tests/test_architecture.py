@@ -46,7 +46,7 @@ ALLOWED_MATH = {"comb", "gcd", "isqrt", "prod"}
 ARRAYS = "aggregation/"
 """The one package of the exact wing that may import numpy, for integer arrays."""
 FLOAT64 = "aggregation/integers.py"
-"""The one file of it where float64 decides: integers below 2^53, multiplied by BLAS."""
+"""The one file of it where floats decide: integers that they hold without rounding, multiplied by BLAS."""
 PROPOSALS = "aggregation/proposal.py"
 """The one file of it where floats are rounded; `aggregation/solving.py` asks it and proves the answer."""
 ALLOWED_NUMPY = {
@@ -55,8 +55,10 @@ ALLOWED_NUMPY = {
     *("diagonal", "fill_diagonal", "where", "flatnonzero", "unique", "packbits", "array_equal"),
     *("argsort", "partition", "maximum", "minimum", "divmod", "cumsum", "matmul"),
     *("int16", "uint8", "frombuffer", "unpackbits", "count_nonzero", "bitwise_or", "bitwise_count"),
+    *("add", "einsum"),
 }
 """What of numpy makes integers of integers; mean, std, sqrt, linalg and random do not."""
+WHOLE_FLOATS = {"float32", "float64"}
 ROUNDED_NUMPY = {"float64", "errstate", "ldexp", "linalg"}
 ARRAY_NAMES = {"np", "npt"}
 UNTYPED_FLOATS = {"empty", "zeros", "frombuffer"}
@@ -91,7 +93,7 @@ def array_offences(source: str, where: str) -> Iterator[str]:
             and isinstance(node.value, ast.Name)
             and node.value.id in ARRAY_NAMES
         ):
-            allowed = ALLOWED_NUMPY | {FLOAT64: {"float64"}, PROPOSALS: ROUNDED_NUMPY}.get(where, set())
+            allowed = ALLOWED_NUMPY | {FLOAT64: WHOLE_FLOATS, PROPOSALS: ROUNDED_NUMPY}.get(where, set())
             yield from (f"{line}: np.{node.attr}" for _ in range(node.attr not in allowed))
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute):
             typed = len(node.args) > 1 or any(keyword.arg == "dtype" for keyword in node.keywords)
@@ -190,7 +192,8 @@ def test_the_check_finds_what_it_bans(source):
         ("aggregation/wide.py", "from numpy.linalg import norm"),
         ("aggregation/wide.py", "x = np.zeros(3)"),
         ("aggregation/wide.py", "x = np.zeros(3, np.float64)"),
-        ("aggregation/integers.py", "x = np.zeros(3, np.float32)"),
+        ("aggregation/integers.py", "x = np.zeros(3, np.float16)"),
+        ("aggregation/stack.py", "x = np.zeros(3, np.float32)"),
         ("aggregation/integers.py", "x = np.linalg.norm(a)"),
         ("aggregation/integers.py", "x = np.sqrt(a)"),
         ("aggregation/proposal.py", "x = np.random.default_rng(1)"),

@@ -46,20 +46,26 @@ class Blocks:
         found: Integers = self.mantissas << self.shifts[:, None]
         return found.reshape(-1)
 
+    def square(self) -> int:
+        """Return the sum of the squared values."""
+        wide: Mantissas = self.mantissas.astype(np.int32 if self.mantissas.itemsize == 1 else np.int64)
+        by_shift = np.zeros(DIFFERENCE_BITS + 1, np.int64)
+        np.add.at(by_shift, self.shifts, np.einsum("ij,ij->i", wide, wide).astype(np.int64))
+        return sum(total << 2 * shift for shift, total in enumerate(by_shift.tolist()))
+
     def exceeds(self, bits: int) -> bool:
         """Return whether a value is beyond +-2^bits."""
-        doubtful = np.flatnonzero(self.shifts + 8 * self.mantissas.itemsize - 1 > bits)
-        if not len(doubtful):
+        harmless = bits + 1 - 8 * self.mantissas.itemsize
+        if self.shifts.max() <= harmless:
             return False
+        doubtful = self.shifts > harmless
         mantissas, most = self.mantissas[doubtful], (1 << bits) >> self.shifts[doubtful]
         return bool((mantissas.max(axis=1) > most).any() or (mantissas.min(axis=1) < -most).any())
 
 
 def in_blocks(values: npt.NDArray[Any]) -> npt.NDArray[Any]:
     """Return a copy of values [size] as [blocks, BLOCK], filled up with zeros."""
-    blocks = np.zeros((-(-len(values) // BLOCK), BLOCK), values.dtype)
-    blocks.reshape(-1)[: len(values)] = values
-    return blocks
+    return np.concatenate([values, np.zeros(-len(values) % BLOCK, values.dtype)]).reshape(-1, BLOCK)
 
 
 def encode_difference(values: Integers) -> bytes:
@@ -72,14 +78,14 @@ def encode_difference(values: Integers) -> bytes:
     size, blocks = len(values), in_blocks(values)
     seen = np.bitwise_or.reduce(blocks, axis=1)
     shifts = np.where(seen, np.bitwise_count((seen & -seen) - 1), 0)
-    mantissas = (blocks >> shifts[:, None]).reshape(-1)[:size]
+    mantissas: Integers = (blocks >> shifts[:, None]).reshape(-1)[:size]
     if (width := width_of(mantissas, DIFFERENCE_BITS)) > 2:
         raise InvalidValueError(f"a difference has mantissas of 1 or 2 bytes, these need {width}; round them")
     count, index = int(np.count_nonzero(mantissas)), b""
     if _is_sparse(count, size):
         positions = np.flatnonzero(mantissas != 0)
         index, mantissas = encode_positions(positions, size), mantissas[positions]
-    body = mantissas.astype(f"<i{width}").tobytes() + shifts[seen != 0].astype(np.uint8).tobytes()
+    body: bytes = mantissas.astype(f"<i{width}").tobytes() + shifts[seen != 0].astype(np.uint8).tobytes()
     return _HEADER.pack(count, width) + index + body
 
 
@@ -95,7 +101,7 @@ def decode_blocks(data: bytes, size: int) -> Blocks:
     used = words != 0
     odd = (words.view(mantissas.dtype) & 1).view(np.int64) != 0
     given = np.frombuffer(data, np.uint8, offset=end)
-    if len(given) != np.count_nonzero(used) or not np.array_equal(used, odd):
+    if len(given) != np.count_nonzero(used) or (used != odd).any():
         raise InvalidValueError("each block of a difference that is not zero has a shift and an odd mantissa")
     shifts = np.zeros(len(mantissas), np.int64)
     shifts[used] = given
@@ -115,12 +121,13 @@ def _mantissas(data: bytes, size: int) -> tuple[Mantissas, int]:
         raise InvalidValueError(
             f"{len(data)} bytes are no shard of a difference of {size} values (count {count}, width {width})"
         )
-    given = np.frombuffer(data[start:end], f"<i{width}")
+    given = np.frombuffer(memoryview(data)[start:end], f"<i{width}")
     if np.count_nonzero(given) != count or (width > 1 and width_of(given, DIFFERENCE_BITS) != width):
         raise InvalidValueError(f"a shard claims {count} values that need {width} bytes, and holds others")
+    if not sparse:
+        return in_blocks(given), end
     mantissas = np.zeros((-(-size // BLOCK), BLOCK), given.dtype)
-    where = decode_positions(data[_HEADER.size : start], count, size) if sparse else slice(size)
-    mantissas.reshape(-1)[where] = given
+    mantissas.reshape(-1)[decode_positions(data[_HEADER.size : start], count, size)] = given
     return mantissas, end
 
 

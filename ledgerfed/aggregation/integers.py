@@ -52,3 +52,15 @@ def shifted_factor(mantissas: npt.NDArray[Any], shifts: Integers) -> Factor:
     rows = mantissas.astype(np.float64)
     rows *= (1 << shifts).astype(np.float64)[:, :, None]
     return Factor(rows.reshape(len(rows), -1))
+
+
+def byte_gram(mantissas: npt.NDArray[Any], shifts: Integers) -> Integers:
+    """Return `shifted_factor(mantissas, shifts).gram()` sooner, for int8 mantissas in blocks of b <= 1024.
+
+    Within a block, every part of the product of two rows is one power of two times an integer of at most
+    2^24. A float32 holds that, and is multiplied twice as fast. The blocks are added in float64.
+    """
+    blocks = mantissas.transpose(1, 0, 2).astype(np.float32, order="C")
+    blocks *= (1 << shifts.T).astype(np.float32)[:, :, None]
+    found: Integers = (blocks @ blocks.transpose(0, 2, 1)).sum(axis=0, dtype=np.float64).astype(np.int64)
+    return found

@@ -9,15 +9,16 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import chain
 from typing import Final
 
 import numpy as np
 
 from ledgerfed.aggregation.cholesky import Exact
 from ledgerfed.aggregation.differences import DIFFERENCE_BITS, Blocks, Mantissas
-from ledgerfed.aggregation.integers import Factor, Integers, shifted_factor
+from ledgerfed.aggregation.integers import Factor, Integers, byte_gram, shifted_factor
 from ledgerfed.aggregation.rules.distances import round_shift
 
 LIMB_BITS: Final = DIFFERENCE_BITS // 2
@@ -40,8 +41,9 @@ class Stack:
         """Return the products of the updates with each other, Python integers [n, n]."""
         n, large = len(self.shifts), self.large
         limbs = np.zeros((n + len(large),) * 2, np.int64)  # a shard has at most 2^20 values
-        for window in self._windows():
-            limbs += self._limbs(window).gram()
+        in_bytes = self.mantissas.itemsize == 1 and not len(large)
+        for w in self._windows():
+            limbs += byte_gram(self.mantissas[:, w], self.shifts[:, w]) if in_bytes else self._limbs(w).gram()
         parts = limbs.astype(object)
         parts[large] += parts[n:] << LIMB_BITS
         parts[:, large] += parts[:, n:] << LIMB_BITS
@@ -67,7 +69,9 @@ class Stack:
             values[scaled] = _joined((values[scaled] & LIMB_MASK) * by, (values[scaled] >> LIMB_BITS) * by)
             ordered = values.T.copy()  # sorting contiguous rows is quicker than selecting down the columns
             ordered.sort(axis=1)
-            means.append(_divided(ordered[:, trim : n - trim].sum(axis=1, dtype=np.int64), n - 2 * trim))
+            means.append(
+                divide_rounded(ordered[:, trim : n - trim].sum(axis=1, dtype=np.int64), n - 2 * trim)
+            )
         return np.concatenate(means)
 
     def _windows(self) -> Iterator[slice]:
@@ -84,10 +88,17 @@ class Stack:
         return shifted_factor(mantissas, shifts)
 
 
-def stack(shards: Sequence[Blocks]) -> Stack:
-    """Return the stack of at least one update's shard."""
-    large = np.flatnonzero([blocks.exceeds(LIMB_BITS) for blocks in shards])
-    return Stack(np.stack([s.mantissas for s in shards]), np.stack([s.shifts for s in shards]), large)
+def stack(shards: Iterator[Blocks], n: int) -> Stack:
+    """Return the stack of one shard of each of n >= 1 updates; each is copied in before the next is read."""
+    first, large = next(shards), []
+    mantissas = np.empty((n, *first.mantissas.shape), first.mantissas.dtype)
+    shifts = np.empty((n, len(first.shifts)), np.int64)
+    for row, blocks in enumerate(chain([first], shards)):
+        if blocks.mantissas.itemsize > mantissas.itemsize:
+            mantissas = mantissas.astype(blocks.mantissas.dtype)
+        mantissas[row], shifts[row] = blocks.mantissas, blocks.shifts
+        large.append(blocks.exceeds(LIMB_BITS))
+    return Stack(mantissas, shifts, np.flatnonzero(large))
 
 
 def _joined(low: Integers, high: Integers) -> Integers:
@@ -96,8 +107,8 @@ def _joined(low: Integers, high: Integers) -> Integers:
     return (high >> bits << 1) + round_shift(low + ((high & (1 << bits) - 1) << LIMB_BITS), FACTOR_BITS)
 
 
-def _divided(numerators: Integers, denominator: int) -> Integers:
-    """Return the quotients, rounded half to even."""
+def divide_rounded(numerators: Integers, denominator: int) -> Integers:
+    """Return the quotients, rounded half to even; the denominator is positive and below 2^62."""
     floor = numerators // denominator
     rounded: Integers = floor + (2 * (numerators - floor * denominator) + (floor & 1) > denominator)
     return rounded

@@ -13,7 +13,9 @@ Memory is about four bytes for each value of one shard of each update. What read
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import reduce
 from itertools import accumulate, repeat
+from operator import add
 from typing import Final
 
 import numpy as np
@@ -40,15 +42,14 @@ LARGEST_FLOAT16: Final = 65504
 
 def squared_norm(basis: NetworkBasis, update: VectorUpdate, read: ReadShard) -> int:
     """Return the squared length of an update, on the model's grid. If it returns, all shards are valid."""
-    return gram(basis, [update], read)[0][0]
+    return sum(blocks.square() for blocks in update_blocks(basis, update, read))
 
 
 def gram(basis: NetworkBasis, updates: Sequence[VectorUpdate], read: ReadShard) -> list[list[int]]:
     """Return the products of the updates with each other, [n][n], on the model's grid."""
-    total = np.zeros((len(updates), len(updates)), object)
-    for shard in _stacks(basis, updates, read):
-        total += shard.gram()
-    products: list[list[int]] = total.tolist()
+    if not updates:
+        return []
+    products: list[list[int]] = reduce(add, map(Stack.gram, _stacks(basis, updates, read))).tolist()
     return products
 
 
@@ -112,7 +113,8 @@ def combined(
 
 
 def _stacks(basis: NetworkBasis, updates: Sequence[VectorUpdate], read: ReadShard) -> Iterator[Stack]:
-    return map(stack, zip(*(update_blocks(basis, update, read) for update in updates), strict=True))
+    readers = [update_blocks(basis, update, read) for update in updates]
+    return (stack((next(reader) for reader in readers), len(readers)) for _ in basis.initial)
 
 
 def _saturated(basis: NetworkBasis, span: range, values: Integers) -> Integers:

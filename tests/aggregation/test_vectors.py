@@ -7,6 +7,7 @@ from fractions import Fraction
 
 import numpy as np
 import pytest
+from support.shards import Shelf, difference
 
 from ledgerfed.aggregation.differences import DIFFERENCE_BITS
 from ledgerfed.aggregation.rules.weighing import WEIGHING
@@ -16,7 +17,6 @@ from ledgerfed.aggregation.vectors import combined, gram, rule_weights, squared_
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.network_basis import Tensor
 from ledgerfed.protocol.rule import Rule
-from tests.support.shards import Shelf, difference
 
 ROBUST = [rule for rule in WEIGHING if rule is not Rule.MEAN]
 LARGEST = 1 << DIFFERENCE_BITS
@@ -41,9 +41,20 @@ def test_products_and_sums_are_exact_in_any_order(seed, size, shard_size):
     totals = factors.astype(object) @ rows.astype(object)
     expected = (base + [round(Fraction(total, FACTOR_ONE)) for total in totals]).tolist()
     shelf = Shelf(size, shard_size, base)
+    squares = [squared_norm(shelf.basis, update, shelf.read) for update in shelf.updates(rows)]
+    assert squares == [sum(value * value for value in row) for row in rows.tolist()]
     for order in (np.arange(len(rows)), rng.permutation(len(rows))):
         assert gram(shelf.basis, shelf.updates(rows[order]), shelf.read) == exact_gram(rows[order])
         assert shelf.combined(rows[order], factors[order].tolist()) == expected
+
+
+@pytest.mark.parametrize("largest_shift", [0, 13, 14])
+def test_products_of_eight_bit_updates_are_exact(largest_shift):
+    rng = np.random.default_rng(0)
+    rows = np.array([difference(rng, 9000, 8, largest_shift, share) for share in (1, 1, 0.1)])
+    rows = np.vstack([rows, np.where(np.arange(9000) % 256, -128, 127) << largest_shift])
+    shelf = Shelf(9000)
+    assert gram(shelf.basis, shelf.updates(rows), shelf.read) == exact_gram(rows)
 
 
 @pytest.mark.parametrize("value", [LARGEST, -LARGEST, 1 << 20, 32767 << 25])
@@ -51,6 +62,7 @@ def test_the_largest_values_fill_the_largest_shard_without_wrapping(value):
     shelf = Shelf(1 << 20, 1 << 20)
     (update,) = shelf.updates([np.full(1 << 20, value)])
     assert squared_norm(shelf.basis, update, shelf.read) == value**2 << 20
+    assert gram(shelf.basis, [update], shelf.read) == [[value**2 << 20]]
 
 
 @pytest.mark.parametrize("seed", range(2))

@@ -8,10 +8,12 @@ import numpy as np
 
 from ledgerfed.aggregation.differences import encode_difference, in_blocks
 from ledgerfed.aggregation.shards import decode_shard, encode_shard
-from ledgerfed.aggregation.vectors import combined
+from ledgerfed.aggregation.stack import FACTOR_ONE
+from ledgerfed.aggregation.vectors import combined, gram, rule_weights
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import vector_model
 from ledgerfed.protocol.network_basis import NetworkBasis, Tensor
+from ledgerfed.protocol.rule import BY_COORDINATE, Rule
 from ledgerfed.protocol.vector import VectorUpdate
 
 NOTHING = bytes(32)
@@ -53,3 +55,13 @@ def difference(rng: np.random.Generator, size: int, bits: int, largest_shift: in
     mantissas = rng.integers(-(1 << bits - 1), 1 << bits - 1, size) * (rng.random(size) < share)
     blocks = in_blocks(mantissas)
     return (blocks << rng.integers(0, largest_shift + 1, (len(blocks), 1))).reshape(-1)[:size]
+
+
+def aggregate(rule: Rule, rows: np.ndarray, hostile: int, ranks: Sequence[int]) -> np.ndarray:
+    """Return what a rule makes of rows [n, d] of equal standing, through their shards."""
+    shelf, n = Shelf(rows.shape[1]), len(rows)
+    if rule in BY_COORDINATE:
+        trim = (n - 1) // 2 if rule is Rule.MEDIAN else hostile
+        return np.array(shelf.combined(rows, [FACTOR_ONE] * n, trim))
+    weights = rule_weights(rule, gram(shelf.basis, shelf.updates(rows), shelf.read), hostile, ranks)
+    return np.array(shelf.combined(rows, [weight * FACTOR_ONE // sum(weights) for weight in weights]))
