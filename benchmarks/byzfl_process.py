@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import math
 import select
 import subprocess
 import tempfile
@@ -16,10 +15,6 @@ import numpy.typing as npt
 WORKER = Path(__file__).with_name("byzfl_rules.py")
 INFEASIBLE = "infeasible"
 FAILS = "fails"
-SUBSET_PAIRS = 1e9
-"""MDA looks at every pair of every subset, at about 50 ns each: beyond this it takes more than a minute."""
-MIXED_BYTES = 4e9
-"""NNM gathers n (n - f) vectors of d float64 before it takes their means."""
 
 
 class Byzfl:
@@ -30,19 +25,15 @@ class Byzfl:
         self._limit = limit
         self._directory = tempfile.TemporaryDirectory()
         self._path = Path(self._directory.name) / "values.npy"
-        self._shape = (0, 0)
         self._process = self._started()
 
     def load(self, values: npt.NDArray[Any]) -> None:
         """Let the worker hold the array, as float64 and as float32."""
         np.save(self._path, values)
-        self._shape = values.shape[0], values.shape[1]
         self._load()
 
     def seconds(self, rule: str, hostile: int, torch: bool) -> float | str:
         """Return how long one call takes, "infeasible" if too long to wait for, "fails" if byzfl raises."""
-        if self._hopeless(rule, hostile):
-            return INFEASIBLE
         answer = self._ask({"rule": rule, "hostile": hostile, "torch": torch})
         if answer is None:
             self._end()
@@ -56,12 +47,6 @@ class Byzfl:
         """End the worker."""
         self._end()
         self._directory.cleanup()
-
-    def _hopeless(self, rule: str, hostile: int) -> bool:
-        n, d = self._shape
-        kept = n - hostile
-        pairs = math.comb(n, hostile) * kept**2 / 2 if rule.endswith("MDA") else 0
-        return pairs > SUBSET_PAIRS or (rule.startswith("NNM") and n * kept * d * 8 > MIXED_BYTES)
 
     def _started(self) -> subprocess.Popen[str]:
         return subprocess.Popen(self._command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)

@@ -39,13 +39,7 @@ def load_aggregators() -> Any:
 
 
 def rule_of(aggregators: Any, name: str, hostile: int) -> Callable[[Any], Any]:
-    """Return byzfl's rule as a function; `NNM+` before the name mixes nearest neighbours first.
-
-    `GeometricMedian:64` makes 64 steps where byzfl's default is 3.
-    """
-    if name.startswith("GeometricMedian:"):
-        steps = int(name.partition(":")[2])
-        return lambda vectors: aggregators.GeometricMedian(T=steps)(vectors)
+    """Return byzfl's rule as a function; `NNM+` before the name mixes nearest neighbours first."""
     if name.startswith("NNM+"):
         mix, rest = aggregators.NNM(f=hostile), rule_of(aggregators, name.removeprefix("NNM+"), hostile)
         return lambda vectors: rest(mix(vectors))
@@ -68,10 +62,10 @@ def main() -> None:
             answer: dict[str, float | str] = {"rows": values.shape[0], "columns": values.shape[1]}
         else:
             rule = rule_of(aggregators, request["rule"], request["hostile"])
-            start = time.perf_counter()
+            start = time.process_time()
             try:
                 rule(arrays[request["torch"]])
-                answer = {"seconds": time.perf_counter() - start}
+                answer = {"seconds": time.process_time() - start}
             except TypeError as error:  # some of its rules mix numpy and torch
                 answer = {"error": str(error)}
         sys.stdout.write(json.dumps(answer) + "\n")

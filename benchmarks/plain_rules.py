@@ -12,8 +12,7 @@ from collections.abc import Callable, Mapping
 import numpy as np
 import numpy.typing as npt
 
-from ledgerfed.aggregation.rules import clipping, covariance_filter, geometric_median, redescending
-from ledgerfed.aggregation.rules.diameter import minimum_diameter_subset
+from ledgerfed.aggregation.rules import clipping, covariance_filter, geometric_median
 from ledgerfed.protocol.rule import Rule
 
 Floats = npt.NDArray[np.float64]
@@ -22,18 +21,13 @@ SETTLED = 2.0**-32
 """The exact weights are integers at 2^-32, so they stand still when nothing moves by more than that."""
 
 
-def aggregate(rule: Rule, values: Floats, hostile: int, *, mixing: bool = False) -> Floats:
+def aggregate(rule: Rule, values: Floats, hostile: int) -> Floats:
     """Return what `rule` makes of the rows of `values`, float64 [n, d], as float64 [d]."""
-    n = len(values)
     if rule in COORDINATES:
-        return COORDINATES[rule](_mixing(values @ values.T, hostile) @ values if mixing else values, hostile)
+        return COORDINATES[rule](values, hostile)
     if rule is Rule.MEAN:
         return values.mean(axis=0)
-    gram = values @ values.T
-    matrix = _mixing(gram, hostile) if mixing else np.eye(n)
-    weights = WEIGHTS[rule](matrix @ gram @ matrix.T if mixing else gram, hostile)
-    if mixing:
-        weights = matrix.T @ weights
+    weights = WEIGHTS[rule](values @ values.T, hostile)
     return (weights / weights.sum()) @ values
 
 
@@ -59,36 +53,17 @@ def multi_krum(gram: Floats, hostile: int) -> Floats:
     return _chosen(n, np.argpartition(_scores(gram, hostile), n - hostile - 1)[: n - hostile])
 
 
-def smallest_diameter(gram: Floats, hostile: int) -> Floats:
-    """Return equal weights on MDA's subset. The search is the exact one: what differs is the Gram matrix."""
-    n = len(gram)
-    distances = np.rint(_distances(gram)).astype(np.int64)
-    return _chosen(n, minimum_diameter_subset(np.maximum(distances, distances.T), hostile, range(n)).kept)
-
-
 def weiszfeld(gram: Floats, hostile: int) -> Floats:
     """Return the weights of the geometric median, from the mean of the ball about the medoid."""
     n = len(gram)
     distances = _distances(gram)
     weights = _chosen(n, np.argsort(distances[_medoid(distances, n - hostile)])[: n - hostile])
     for _ in range(geometric_median.STEPS):
-        radii = np.sqrt(np.maximum(_radii(distances, weights), 1.0))
+        radii = np.sqrt(np.maximum(_radii(distances, weights), SETTLED**2))
         following = radii.min() / radii
         if np.abs(following - weights).max() < SETTLED:
             break
         weights = following
-    return weights
-
-
-def redescended(gram: Floats, hostile: int) -> Floats:
-    """Return the weights of the redescending centre."""
-    n = len(gram)
-    distances = _distances(gram)
-    weights = _chosen(n, _medoid(distances, (n + 1) // 2))
-    for _ in range(redescending.STEPS):
-        radii = np.maximum(_radii(distances, weights), 1.0)
-        knee = redescending.KNEE * np.partition(radii, (n - 1) // 2)[(n - 1) // 2]
-        weights = np.minimum(1.0, (knee / radii) ** 2)
     return weights
 
 
@@ -179,15 +154,6 @@ def _medoid(distances: Floats, count: int) -> int:
     return int(np.argmin(np.partition(distances, count - 1, axis=1)[:, count - 1]))
 
 
-def _mixing(gram: Floats, hostile: int) -> Floats:
-    """Return the matrix that takes the mean of every row's n - f nearest."""
-    kept = len(gram) - hostile
-    nearest = np.argpartition(_distances(gram), kept - 1, axis=1)[:, :kept]
-    matrix = np.zeros(gram.shape)
-    np.put_along_axis(matrix, nearest, 1 / kept, axis=1)
-    return matrix
-
-
 def _chosen(n: int, rows: npt.ArrayLike) -> Floats:
     weights = np.zeros(n)
     weights[np.asarray(rows)] = 1.0
@@ -198,10 +164,8 @@ WEIGHTS: Mapping[Rule, Callable[[Floats, int], Floats]] = {
     Rule.KRUM: krum,
     Rule.MULTI_KRUM: multi_krum,
     Rule.GEOMETRIC_MEDIAN: weiszfeld,
-    Rule.MINIMUM_DIAMETER: smallest_diameter,
     Rule.CENTERED_CLIPPING: clipped,
     Rule.COVARIANCE_FILTER: covariance_filtered,
-    Rule.REDESCENDING: redescended,
 }
 COORDINATES: Mapping[Rule, Callable[[Floats, int], Floats]] = {
     Rule.MEDIAN: median,

@@ -44,7 +44,7 @@ def attack(given: Mapping[str, Any], scenario: str, check: Path | None, *, plots
 
 
 def _digits(given: Mapping[str, Any], check: Path | None) -> tuple[dict[str, Any], list[str]]:
-    """Return the results of the study of gradient vectors, which no federation exchanges, and their lines."""
+    """Return the results of the study of robust rules on gradient vectors, and their lines."""
     from ledgerfed.evaluation.attacks.report import computed, write
     from ledgerfed.evaluation.attacks.summary import gather
     from ledgerfed.evaluation.pieces import Piece

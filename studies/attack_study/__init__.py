@@ -1,1 +1,1 @@
-"""What surrounds `ledgerfed evaluate --attacks`: the page of its results, and the scale of regret."""
+"""What surrounds `ledgerfed evaluate --attacks`: the page of its results, and its released spelling."""

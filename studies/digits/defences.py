@@ -11,9 +11,9 @@ import numpy as np
 from ledgerfed.aggregation.integers import Integers
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.rule import Rule
+from studies.digits.grid import Stack
+from studies.digits.rules import aggregate
 from studies.digits.standing import weigh_and_combine
-from studies.vectors.grid import Stack
-from studies.vectors.rules import aggregate
 
 Evidence = tuple[int | None, ...]
 

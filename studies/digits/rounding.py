@@ -11,7 +11,7 @@ import numpy.typing as npt
 from ledgerfed.aggregation.integers import Integers
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Floats
-from studies.vectors.grid import GRID_BITS, Stack, on_grid, round_scale
+from studies.digits.grid import GRID_BITS, Stack, on_grid, round_scale
 
 FINE: Final = 30
 """Workers send integers at 2^-30; the round's grid is coarser."""

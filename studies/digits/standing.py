@@ -26,8 +26,8 @@ import numpy as np
 from ledgerfed.aggregation.integers import Integers
 from ledgerfed.aggregation.rules.distances import round_shift
 from ledgerfed.protocol.score import ONE, lower_median
-from studies.vectors.grid import Stack
-from studies.vectors.products import combine, gram
+from studies.digits.grid import Stack
+from studies.digits.rules import combine, gram
 
 MEMORY: Final = 2
 """Evidence forgets 2^-2 of itself in a round."""

@@ -23,17 +23,16 @@ from studies.digits.defences import (
     find_defence,
     weighted_median,
 )
+from studies.digits.grid import Stack
 from studies.digits.model import WIDTH, gradients, initial
 from studies.digits.parts import DigitsPart, digit_parts, digits_summary, do_digits
 from studies.digits.rounding import as_floats, place
+from studies.digits.rules import aggregate, gram
 from studies.digits.shares import deal, images
 from studies.digits.standing import FLOOR, KNEE, MEMORY, clipped, cosines, stand, trust, votes_of
 from studies.digits.summary import NOBODY, as_markdown
 from studies.digits.training import NODES, Setting, train
 from studies.digits.workers import Workers
-from studies.vectors.grid import Stack
-from studies.vectors.products import gram
-from studies.vectors.rules import aggregate
 
 CALM = Setting(hostile=0, bound=4, concentration=1.0, seed=3, rounds=40)
 ATTACKED = replace(CALM, hostile=4)

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from ledgerfed.aggregation.rules.distances import round_shift
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.fixedpoint import shift_half_even
-from studies.vectors.grid import GRID_BITS, HEADROOM_BITS, Stack, on_grid, round_scale
+from studies.digits.grid import GRID_BITS, HEADROOM_BITS, Stack, on_grid, round_scale
 
 TOP = (1 << GRID_BITS) - 1
 
