@@ -68,7 +68,8 @@ def tallies(
 
 
 def _signs(values: npt.NDArray[Any]) -> Mantissas:
-    return (values > 0).view("i1") - (values < 0).view("i1")
+    signs: Mantissas = (values > 0).view("i1") - (values < 0).view("i1")
+    return signs
 
 
 def _added(tally: Tally, products: Mantissas) -> Tally:

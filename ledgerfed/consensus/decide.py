@@ -55,7 +55,7 @@ def decide(given: RoundInput) -> Outcome:
         decided = task.decision(given, candidates, scorer_weights)
     except InvalidValueError as error:
         raise RoundAbortedError(f"the updates cannot be added up; the round aborts: {error}") from error
-    conduct = scorers(given, scorer_weights, decided.verdicts)
+    conduct = scorers(given, scorer_weights, decided.verdicts, task.leeway)
     return Outcome(
         federation=given.evidence.federation,
         round=given.evidence.round,

@@ -8,6 +8,9 @@ for the progress or for the lead:
 - its own share is below minus a third of the usual one;
 - the two differ by more than DEVIATIONS / sqrt(compared values), which chance does not give.
 
+An author with a BAD_NAME gets less benefit of the doubt: for the progress, the floor is LOW_FLOOR and any
+share below zero will do. Otherwise it would earn its influence back as the model converges, and undo it.
+
 Members that distil send their distances from a consensus, which add up to zero; the gate is off for them.
 """
 
@@ -25,6 +28,9 @@ from ledgerfed.protocol.score import ONE, weighted_median
 
 PROGRESS_FLOOR: Final = ONE // 8
 LEAD_FLOOR: Final = ONE // 4
+LOW_FLOOR: Final = ONE // 64
+BAD_NAME: Final = 8 * ONE
+"""The bad evidence of about four recent refusals."""
 DEVIATIONS: Final = 4
 VOTES: Final = 16
 """The votes of an update with full influence; those of others are rounded up."""
@@ -48,20 +54,23 @@ def directions(
         return {c.index: Direction() for c in passed}
     updates, votes = [vector_of(c) for c in passed], [-(-VOTES * value // ONE) for value in heard]
     progress, lead = tallies(basis, given.config.genesis_model(), given.base, updates, votes, given.shard)
-    return {
-        c.index: Direction(
-            progress[at].share,
-            lead[at].share,
-            _is_reversed(progress, at, heard, PROGRESS_FLOOR) or _is_reversed(lead, at, heard, LEAD_FLOOR),
+    found = {}
+    for at, candidate in enumerate(passed):
+        own, usual = progress[at].share, _usual_if_apart(progress, at, heard)
+        has_bad_name = given.reputations[candidate.index].trainer.b >= BAD_NAME
+        is_reversed = (
+            (has_bad_name and usual > LOW_FLOOR)
+            or PROGRESS_FLOOR < usual < -3 * own
+            or LEAD_FLOOR < _usual_if_apart(lead, at, heard) < -3 * lead[at].share
         )
-        for at, c in enumerate(passed)
-    }
+        found[candidate.index] = Direction(own, lead[at].share, is_reversed)
+    return found
 
 
-def _is_reversed(found: Sequence[Tally], at: int, influences: Sequence[int], floor: int) -> bool:
+def _usual_if_apart(found: Sequence[Tally], at: int, influences: Sequence[int]) -> int:
+    """Return the others' usual share if the one `at` is negative and apart from it beyond chance; else 0."""
     own, others = found[at], [0 if place == at else value for place, value in enumerate(influences)]
     if own.share >= 0 or not any(others):
-        return False
+        return 0
     usual = weighted_median([tally.share for tally in found], others)
-    is_no_chance = (usual - own.share) ** 2 * own.compared > (DEVIATIONS * ONE) ** 2
-    return usual > floor and 3 * own.share < -usual and is_no_chance
+    return usual if (usual - own.share) ** 2 * own.compared > (DEVIATIONS * ONE) ** 2 else 0

@@ -11,7 +11,7 @@ Rules:
   suspicion gets weight 1; failing that, every scorer does. If that fails too, the three are tried again with
   the author's own reveal added to the total, though its score does not count;
 - a validator's deviation is the mean over updates of how much farther its score lies from the median than
-  SPREADS times the lower median of all such distances.
+  SPREADS times the lower median of all such distances, or than the task's leeway if that is more.
 
 Hence (docs/adr/0019), with at most f faulty validators, whatever their reputations: a median is at most the
 best honest score, and at least the worst if 2f + 1 others scored the update or its author is faulty itself. f
@@ -85,12 +85,13 @@ def counted_scores(given: RoundInput, scorer_weights: ScorerWeights, index: int)
 
 
 def scorers(
-    given: RoundInput, scorer_weights: ScorerWeights, verdicts: Sequence[Verdict]
+    given: RoundInput, scorer_weights: ScorerWeights, verdicts: Sequence[Verdict], leeway: int = 0
 ) -> tuple[Scorer, ...]:
     """Return the judgement on each committee member as a scorer, by ascending index."""
     medians = {v.index: v.score for v in verdicts if v.score is not None}
     spreads = {k: _spread([*scores_of(given, k).values()], median) for k, median in medians.items()}
-    return tuple(_scorer(given, scorer_weights, index, medians, spreads) for index in given.config.committee)
+    allowed = {k: max(leeway, SPREADS * spread) for k, spread in spreads.items()}
+    return tuple(_scorer(given, scorer_weights, index, medians, allowed) for index in given.config.committee)
 
 
 def validated(
@@ -129,7 +130,7 @@ def _scorer(
     scorer_weights: ScorerWeights,
     index: int,
     medians: Mapping[int, int],
-    spreads: Mapping[int, int],
+    allowed: Mapping[int, int],
 ) -> Scorer:
     if index in given.faulted:
         return Scorer(index, Conduct.FAULT)
@@ -141,7 +142,7 @@ def _scorer(
     deviation = rule.deviation(
         list(scored.values()),
         [medians[i] for i in scored],
-        [SPREADS * spreads[i] for i in scored],
+        [allowed[i] for i in scored],
     )
     conduct = scorer_weights.suspects.get(index, Conduct.HEARD)
     return Scorer(index, conduct, scorer_weights.weights[index], deviation)

@@ -17,6 +17,7 @@ from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput
 from ledgerfed.consensus.scores import ScorerWeights
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import Exchange
 
 _Rank = Callable[[int], Any]
@@ -24,12 +25,16 @@ _Rank = Callable[[int], Any]
 
 @dataclass(frozen=True, slots=True)
 class TaskRules:
-    """A task's gates V5 and V6, and its decision; with `private_scores`, no two validators score alike."""
+    """A task's gates V5 and V6, and its decision; with `private_scores`, no two validators score alike.
+
+    A score within `leeway` (Q16) of the median never costs its validator reputation.
+    """
 
     check_values: Callable[[FederationConfig, GlobalModel, Candidate], Candidate]
     copies: Callable[[RoundInput, Sequence[Candidate], _Rank], Mapping[int, Copied]]
     decision: Callable[[RoundInput, Sequence[Candidate], ScorerWeights], Decision]
     private_scores: bool
+    leeway: int = 0
 
 
 def _by_information(
@@ -50,8 +55,11 @@ FORECAST: Final = TaskRules(
 RISK: Final = TaskRules(
     risk_gates.check_values, partial(_by_information, risk_gates.copies), risk.decision, False
 )
-NETWORK: Final = TaskRules(network_gates.check_values, network_gates.copies, network.decision, False)
-"""Members may evaluate on one public test set, and then score alike without colluding."""
+NETWORK: Final = TaskRules(
+    network_gates.check_values, network_gates.copies, network.decision, False, ONE // 2
+)
+"""Members may evaluate on one public test set, and then score alike without colluding; or on unlike data,
+and then score far apart without lying."""
 
 
 def task_of(config: FederationConfig) -> TaskRules:
