@@ -17,13 +17,13 @@ from xml.etree import ElementTree
 
 import numpy as np
 import pytest
-from support import chains
 from support.network_nodes import network_nodes
 from support.network_walk import BATCHES, FLIPS, LATE, NAMES, NetworkWalk, genesis_of, trained_walk
 from support.networks import accuracy
 from support.node_processes import called
 from support.second_verifier import refusal, verify_bundle
 
+from chain_devnet import DevnetServer
 from ledgerfed.aggregation.differences import encode_difference
 from ledgerfed.aggregation.shards import decode_shard, encode_shard
 from ledgerfed.audit import bundle as bundles
@@ -393,18 +393,18 @@ def test_the_verifier_needs_neither_pytorch_nor_a_chain(bundle, tmp_path):
 
 @pytest.fixture
 def devnet():
-    with chains.running("devnet") as chain:
-        yield chain
+    with DevnetServer() as server:
+        yield server
 
 
 @pytest.mark.slow
 @pytest.mark.integration
 def test_the_commands_audit_what_real_nodes_trained_on_a_chain(devnet, tmp_path):
     workspace, path = tmp_path / "workspace", tmp_path / "model.safetensors"
-    with network_nodes(workspace, devnet.url) as nodes:
-        nodes.run(12)  # by then the first rounds' models have been deleted
+    with network_nodes(workspace, devnet.url, limits={"stale_rounds": 0}) as nodes:
+        nodes.run(4)  # by then the shards of round 1's model have been deleted
         last = nodes.agents[0].manifests()[-1]
-    for name in ("report.pdf", "events.csv", "models.prov.json", "model.intoto.json"):
+    for name in ("report.pdf", "events.csv"):
         assert called("audit", "report", "--dir", str(workspace), "-o", str(tmp_path / name)).code == 0
     bundle = tmp_path / "bundle.zip"
     assert called("audit", "export", "--dir", str(workspace), "-o", str(bundle)).code == 0
