@@ -2,7 +2,10 @@
 
 In a round a member learns from the certified predictions, trains on its own data, and publishes its own
 predictions, as in FedMD (Li and Wang, 2019). Its weights never leave it. The public set has no labels, so a
-validator measures predictions against those of its own model.
+validator measures predictions against its own.
+
+The member's own model is the one just after it has learned from the certified predictions. Training on its
+data, which follows, makes it forget classes that the member lacks. A restart loses that one training.
 """
 
 from __future__ import annotations
@@ -47,11 +50,12 @@ class DistillingClient(Client, Protocol):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Own:
-    """A member's trained model, its predictions on the public set, and how it does on the member's data."""
+    """A member's `model` with its `metrics`, and the weights `fitted` from it with their `predictions`."""
 
-    arrays: dict[str, Array]
-    predictions: Vector
+    model: dict[str, Array]
     metrics: dict[str, float]
+    fitted: dict[str, Array]
+    predictions: Vector
 
 
 def found_distillation(
@@ -117,11 +121,11 @@ class DistillingLearner:
     @property
     def parameters(self) -> list[Array]:
         """The arrays of the member's own model after its last round; none before the first."""
-        return list(self._own.arrays.values()) if self._own else []
+        return list(self._own.model.values()) if self._own else []
 
     def save(self, path: Path) -> None:
         """Write the member's own model as safetensors; FitError: it has not been trained."""
-        write_arrays(path, self._trained(0).arrays)
+        write_arrays(path, self._trained(0).model)
 
     def check(self) -> None:
         """Try the client on the public set and on its stored model, before any round; FitError: it fails."""
@@ -139,7 +143,7 @@ class DistillingLearner:
         own, examples = self._turns.run("round", lambda: self._train(vector, config))
         if self._state is not None:
             try:
-                write_arrays(self._state, own.arrays, private=True)
+                write_arrays(self._state, own.model, private=True)
             except (StoreError, InvalidValueError) as error:
                 raise FitError(str(error)) from error
         self._own = own
@@ -156,34 +160,34 @@ class DistillingLearner:
 
     def _train(self, vector: Vector, config: Config) -> tuple[_Own, int]:
         start = self._starting_point(config)
-        arrays = list(start.values())
+        arrays, distilled = list(start.values()), None
         if vector.any():
             self._client.set_parameters(_copies(arrays), config)
             self._client.distil(self._public.x.copy(), vector.reshape(self._shape).copy(), config)
-            arrays = self._client.get_parameters(config)
+            distilled = _like(start, "distil", self._client.get_parameters(config))
+            arrays = list(distilled.values())
         arrays, examples, _ = self._client.fit(_copies(arrays), config)
-        if [array.shape for array in arrays] != [array.shape for array in start.values()]:
-            raise FitError("the client's fit returned other shapes than its get_parameters; return the same")
-        for name, array in zip(start, arrays, strict=True):
-            require_finite("fit", name, array, _DIVERGED)
-        return self._measured(dict(zip(start, _copies(arrays), strict=True)), config), examples
+        fitted = _like(start, "fit", arrays)
+        return self._measured(distilled or fitted, fitted, config), examples
 
     def _trained(self, round_number: int) -> _Own:
-        if self._own is None and self._state is not None and self._state.exists():
+        def restore() -> _Own:
             config = round_config(self._config, round_number)
-            restored = self._turns.run(
-                "predict", lambda: self._measured(self._starting_point(config), config)
-            )
+            stored = self._starting_point(config)
+            return self._measured(stored, stored, config)
+
+        if self._own is None and self._state is not None and self._state.exists():
+            restored = self._turns.run("predict", restore)
             self._own = self._own or restored  # training may have ended meanwhile
         if self._own is None:
             raise FitError("the member has no model of its own yet to measure by; let it train for a round")
         return self._own
 
-    def _measured(self, arrays: dict[str, Array], config: Config) -> _Own:
-        self._client.set_parameters(_copies(list(arrays.values())), config)
+    def _measured(self, model: dict[str, Array], fitted: dict[str, Array], config: Config) -> _Own:
+        self._client.set_parameters(_copies(list(fitted.values())), config)
         predictions = self._predict().reshape(-1)
-        loss, _, metrics = self._client.evaluate(_copies(list(arrays.values())), config)
-        return _Own(arrays, predictions, {**metrics, "own_loss": loss})
+        loss, _, metrics = self._client.evaluate(_copies(list(model.values())), config)
+        return _Own(model, {**metrics, "own_loss": loss}, fitted, predictions)
 
     def _predict(self) -> Array:
         predictions = _predictions(self._client, self._public)
@@ -197,7 +201,7 @@ class DistillingLearner:
     def _starting_point(self, config: Config) -> dict[str, Array]:
         """Return the model of the last round, from memory or from the file, or else the client's first."""
         if self._own is not None:
-            return self._own.arrays
+            return self._own.fitted
         first = {name: array.copy() for name, array in self._client.named_arrays(config).items()}
         if self._state is None or not self._state.exists():
             return first
@@ -230,6 +234,15 @@ def _predictions(client: CheckedClient, public: PublicSet) -> Array:
         predictions = given.astype(np.float32)
     require_finite("predict", PREDICTIONS, predictions, _DIVERGED)
     return predictions[:, None] if predictions.ndim == 1 else predictions
+
+
+def _like(start: dict[str, Array], method: str, arrays: list[Array]) -> dict[str, Array]:
+    """Return copies of what a client's `method` made of `start`, by name; FitError: they are no such model."""
+    if [array.shape for array in arrays] != [array.shape for array in start.values()]:
+        raise FitError(f"the client's {method} changed the shapes of its parameters; keep them")
+    for name, array in zip(start, arrays, strict=True):
+        require_finite(method, name, array, _DIVERGED)
+    return dict(zip(start, _copies(arrays), strict=True))
 
 
 def _copies(arrays: list[Array]) -> list[Array]:
