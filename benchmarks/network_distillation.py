@@ -155,15 +155,15 @@ def report(name: str, cases: list[Case], rounds: int, rule: str | None) -> None:
         refusals.append([unweighted.sum(), refused[:-1].sum(), refused[-1]])
     found, (clean_out, honest_out, byzantine_out) = np.array(accuracies), np.sum(refusals, axis=0)
     lines = [
-        f"\n## {name}: test accuracy in %, mean of {len(cases)} seeds; gain over alone ± its standard error\n",
+        f"\n## {name}: test accuracy in %, mean of {len(cases)} seeds; gain ± standard error\n",
         "| member | alone | alone, best step | distilled | gain | seeds won | with a Byzantine | gain |",
         "|---|---|---|---|---|---|---|---|",
     ]
     for at, member in enumerate(ARCHITECTURES):
         own, best, clean, attacked = found[:, :, at].T
         lines.append(
-            f"| {member} | {own.mean():.1f} | {best.mean():.1f} | {clean.mean():.1f} | {shown(clean - own)} | "
-            f"{(clean > own).sum()} | {attacked.mean():.1f} | {shown(attacked - own)} |"
+            f"| {member} | {own.mean():.1f} | {best.mean():.1f} | {clean.mean():.1f} | {shown(clean - own)} "
+            f"| {(clean > own).sum()} | {attacked.mean():.1f} | {shown(attacked - own)} |"
         )
     played = rounds * len(cases)
     lines.append(

@@ -7,10 +7,9 @@ import os
 import sys
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
-from typer.exceptions import TyperException
 from typer.main import get_command
 
 from ledgerfed.cli import options
@@ -121,6 +120,8 @@ def version(as_json: options.AsJson = False) -> None:
 
 
 add_released_spellings(app)
+_TyperError: Any = [kind for kind in typer.BadParameter.__mro__ if hasattr(kind, "format_message")][-1]
+"""The root of typer's errors: its own, or click's under the older typer that Flower requires."""
 
 
 def run(arguments: Sequence[str] | None = None) -> int:
@@ -129,7 +130,7 @@ def run(arguments: Sequence[str] | None = None) -> int:
     try:
         with plain_warnings():
             code = get_command(app).main(args=arguments, prog_name="ledgerfed", standalone_mode=False)
-    except TyperException as error:
+    except _TyperError as error:
         what = error.format_message()
         if what.startswith("Usage:"):  # the whole help, since no command was named
             sys.stderr.write(f"{what}\n")

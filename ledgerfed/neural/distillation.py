@@ -237,7 +237,7 @@ def _predictions(client: CheckedClient, public: PublicSet) -> Array:
 
 
 def _like(start: dict[str, Array], method: str, arrays: list[Array]) -> dict[str, Array]:
-    """Return copies of what a client's `method` made of `start`, by name; FitError: they are no such model."""
+    """Return copies of what a client's `method` made of `start`, by name; FitError: it is no model."""
     if [array.shape for array in arrays] != [array.shape for array in start.values()]:
         raise FitError(f"the client's {method} changed the shapes of its parameters; keep them")
     for name, array in zip(start, arrays, strict=True):
