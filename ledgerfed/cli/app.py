@@ -134,7 +134,7 @@ def run(arguments: Sequence[str] | None = None) -> int:
         what = error.format_message()
         if what.startswith("Usage:"):  # the whole help, since no command was named
             sys.stderr.write(f"{what}\n")
-            return error.exit_code
+            return int(error.exit_code)
         return _fail(f"{what}; see --help", error.exit_code)
     except LedgerFedError as error:
         return _fail(str(error), error.exit_code)
