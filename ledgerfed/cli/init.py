@@ -77,7 +77,8 @@ def init(
     """
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.membership.network_settings import NetworkPlan
-    from ledgerfed.runtime.init import Wanted, write_task_settings
+    from ledgerfed.runtime.init import write_task_settings
+    from ledgerfed.runtime.init_options import Wanted
     from ledgerfed.tables.member import Source
 
     source = Source(table, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)

@@ -25,7 +25,8 @@ from ledgerfed.runtime.admission import approve_partners
 from ledgerfed.runtime.control import Control, Stopped
 from ledgerfed.runtime.directory import DEFAULT_FILE, DEFAULT_NODE, make_private
 from ledgerfed.runtime.equipment import Run
-from ledgerfed.runtime.init import Wanted, write_task_settings
+from ledgerfed.runtime.init import write_task_settings
+from ledgerfed.runtime.init_options import Wanted
 from ledgerfed.runtime.inviting import invite_partners
 from ledgerfed.runtime.partner import Partner, run_partner
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent

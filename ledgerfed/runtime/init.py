@@ -4,62 +4,33 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.files import require_spared
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.membership.first_settings import FEWEST_PEOPLE, are_people, decide, name_after, own_name
 from ledgerfed.membership.log_transform import in_logarithms
 from ledgerfed.membership.modality_tables import ModalitySettings, Places, resolved_places
 from ledgerfed.membership.network_settings import NetworkPlan
-from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.risk_settings import FORECAST, RISK, RiskDecisions, RiskPlan, require_task
+from ledgerfed.membership.risk_settings import RISK, RiskDecisions, RiskPlan, require_task
 from ledgerfed.membership.secure_defaults import HOLDERS
 from ledgerfed.membership.secure_settings import PRICE, SecureSettings, promises, require_mode
 from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
-from ledgerfed.membership.settings_file import Founder, require_new, write_founder
+from ledgerfed.membership.settings_file import Founder, write_founder
 from ledgerfed.membership.table_options import checked_source
 from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.runtime.directory import BLOCK_SECONDS, FOUNDER_PORTS, free_ports
 from ledgerfed.runtime.encoding_work import work_in
+from ledgerfed.runtime.init_options import Wanted, Written, about_units, known_as, require_writable
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import Survey
-from ledgerfed.tables.read import files_of
 from ledgerfed.training.batches import rows_before
 from ledgerfed.training.reading import survey_with
-
-
-@dataclass(frozen=True, slots=True)
-class Written:
-    """The settings that were written, notes on how the table was read, and notes on what was chosen."""
-
-    founder: Founder
-    table_notes: tuple[str, ...]
-    choices: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class Wanted:
-    """The options of `init` that choose task and model; `horizon` and `publish_units` are `RiskPlan`'s.
-
-    With a `client`, members train a network by the `plan`; the Transformer reads the files of the `task`.
-    """
-
-    task: str = FORECAST
-    modalities: Places = field(default_factory=dict)
-    horizon: str | None = None
-    publish_units: bool = False
-    family: str | None = None
-    privacy: str | None = None
-    epsilon: float | None = None
-    client: OwnClient = field(default_factory=OwnClient)
-    plan: NetworkPlan = field(default_factory=NetworkPlan)
 
 
 def write_task_settings(
@@ -200,13 +171,6 @@ def _write_risk(
     return Written(founder, tuple(dict.fromkeys((*held, *notes))), choices)
 
 
-def require_writable(file: Path, source: Source, places: Places) -> None:
-    """Raise ConfigurationError if the settings' file exists, or would be one of the member's inputs."""
-    inputs = [path for place in (source.place, *places.values()) if place for path in files_of(place)]
-    require_spared(inputs, [file], "choose another --file")
-    require_new(file)
-
-
 def _about_calendar(decisions: Decisions, country: str | None, file: Path) -> Iterator[str]:
     if decisions.country:
         yield f"the public holidays of {country} are a column; a partner names others with `join --country`"
@@ -221,22 +185,6 @@ def _about_observed(decisions: Decisions, file: Path) -> Iterator[str]:
         yield f"partners learn the names of the observed covariates, and may lack them (`observed` in {file})"
     for name in decisions.modalities:
         yield f"a partner that has {name!r} joins with --modality {name}=FILE"
-
-
-def known_as(own: str, file: Path) -> str:
-    """Return the note on the founder's name."""
-    return f"the other members will know you as {own!r} (`member` in {file})"
-
-
-def about_units(file: Path, *, published: bool) -> str:
-    """Return the note on the shared units of a risk model."""
-    what = "the centre and scale of each of your features"
-    if published:
-        return f"{what} will be public as the shared units; `ledgerfed config show` lists them"
-    return (
-        f"members need shared units: {what}. `ledgerfed config show` lists them; set `publish_units = true` "
-        f"in {file} to publish them"
-    )
 
 
 def _about_privacy(decisions: Decisions | RiskDecisions, file: Path, *, of_people: bool) -> Iterator[str]:

@@ -29,7 +29,7 @@ from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.runtime.directory import BLOCK_SECONDS, FOUNDER_PORTS, free_ports
 from ledgerfed.runtime.encoding_work import work_in
-from ledgerfed.runtime.init import Wanted, Written, about_units, known_as, require_writable
+from ledgerfed.runtime.init_options import Wanted, Written, about_units, known_as, require_writable
 from ledgerfed.runtime.network_founding import tried
 from ledgerfed.runtime.own_learners import require_torch
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent, Reporter

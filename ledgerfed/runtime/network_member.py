@@ -141,7 +141,7 @@ class NetworkMember:
         if not all(map(blobs.has, model.shards)):
             raise NotFoundError(
                 f"{self.directory} lacks the weights of round {number or self.last_round()}: a node keeps "
-                "only the newest. An audit bundle gives those of every round (`ledgerfed audit --help`)"
+                "only the newest. `ledgerfed audit verify BUNDLE --weights FILE --round N` gives any"
             )
         return model
 
