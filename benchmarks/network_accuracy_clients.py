@@ -33,9 +33,6 @@ FEATURES: Final = 64
 CLASSES: Final = 10
 HIDDEN: Final = 64
 FEWEST_ROWS: Final = 20
-ATTACKS: Final = ("sign flip", "ALIE", "label flip")
-ALIE_DEVIATIONS: Final = 1.5
-"""byzfl's default. The formula of Baruch et al. (NeurIPS 2019) gives about 0.5 here, a weaker attack."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -156,7 +156,8 @@ def test_near_convergence_only_an_author_with_a_bad_name_is_refused_for_its_dire
             rising = rng.permutation(2000) < (2000 if config["server_round"] == 1 else self.steps)
             return [parameters[0] + np.where(rising, 1, -1) * rng.uniform(1, 2)], 1, {}
 
-    run = tiny_run([Drifting(seed, steps=steps) for seed, steps in enumerate((1100, 1100, 1100, 980))])
+    clients = [Drifting(seed, steps=steps) for seed, steps in enumerate((1100, 1100, 1100, 980))]
+    run = tiny_run(clients, shard_size=1024)
     run.play()
     run.reputations = (*run.reputations[:3], replace(run.reputations[3], trainer=Evidence(0, bad)))
     assert reasons(run.play()) == [*ADMITTED, reason]
