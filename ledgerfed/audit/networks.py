@@ -75,11 +75,15 @@ class Design:
         return found
 
     @property
+    def gossips(self) -> bool:
+        """Whether members were to gossip under any of the configurations."""
+        return any(config.training and config.training.gossip_steps for config in self.configs)
+
+    @property
     def not_covered(self) -> tuple[str, ...]:
         """Sentences on what no audit of this federation can check."""
-        gossips = any(config.training and config.training.gossip_steps for config in self.configs)
         distils = self.basis.public is not None
-        return (NO_TRAINING, NO_EVALUATION, *[NO_GOSSIP] * gossips, *[NO_STUDENTS] * distils)
+        return (NO_TRAINING, NO_EVALUATION, *[NO_GOSSIP] * self.gossips, *[NO_STUDENTS] * distils)
 
     def document(self) -> dict[str, Any]:
         """Return basis and newest settings as one JSON object; `top_k` and `stale_discount` are Q16."""
@@ -143,7 +147,7 @@ class NetworkFigures:
         return (
             f"{_counted(len(self.updates), 'admitted update')} took {self.sent_bytes:,} bytes, against "
             f"{self.float32_bytes:,} in float32: a ratio of 1 to {self.float32_bytes / self.sent_bytes:.1f}."
-        )
+        ) + " Gossip is not counted." * self.design.gossips
 
     def document(self) -> dict[str, Any]:
         """Return all of it as one JSON object."""
@@ -222,7 +226,7 @@ def _counted(number: int, thing: str) -> str:
 
 _SETTINGS: Final[Mapping[str, Callable[[FederationConfig], str]]] = {
     "aggregation rule": lambda config: str(config.aggregation.rule),
-    "compression": _compression,
+    "agreed compression": _compression,
     "stale updates": _lateness,
     "gossip": _gossip,
 }

@@ -45,6 +45,9 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         counts[entry.number] = len(entry.admitted), len(refused)
         for refusal in refused:
             refusals.setdefault(refusal, []).append(entry.number)
+    stale: dict[tuple[int, int, float], list[int]] = {}
+    for one in report.network.stale if report.network else ():
+        stale.setdefault((one.node, one.staleness, one.discount), []).append(one.round)
     last = [said.statement for said in report.statements if said.is_last]
     page = templates().get_template("report.html")
     return page.render(
@@ -59,7 +62,8 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         no_device=NO_DEVICE,
         figures=report.risk and risk_sections(report.risk, name),
         sums=report.privacy and sum_sections(report.privacy, name),
-        trained=report.network and network_sections(report.network.design, report.network, name),
+        trained=report.network and network_sections(report.network.design, report.network.traffic),
+        stale=sorted(stale.items()),
         covered=COVERED,
         reliability=RELIABILITY,
         one=ONE,

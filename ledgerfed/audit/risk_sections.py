@@ -12,7 +12,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup
 
 from ledgerfed.audit import risk_plots
-from ledgerfed.audit.networks import Design, NetworkFigures
+from ledgerfed.audit.networks import Design
 from ledgerfed.audit.sums import GIVEN_UP, VERIFIED, SumFigures
 from ledgerfed.display.text import on_page
 from ledgerfed.measures.figures import NOISY, UNREPORTED, RiskFigures, modality_use
@@ -73,16 +73,10 @@ def sum_sections(figures: SumFigures, name: Callable[[int], str]) -> Markup:
     )
 
 
-def network_sections(design: Design, figures: NetworkFigures | None, name: Callable[[int], str]) -> Markup:
-    """Return the sections about a network, in the form of `risk_sections`; only an audit has `figures`."""
-    stale: dict[tuple[int, int, float], list[int]] = {}
-    for one in figures.stale if figures else ():
-        stale.setdefault((one.node, one.staleness, one.discount), []).append(one.round)
-    return Markup(
-        templates()
-        .get_template("network.html")
-        .render(design=design, figures=figures, stale=sorted(stale.items()), most=_MOST_TENSORS, name=name)
-    )
+def network_sections(design: Design, traffic: str = "") -> Markup:
+    """Return the sections about a network, in the form of `risk_sections`; only an audit knows `traffic`."""
+    page = templates().get_template("network.html")
+    return Markup(page.render(design=design, traffic=traffic, most=_MOST_TENSORS))
 
 
 @cache

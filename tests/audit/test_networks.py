@@ -36,8 +36,9 @@ from ledgerfed.audit.shards import Shards
 from ledgerfed.audit.verify import verify_bundle as verify_alone
 from ledgerfed.errors import NotFoundError, VerificationError
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.protocol.model import decode_model
+from ledgerfed.protocol.model import decode_model, encode_model
 from ledgerfed.protocol.network_basis import Tensor, Training
+from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.protocol.rule import NETWORK_RULES, Rule
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.vector import no_shards
@@ -117,6 +118,18 @@ def test_both_verifiers_saturate_a_float16_tensor(verify):
         for d, s in zip(weights.model.shards, walk.basis.spans, strict=True)
     )
     assert abs(first).max() > abs(last[-5:]).max() == 65504 << 20
+
+
+def test_a_successor_begins_with_the_shards_that_it_took_over(walk, report, verify):
+    reputations = (walk.config.genesis_reputation,) * len(NAMES)
+    link = Predecessor(
+        walk.federation, walk.now.transcript, 4, encode_model(report.weights.model), reputations
+    )
+    successor = NetworkWalk((walk.basis, report.weights.shards.values()), predecessor=link)
+    successor.run_round()
+    history = successor.history()
+    assert not {*walk.basis.initial} & {*history.shards}
+    assert verify(history).weights.model == successor.standing.model
 
 
 def test_an_epoch_may_change_rule_and_compression(verify):
@@ -340,10 +353,10 @@ def test_the_page_says_it_too_and_names_who_was_refused(report, monkeypatch):
     rows = [["".join(cell.itertext()) for cell in row] for row in root.iter("tr")]
     assert ["layer.weight", "4 × 6", "float32", "24"] in rows
     assert ["<i>batches</i>", "scalar", "int64, keeps the founder's values", "1"] in rows
-    assert ["Slow", "1", "0.5", "3, 4"] in rows
     text = " ".join("".join(root.itertext()).split())
     for words in (NO_TRAINING, NO_EVALUATION, "Flipper, in round", "against 1,440 in float32"):
         assert words in text
+    assert "Slow, in rounds 3 to 4: 1 model late, discounted by the factor 0.5" in text
     assert (root.find(".//i"), root.find(".//b")) == (None, None)
     monkeypatch.setattr("reportlab.rl_config.pageCompression", 0)
     assert b"(layer.weight)" in pdf_of(page)

@@ -49,12 +49,15 @@ def genesis_of(tensors=TENSORS, shard_size=16, **more):
 class NetworkWalk(Walk):
     """Five members, of whom four are the committee; `options` are those of `network_config`."""
 
-    def __init__(self, genesis=None, nodes=5, **options):
+    def __init__(self, genesis=None, nodes=5, predecessor=None, **options):
         self.basis, shards = genesis or genesis_of()
         config = network_config("five labs", self.basis, nodes, **options)
         windows = Windows(commit=4, force=2, score=4, certify=4, challenge=2)
         gates = replace(config.gates, stale_rounds=2, stale_discount=ONE // 2)
-        super().__init__(replace(config, committee=(0, 1, 2, 3), windows=windows, gates=gates), nodes=nodes)
+        config = replace(
+            config, committee=(0, 1, 2, 3), windows=windows, gates=gates, predecessor=predecessor
+        )
+        super().__init__(config, nodes=nodes)
         for shard in shards:
             self.blobs.put(shard)
 
@@ -78,7 +81,7 @@ class NetworkWalk(Walk):
         return replace(super().opening(node), base_model=self._start(node))
 
     def history(self):
-        needed = [*self.basis.initial]
+        needed = [*self.config.genesis_model().shards]
         for config, evidence in self.standing.rounds:
             needed += (digest for _, digest in available_shards(config, evidence, self.blobs))
         return replace(super().history(), shards={digest: self.blobs[digest] for digest in needed})

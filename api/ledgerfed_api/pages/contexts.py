@@ -195,7 +195,7 @@ class Page:
         model = decode_model(view.store.blobs.get(found.model)) if found.model and is_here else None
         return {
             "number": found.number,
-            "sections": network_sections(design, None, self.name),
+            "sections": network_sections(design),
             "covered": COVERED,
             "not_covered": design.not_covered,
             "shards": [] if model is None else [*map(to_hex, model.shards)],
