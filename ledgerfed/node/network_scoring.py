@@ -48,7 +48,10 @@ class Scoring:
         self._watch.give_up(0.0 if job is None else min(1.0, job.use.evaluations / job.evaluations))
         self._watch.begin_round()
         if job is not None and not job.result.done():
-            said = "the last round ended before this validator had scored it; evaluate on fewer examples"
+            said = (
+                "the last round ended before this validator had scored it; evaluate on fewer examples, or "
+                "ask for more `score_seconds` if the round was aborted"
+            )
             self._node.reporter.report("late", said)
         self.close()
         self._job, self._has_begun = None, False

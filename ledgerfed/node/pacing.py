@@ -7,7 +7,8 @@ Rules:
 - nobody waits for a member that needs more than twice the usual time and SLACK, that sits the round out, or
   that has said nothing in this round and the last;
 - for the others the wait ends a grace after most of them have delivered: the usual time, or a quarter of the
-  commit window if that is longer. So one that lies about its pace at most doubles a long stage;
+  commit window if that is longer. So one that lies about its pace at most doubles a long stage. If most
+  never deliver, the wait ends twice the usual time after enough for a round have;
 - validators wait for the updates' shards as long again as most of them took, and at least that quarter of a
   window; but not that quarter for a member that withheld its update in the last round.
 """
@@ -124,7 +125,8 @@ class Pacing:
     def awaits_leaves(self) -> bool:
         """Return whether a member that is worth waiting for has sent no leaf yet."""
         members = [index for index, address in enumerate(self._chain.view.members) if address != VACANT]
-        return self._awaits(Stage.TRAINING, members, self._node.inbox.notebook.leaves.keys())
+        came = self._node.inbox.notebook.leaves.keys()
+        return len(came) < self._chain.config.min_updates or self._awaits(Stage.TRAINING, members, came)
 
     def awaits_scores(self, scorers: Collection[int], committed: Collection[int]) -> bool:
         """Return whether one of the `scorers` that is worth waiting for has not committed yet."""
@@ -153,10 +155,12 @@ class Pacing:
             if not pace.is_out and (usual is None or pace.seconds <= 2 * usual + SLACK)
         }
         missing = awaited - {*came}
-        if not missing or 2 * len(missing) > len(awaited):
-            return bool(missing)
-        block, moment = self._since(stage.name)
-        return self._chain.head < block + self._grace() or self._node.work.clock() < moment + (usual or 0.0)
+        if not missing:
+            return False
+        have_most = 2 * len(missing) <= len(awaited)
+        block, moment = self._since(f"{stage.name} {have_most}")
+        seconds = (usual or 0.0) * (1 if have_most else 2)
+        return self._chain.head < block + self._grace() or self._node.work.clock() < moment + seconds
 
     def _paces(self, stage: Stage, members: Collection[int]) -> dict[int, Pace]:
         """Return the paces of those members that are here; in this node's first round, all may be."""

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ledgerfed.store.blobs import BlobStore
 
 FIRST_WAIT, LONGEST_WAIT = 5.0, 80.0
-"""Seconds for one shard; the time doubles while no source delivers within it."""
+"""Seconds for one shard; a peer that does not deliver within them gets twice as many next time."""
 QUICK: Final = 0.25
 """Seconds for one shard that are no reason to look for another source."""
 SLOWER: Final = 4
@@ -63,7 +63,7 @@ class Shards:
         self._work = work
         self._pulls: dict[tuple[bytes, ...], _Pull] = {}
         self._took: dict[int, float] = {}
-        self._wait = FIRST_WAIT
+        self._waits: dict[int, float] = {}
         self._asked: set[tuple[bytes, int]] = set()
         self._answered = threading.Condition()
 
@@ -134,7 +134,7 @@ class Shards:
     def _fetch(self, digest: bytes, sources: set[int], *, is_damaged: bool = False) -> bytes | None:
         """Store and return a shard, None if nobody gives it; `sources` are updated for the next one."""
         tried: set[int] = set()
-        has_searched, began = False, self._work.clock()
+        has_searched = False
         while True:
             peer = self._fastest(sources - tried)
             if not has_searched and (peer is None or self._is_slow(peer)):
@@ -143,8 +143,6 @@ class Shards:
                     return data
                 continue
             if peer is None:
-                if self._work.clock() - began >= self._wait:
-                    self._wait = min(2 * self._wait, LONGEST_WAIT)
                 return None
             with self._alone(digest, peer):
                 if self._is_here(digest) and not is_damaged:
@@ -166,13 +164,15 @@ class Shards:
 
     def _ask(self, peer: int, digest: bytes) -> bytes | None:
         """Request a shard from one peer, and note how long it took; a failure counts as very long."""
-        began = self._work.clock()
+        began, wait = self._work.clock(), self._waits.get(peer, FIRST_WAIT)
         try:
-            answer = self._transport.request_bulk(peer, BLOB, digest, self._chain.index, self._wait)
+            answer = self._transport.request_bulk(peer, BLOB, digest, self._chain.index, wait)
         except LedgerFedError:
             self._took[peer] = LONGEST_WAIT
             return None
-        took = self._work.clock() - began
+        finally:
+            took = self._work.clock() - began
+            self._waits[peer] = min(max(FIRST_WAIT, 2 * took), LONGEST_WAIT)
         if self._keep(digest, answer):
             self._took[peer] = took
             return answer
