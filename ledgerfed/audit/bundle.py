@@ -21,7 +21,7 @@ import re
 import zipfile
 import zlib
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from importlib.metadata import version
 from itertools import chain
 from pathlib import Path
@@ -258,7 +258,9 @@ def _version(path: Path, archive: zipfile.ZipFile, size: int) -> int:
         return assumed
     require_known_protocol(named, path)
     try:
-        return BUNDLE.read(named.get("format"), f"{MANIFEST} of {path}")
+        return replace(BUNDLE, version=max(BUNDLE.version, assumed)).read(
+            named.get("format"), f"{MANIFEST} of {path}"
+        )
     except InvalidValueError as error:
         raise VerificationError(str(error)) from error
 
