@@ -37,7 +37,7 @@ def client_fn(context: Context):
 app = ClientApp(client_fn)
 
 def adapted():
-    from ledgerfed.neural.torch_client import TorchClient
+    from ledgerfed import TorchClient
     return TorchClient(torch.nn.Linear(2, 1), (torch.ones(4, 2), torch.ones(4)))
 """
 
@@ -170,3 +170,16 @@ def test_a_flower_app_and_the_adapter_run_under_flowers_interpreter(tmp_path, mo
         assert ClientLearner(client, found(client)[0]).train(np.zeros(3, np.float32), 1).examples == 4
     with WorkerClient("app.py:app", **place) as client, pytest.raises(FitError, match="name its client_fn"):
         client.start()
+
+
+@needs_torch
+def test_the_example_of_the_manual_learns(torch, tmp_path, monkeypatch):
+    from safetensors.torch import load_file
+
+    page = (Path(__file__).parents[2] / "docs" / "networks.md").read_text(encoding="utf-8")
+    monkeypatch.chdir(tmp_path)
+    names = {"__name__": "__main__"}
+    exec(page.split("```python\n")[1].split("```")[0], names)
+    stranger = names["make"](99)
+    stranger.module.load_state_dict(load_file("weights.safetensors"))
+    assert stranger.evaluate(stranger.get_parameters(), {})[2]["accuracy"] > 0.9
