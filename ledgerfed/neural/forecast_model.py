@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from pathlib import Path
 
 import numpy as np
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.exchange.design import forecast_in_unit
+from ledgerfed.forecasting.ensemble import OWN
 from ledgerfed.forecasting.network import TRANSFORMER
-from ledgerfed.neural.forecast_plan import ForecastPlan
+from ledgerfed.models.safetensors import read_metadata, read_tensors
+from ledgerfed.neural.forecast_plan import ForecastPlan, read_plan
 from ledgerfed.neural.forecast_windows import FARTHEST, Windows, first_held_out
 from ledgerfed.neural.inference import outputs
 from ledgerfed.neural.learner import Vector
@@ -45,3 +48,26 @@ class ForecastTransformer:
             standard[:, ahead], plan.basis, windows.scales[0]
         )
         return found[:, : len(panel)]
+
+
+def load_transformer(path: str | Path) -> ForecastTransformer:
+    """Return the exported weights of a Transformer that forecasts, as a member's own model.
+
+    The file that LEDGERFED_MODEL names takes it as `forecast = ledgerfed.load_transformer(path)`.
+    Raises:
+        NotFoundError: there is no such file.
+        InvalidValueError: it holds something else.
+    """
+    file = Path(path)
+    if not file.is_file():
+        raise NotFoundError(f"there is no file {file}; name one that `ledgerfed models --export` has written")
+    try:
+        plan, tensors = read_plan(read_metadata(file).get("builtin", "{}")), read_tensors(file)
+        shapes = plan.architecture.shapes
+        if {name: tensor.shape for name, tensor in tensors.items()} != shapes:
+            raise InvalidValueError("its tensors are not those that it describes")
+    except InvalidValueError as error:
+        raise InvalidValueError(
+            f"{file} holds no Transformer that forecasts ({error}); `ledgerfed models --export` writes one"
+        ) from error
+    return ForecastTransformer(plan, np.concatenate([tensors[name].ravel() for name in shapes]), OWN)
