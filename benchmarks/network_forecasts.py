@@ -10,7 +10,7 @@ The railway stations and the dryers ship with the package.
 
 Six series are members. All models are trained, and all weights earned, without the tested rows, and forecast
 from each of these, all horizons up to h. A figure is the geometric mean over members of an RMSE over that of
-the seasonal naive forecast. The Transformer's defaults were chosen on generated series, and on four other
+the seasonal naive forecast; for the dryers that is the last value. The Transformer's defaults were chosen on generated series, and on four other
 railway stations before 2007.
 """
 
@@ -139,6 +139,7 @@ def line(name: str, case: Case, directory: Path) -> str:
     assert isinstance(network, ForecastTransformer), played.given_up
     for panel in panels:
         own, seen, season = OwnModels(panel, basis, ahead, AUTO), len(panel) - ahead, panel.frequency.season
+        season = season if season < seen else 1
         together, alone = Forecaster(own, basis, network).forecasts(h)
         made = (
             trained_alone(played.plan, panel.head(seen)).paths(panel, seen, h),

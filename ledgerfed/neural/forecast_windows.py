@@ -4,8 +4,8 @@ Rules:
 - a window begins at an *origin*, the first row to come, and has `horizon` targets. Gaps stay NaN;
 - the newest quarter of a series' values is held out, up to a limit. No training window has a target there,
   and new rows only move that boundary forward, so a held-out row has never been trained on;
-- each window is centred on its newest season and divided by its own spread (after Kim et al. 2022,
-  "Reversible instance normalization", ICLR). Covariates are in the units of the series' training rows.
+- each window is centred on its newest season, or on its newest value if it is shorter, and divided by its
+  own spread. Covariates are in the units of the series' training rows.
 """
 
 from __future__ import annotations
@@ -83,8 +83,9 @@ class Windows:
                 origins[:, None] + first + np.arange(branch.length)
             ]
         past = inputs[TARGET][:, :, 0]
-        there = ~np.isnan(past)
-        newest = there & (np.cumsum(there[:, ::-1], axis=1)[:, ::-1] <= plan.basis.frequency.season)
+        there, season = ~np.isnan(past), plan.basis.frequency.season
+        season = season if season <= plan.context else 1
+        newest = there & (np.cumsum(there[:, ::-1], axis=1)[:, ::-1] <= season)
         centre = _mean(np.where(newest, past, np.nan))
         spread = np.sqrt(_mean((past - _mean(past)) ** 2) + LEAST_SPREAD**2)
         inputs[TARGET] = ((past - centre) / spread)[:, :, None]
