@@ -92,7 +92,10 @@ def test_exported_weights_are_a_members_own_model_that_earns_its_weight(
     exported: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     expected, file = made(repeating()), exported.with_name("mine.py")
-    file.write_text(f"import ledgerfed as lf\nforecast = lf.load_transformer({str(exported)!r})\n", "utf-8")
+    file.write_text(
+        f"import {load_transformer.__module__} as m\nforecast = m.load_transformer({str(exported)!r})",
+        "utf-8",
+    )
     monkeypatch.setenv(VARIABLE, str(file))
     found = made(UNTRAINED)
     assert weight_of("own", [found]) > 0.9

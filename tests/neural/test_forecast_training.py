@@ -13,6 +13,7 @@ import ledgerfed as lf
 from ledgerfed.errors import FitError
 from ledgerfed.neural.architecture import Architecture, Branch
 from ledgerfed.neural.clients import ClientLearner
+from ledgerfed.neural.forecast_model import load_transformer
 from ledgerfed.neural.inference import outputs
 from ledgerfed.neural.worker import WorkerClient
 from ledgerfed.runtime.member import remembered
@@ -64,5 +65,5 @@ def test_a_simulation_gains_from_the_transformer_and_refuses_a_sign_flip(tmp_pat
     assert (compared["together"] < 0.8 * compared["alone"]).all()
     federation.save(tmp_path / "model.safetensors")
     np.testing.assert_array_equal(
-        lf.load_transformer(tmp_path / "model.safetensors").vector, federation.played.shared.vector
+        load_transformer(tmp_path / "model.safetensors").vector, federation.played.shared.vector
     )
