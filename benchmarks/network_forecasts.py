@@ -10,8 +10,8 @@ The railway stations and the dryers ship with the package.
 
 Six series are members. All models are trained, and all weights earned, without the tested rows, and forecast
 from each of these, all horizons up to h. A figure is the geometric mean over members of an RMSE over that of
-the seasonal naive forecast; for the dryers that is the last value. The Transformer's defaults were chosen on generated series, and on four other
-railway stations before 2007.
+the seasonal naive forecast; for the dryers that is the last value. The Transformer's defaults were chosen on
+generated series, and on four other railway stations before 2007.
 """
 
 from __future__ import annotations
