@@ -53,6 +53,10 @@ class Scenario:
     outcomes: pd.DataFrame
     modalities: Mapping[str, pd.DataFrame]
 
+    def tables(self, outcomes: pd.DataFrame) -> dict[str, pd.DataFrame]:
+        """Return the modalities of these outcomes' units."""
+        return {name: t[t.unique_id.isin(outcomes.unique_id)] for name, t in self.modalities.items()}
+
 
 def ecg(folder: Path) -> Iterator[Scenario]:
     """Yield the ventricular beats from the waveforms alone, and with a table of RR intervals."""
@@ -92,24 +96,26 @@ def solar_cells(folder: Path) -> Iterator[Scenario]:
     )
 
 
-def measured(scenario: Scenario, seed: int, cache: Path) -> pd.DataFrame | None:
-    """Return the measures of each member's models for one deal; None if the federation is refused."""
+def dealt(scenario: Scenario, seed: int) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Return the members' outcomes with the column `site`, and those of all other groups without it."""
     groups = np.random.default_rng(seed).permutation(np.unique(scenario.outcomes.group))
     sites = {group: f"site {at // GROUPS}" for at, group in enumerate(groups[: MEMBERS * GROUPS])}
-    dealt = scenario.outcomes.assign(site=scenario.outcomes.group.map(sites)).drop(columns="group")
-    train, test = dealt[dealt.site.notna()].sort_values("site", kind="stable"), dealt[dealt.site.isna()]
+    every = scenario.outcomes.assign(site=scenario.outcomes.group.map(sites)).drop(columns="group")
+    train = every[every.site.notna()].sort_values("site", kind="stable")
+    return train, every[every.site.isna()].drop(columns="site")
 
-    def tables(outcomes: pd.DataFrame) -> dict[str, pd.DataFrame]:
-        return {name: t[t.unique_id.isin(outcomes.unique_id)] for name, t in scenario.modalities.items()}
 
+def measured(scenario: Scenario, seed: int, cache: Path) -> pd.DataFrame | None:
+    """Return the measures of each member's models for one deal; None if the federation is refused."""
+    (train, test), tables = dealt(scenario, seed), scenario.tables
     with warnings.catch_warnings(action="ignore"):  # of members with too few events, which is the scenario
         try:
             fed = lf.simulate_risk(train, modalities=tables(train), member_col="site", cache=cache)
         except InvalidValueError as error:
             sys.stderr.write(f"{scenario.name}, seed {seed}: {error}\n")
             return None
-        found = fed.compare(test.drop(columns="site"), modalities=tables(test))
-        risk = fed.predict(test.drop(columns="site"), modalities=tables(test)).risk.to_numpy()
+        found = fed.compare(test, modalities=tables(test))
+        risk = fed.predict(test, modalities=tables(test)).risk.to_numpy()
     whole = found[found.model == "local"].assign(model="global", **all_measures(test.y.to_numpy(float), risk))
     sys.stderr.write(f"{scenario.name}, seed {seed}: {fed!r}\n")
     return pd.concat([found, whole]).assign(seed=seed)

@@ -21,6 +21,7 @@ from ledgerfed.runtime.risk_member import RiskMember, open_member
 from ledgerfed.series import Panel, split
 from ledgerfed.series.panel import Modality
 from ledgerfed.simulation.risk import RiskSimulation, simulate_risk
+from ledgerfed.simulation.risk_transformer import RiskTransformerSimulation, simulate_risk_transformer
 from ledgerfed.simulation.simulated import Simulation, simulate
 from ledgerfed.store import open_store
 
@@ -49,6 +50,7 @@ __all__ = [
     "Ports",
     "RiskMember",
     "RiskSimulation",
+    "RiskTransformerSimulation",
     "RoundInput",
     "Simulation",
     "TrustInputs",
@@ -63,6 +65,7 @@ __all__ = [
     "run_rounds",
     "simulate",
     "simulate_risk",
+    "simulate_risk_transformer",
     "split",
     "verify_bundle",
     "write_bundle",

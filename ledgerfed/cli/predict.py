@@ -17,6 +17,7 @@ from ledgerfed.runtime.inputs import node_inputs
 
 if TYPE_CHECKING:
     from ledgerfed.runtime.risk_member import Certified, RiskMember
+    from ledgerfed.runtime.transformer_risk_member import Blended, TransformerRiskMember
 
 
 def predict(
@@ -44,7 +45,7 @@ def predict(
     Example: ledgerfed predict cases.csv --modality labs=today.csv --top 10
     """
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.runtime.risk_member import open_risk
+    from ledgerfed.runtime.risk_member import RiskMember, open_any_risk
     from ledgerfed.tables.read import files_of
     from ledgerfed.tables.write import checked_ending
 
@@ -53,9 +54,13 @@ def predict(
         given = (file for place in filter(None, (cases, *places.values())) for file in files_of(place))
         require_spared([*node_inputs(directory), *given], [output])
         checked_ending(output)
-    member = open_risk(directory, Teller(as_json=False))
-    last = member.certified()
-    found = member.predictions(cases, places, level, last)
+    member = open_any_risk(directory, Teller(as_json=False))
+    if isinstance(member, RiskMember):
+        last = member.certified()
+        found, (document, heading) = member.predictions(cases, places, level, last), _about(member, last)
+    else:
+        blended = member.blended()
+        found, (document, heading) = member.predictions(cases, places, blended), _of_blend(member, blended)
     every = risk_text.ranked(found.frame)
     risks = every if top is None else every.head(top)
     shown = (
@@ -63,7 +68,6 @@ def predict(
         if output is None
         else [risk_text.written_risks(risks, output)]
     )
-    document, heading = _about(member, last)
     document |= {"notes": list(found.notes), "risks": risk_text.json_columns(risks)}
     emit(document, as_json=as_json, lines=[heading, *found.notes, *shown, risk_text.NO_DEVICE])
 
@@ -82,9 +86,12 @@ def model(
 
     Example: ledgerfed model --dir ledgerfed-node
     """
-    from ledgerfed.runtime.risk_member import open_risk
+    from ledgerfed.runtime.risk_member import RiskMember, open_any_risk
 
-    member = open_risk(directory, Teller(as_json=False))
+    member = open_any_risk(directory, Teller(as_json=False))
+    if not isinstance(member, RiskMember):
+        _show_blend(member, as_json=as_json)
+        return
     document, heading = _about(member, member.certified())
     ratios, rounds = member.coefficients(level), member.rounds()
     document |= {"coefficients": risk_text.json_columns(ratios), "rounds": risk_text.json_columns(rounds)}
@@ -106,6 +113,33 @@ def model(
         document |= {"compare": risk_text.json_columns(compared), "notes": []}
         lines += [risk_text.comparison_heading(member.privacy), *risk_text.table_lines(compared)]
     emit(document, as_json=as_json, lines=lines)
+
+
+def _show_blend(member: TransformerRiskMember, *, as_json: bool) -> None:
+    """Print what `model` does for the Transformer, which has no odds ratios."""
+    blended = member.blended()
+    document, heading = _of_blend(member, blended)
+    document["rounds"] = risk_text.json_columns(member.rounds())
+    try:
+        compared = member.compare(blended)
+    except LedgerFedError as error:
+        document |= {"compare": None, "notes": [str(error)]}
+        lines = [f"no comparison with your linear model: {error}"]
+    else:
+        document |= {"compare": risk_text.json_columns(compared), "notes": []}
+        caveat = "on those cases; the ensemble's weight was chosen on them, which flatters it:"
+        lines = [caveat, *risk_text.table_lines(compared)]
+    emit(document, as_json=as_json, lines=[heading, "", *lines, "", "`ledgerfed models` lists the rounds"])
+
+
+def _of_blend(member: TransformerRiskMember, last: Blended) -> tuple[dict[str, Any], str]:
+    """Return which Transformer answers and with what weight, as JSON keys and as a line."""
+    basis, ensemble = member.basis, last.ensemble
+    keys = {"outcome": basis.outcome, "horizon": basis.horizon, "round": last.round, "model": last.model}
+    line = (
+        f"the risk of {risk_text.outcome_in_words(basis)}, by the model of round {last.round} ({last.model})"
+    )
+    return keys | {"transformer_weight": ensemble.weight}, f"{line}; {ensemble.in_words()}"
 
 
 def _about(member: RiskMember, last: Certified) -> tuple[dict[str, Any], str]:

@@ -48,15 +48,20 @@ def table_lines(frame: pd.DataFrame) -> list[str]:
 
 
 def risk_lines(risks: pd.DataFrame, level: float, top: int | None) -> Iterator[str]:
-    """Yield the `top` of the ranked cases, each with its risk, interval and reasons."""
+    """Yield the `top` of the ranked cases, each with its interval and reasons, or an ensemble's parts."""
     first = json_columns(risks.head(top or SHOWN))
-    names, band = list(first), zip(first[f"risk-lo-{level:g}"], first[f"risk-hi-{level:g}"], strict=True)
+    names = list(first)
     keys = [name for name in names[: names.index("risk")] if any(v is not None for v in first[name])]
     shown = {name: [str(value) for value in first[name]] for name in keys}
-    shown["risk"] = [f"{risk:.1%}" for risk in first["risk"]]
-    shown[f"{level:g}% interval"] = [f"{low:.1%} to {high:.1%}" for low, high in band]
-    for line, reasons in zip(aligned(shown), ["reasons", *first["reasons"]], strict=True):
-        yield f"{line}  {reasons or ''}".rstrip()
+    for name in (name for name in ("risk", "risk-transformer", "risk-linear") if name in first):
+        shown[name.removeprefix("risk-")] = ["-" if risk is None else f"{risk:.1%}" for risk in first[name]]
+    if "reasons" in first:
+        band = zip(first[f"risk-lo-{level:g}"], first[f"risk-hi-{level:g}"], strict=True)
+        shown[f"{level:g}% interval"] = [f"{low:.1%} to {high:.1%}" for low, high in band]
+        for line, reasons in zip(aligned(shown), ["reasons", *first["reasons"]], strict=True):
+            yield f"{line}  {reasons or ''}".rstrip()
+    else:
+        yield from aligned(shown)
     if len(risks) > len(first["risk"]):
         yield f"the highest {len(first['risk'])} of {len(risks)} risks; --output FILE writes all"
 

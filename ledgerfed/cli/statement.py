@@ -187,14 +187,14 @@ def read_answers(file: Path) -> dict[str, str]:
 def _measured(directory: Path) -> str:
     """Return how good a node's forecasts or risks were, in a sentence; empty if it has none or too few."""
     from ledgerfed.forecasting.accuracy import accuracy_in_words
-    from ledgerfed.runtime.network_member import NetworkMember
+    from ledgerfed.runtime.member import Member
     from ledgerfed.runtime.risk_member import RiskMember, open_member
 
     try:
         member = open_member(directory)
-        if isinstance(member, NetworkMember):
-            return ""
-        return _of_risks(member) if isinstance(member, RiskMember) else accuracy_in_words(member.accuracy())
+        if isinstance(member, RiskMember):
+            return _of_risks(member)
+        return accuracy_in_words(member.accuracy()) if isinstance(member, Member) else ""
     except NotFoundError:  # no node has had a round here
         return ""
 

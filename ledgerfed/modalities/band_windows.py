@@ -52,6 +52,14 @@ def features_at(
     return np.hstack([now, now - usual]), has_gaps
 
 
+def stretches(recording: Recording, ends: Numbers, length: int) -> Iterator[Floats]:
+    """Yield the `length` samples before ascending ends, or all that there are: [some ends, channels, n]."""
+    for batch in _batches(ends, length):
+        size = min(length, int(batch[0]))
+        samples = recording.read(int(batch[0]) - size, int(batch[-1]))
+        yield np.lib.stride_tricks.sliding_window_view(samples, size, axis=0)[batch - batch[0]]
+
+
 def _length(recording: Recording, settings: BandSettings) -> int:
     return max(round(settings.seconds * recording.rate), 1)
 
@@ -60,14 +68,10 @@ def _measured(recording: Recording, settings: BandSettings, ends: Numbers) -> Fl
     """Return for ascending ends [n] the features of each channel, and then 1 if samples are missing."""
     length, columns = _length(recording, settings), columns_of(recording, settings)
     rows = []
-    for batch in _batches(ends, length):
-        size = min(length, int(batch[0]))
-        start = int(batch[0]) - size
-        samples = recording.read(start, int(batch[-1]))
-        windows = np.lib.stride_tricks.sliding_window_view(samples, size, axis=0)[batch - batch[0]]
+    for windows in stretches(recording, ends, length):
         features = [
             waveform_features(
-                np.zeros((len(batch), size)) if column is None else windows[:, column],
+                np.zeros_like(windows[:, 0]) if column is None else windows[:, column],
                 recording.rate,
                 settings.rate,
                 settings.edges,

@@ -19,9 +19,17 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.band_settings import CLIP, SETTINGS, BandSettings, band_settings
 from ledgerfed.modalities.band_windows import LEAST_PAST, columns_of, features_at
-from ledgerfed.modalities.cache import Cache
+from ledgerfed.modalities.cache import Cache, Numbers
 from ledgerfed.modalities.encoder import Cases, Clock, Encoded, ModalityTable, Work
-from ledgerfed.modalities.file_table import FileTable, by_unit, file_table, mean_by_case, newest, unused
+from ledgerfed.modalities.file_table import (
+    FileTable,
+    Positions,
+    by_unit,
+    file_table,
+    mean_by_case,
+    newest,
+    unused,
+)
 from ledgerfed.modalities.options import Options
 from ledgerfed.modalities.recording_files import SUFFIXES, Recording, open_recording
 from ledgerfed.modalities.waveform import MOST_GAPS, USABLE
@@ -56,15 +64,11 @@ class BandEnergies:
         files = file_table(table, plan.column, SUFFIXES, "recordings")
         recipe = _RECIPE, plan.seconds, plan.channels, plan.rate, plan.edges
         cache, remarks = Cache(work.cache, recipe, plan.measured + 1), defaultdict[str, list[int]](list)
-        known = _known(files, cases, plan, remarks)
-        used, parts, strangers = newest(files, known, cases), [], []
-        for done, (row, at) in enumerate(used.items()):
-            work.on_progress(f"recordings of {files.origin}", done, len(used))
-            recording = _opened(files, row)
+        used, parts, strangers = set[int](), [], []
+        for row, recording, at, elapsed in recordings_in_use(files, cases, plan, remarks, work):
+            used.add(row)
             if set(columns_of(recording, plan)) == {None}:
                 strangers.append(row)
-            is_whole = known[row] == files.times[row]
-            elapsed = np.full(len(at), np.inf) if is_whole else cases.times[at] - files.times[row]
             with files.blaming(row):
                 values, said = _encoded(recording, elapsed, plan, cache)
             parts.append((at, values))
@@ -72,13 +76,34 @@ class BandEnergies:
                 said.append("cases at different times get the same features; give the file's start as ds")
             for remark in said:
                 remarks[remark].append(row)
-        work.on_progress(f"recordings of {files.origin}", len(used), len(used))
         if strangers and len(strangers) == len(used):
             raise _without_channels(files, strangers[0], plan)
         values = mean_by_case(parts, len(cases), len(plan.features))
         notes = [note for remark, rows in remarks.items() for note in files.note(rows, remark)]
         notes = [*files.notes, *notes, *unused(files, used, cases), *cache.notes]
         return Encoded(plan.features, values, np.asarray(~np.isnan(values).all(axis=1)), tuple(notes))
+
+
+def recordings_in_use(
+    files: FileTable, cases: Cases, plan: BandSettings, remarks: dict[str, list[int]], work: Work
+) -> Iterator[tuple[int, Recording, Positions, Floats]]:
+    """Yield each row that cases use: its recording, their positions, and the seconds of it that each may see.
+
+    The rows of which there is something to say are added to `remarks`.
+    """
+    known = _known(files, cases, plan, remarks)
+    used = newest(files, known, cases)
+    for done, (row, at) in enumerate(used.items()):
+        work.on_progress(f"recordings of {files.origin}", done, len(used))
+        is_whole = known[row] == files.times[row]
+        elapsed = np.full(len(at), np.inf) if is_whole else cases.times[at] - files.times[row]
+        yield row, _opened(files, row), at, elapsed
+    work.on_progress(f"recordings of {files.origin}", len(used), len(used))
+
+
+def ends_of(recording: Recording, elapsed: Floats) -> Numbers:
+    """Return the number of samples before each case that comes so many seconds after the start."""
+    return np.asarray(np.clip(np.rint(elapsed * recording.rate), 1, recording.samples), np.int64)
 
 
 def _opened(files: FileTable, row: int) -> Recording:
@@ -142,7 +167,7 @@ def _encoded(
     if recording.seconds < plan.shortest or recording.samples < 4:
         remark = f"not used, since they are shorter than the {plan.shortest:.3g} seconds of the lowest band"
         return np.full((len(elapsed), len(plan.features)), np.nan), [remark]
-    ends = np.clip(np.rint(elapsed * recording.rate), 1, recording.samples).astype(np.int64)
+    ends = ends_of(recording, elapsed)
     values, has_gaps = features_at(recording, ends, plan, cache)
     there = np.array([column is not None for column in columns_of(recording, plan)])
     is_unknown = np.isnan(values[:, : plan.measured]).reshape(len(ends), len(there), -1)[:, there].all(axis=2)

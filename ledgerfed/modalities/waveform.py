@@ -12,6 +12,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.modalities.encoder import Flags
 from ledgerfed.series.arrays import Floats
 
 SHAPES: Final = ("rms", "kurtosis", "crest", "skewness")
@@ -30,6 +31,17 @@ def waveform_features(stretches: Floats, recorded: float, rate: float, edges: Se
     All but the skewness are natural logarithms. The stretches were `recorded` at that many Hz, and are
     brought to `rate`. NaN: a band is beyond what was recorded, or a stretch is flat or has too many gaps.
     """
+    x, is_flat = prepared(stretches, recorded, rate)
+    found = np.full((len(x), len(edges) - 1 + len(SHAPES)), np.nan)
+    if not is_flat.all():
+        found[~is_flat] = np.hstack([_energies(x[~is_flat], rate, np.array(edges)), _shapes(x[~is_flat])])
+    if recorded < rate:
+        found[:, np.flatnonzero(np.array(edges[1:]) > USABLE * recorded)] = np.nan
+    return found
+
+
+def prepared(stretches: Floats, recorded: float, rate: float) -> tuple[Floats, Flags]:
+    """Return stretches [n, samples] without gaps and trend at `rate` Hz, and which of them are flat."""
     from scipy.signal import resample_poly
 
     filled = _bridged(stretches)
@@ -38,12 +50,7 @@ def waveform_features(stretches: Floats, recorded: float, rate: float, edges: Se
     if recorded != rate:
         ratio = Fraction(rate / recorded).limit_denominator(max(1000, int(recorded / rate) * 100))
         x = resample_poly(x, ratio.numerator, ratio.denominator, axis=1)
-    found = np.full((len(x), len(edges) - 1 + len(SHAPES)), np.nan)
-    if not is_flat.all():
-        found[~is_flat] = np.hstack([_energies(x[~is_flat], rate, np.array(edges)), _shapes(x[~is_flat])])
-    if recorded < rate:
-        found[:, np.flatnonzero(np.array(edges[1:]) > USABLE * recorded)] = np.nan
-    return found
+    return x, is_flat
 
 
 def _bridged(stretches: Floats) -> Floats:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.encode import encode
@@ -70,15 +70,17 @@ def encode_asked(
     Raises:
         InvalidValueError: no table has any of the cases' ids.
     """
+    require_known(tables, [encoding.name for encoding in encodings])
+    return encode_all(encodings, theirs(tables, cases) or tables, cases, work)
+
+
+def theirs(tables: Tables, cases: Cases) -> Tables:
+    """Return the rows of the cases' units, of the tables that have any."""
     import pandas as pd
 
-    require_known(tables, [encoding.name for encoding in encodings])
-    asked, theirs = {*cases.units}, dict[str, ModalityTable]()
-    for name, table in tables.items():
-        if (rows := pd.Series(table.units, dtype=object).isin(asked).to_numpy()).any():
-            frame = table.frame[rows].reset_index(drop=True)
-            theirs[name] = replace(table, frame=frame, units=table.units[rows], times=table.times[rows])
-    return encode_all(encodings, theirs or tables, cases, work)
+    asked = {*cases.units}
+    rows = {name: pd.Series(t.units, dtype=object).isin(asked).to_numpy() for name, t in tables.items()}
+    return {name: table[rows[name]] for name, table in tables.items() if rows[name].any()}
 
 
 def require_known(named: Iterable[str], known: Sequence[str]) -> None:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
+import numpy.typing as npt
 
 from ledgerfed.measures.metrics import expit
 from ledgerfed.modalities.encoder import Flags
@@ -38,7 +39,7 @@ class RiskRows:
         events = y[:, None] * (np.arange(intervals) == last[:, None])
         return cls(X, events, np.maximum(observed, events))
 
-    def __getitem__(self, chosen: Flags) -> RiskRows:
+    def __getitem__(self, chosen: Flags | npt.NDArray[np.int64]) -> RiskRows:
         return RiskRows(self.X[chosen], self.events[chosen], self.at_risk[chosen])
 
     @property

@@ -59,7 +59,7 @@ def blend(
     """Return how a member, which had this `weight` in the global model, combines it with its own."""
     rows = cohort.rows(basis, completed(cohort.design, basis, shared.precision))
     federated = held_out(cohort, rows, basis, shared, weight)
-    offset, variance = _offset(cohort, rows, federated, design_effect, always=basis.site_intercepts)
+    offset, variance = own_offset(cohort, rows, federated, design_effect, always=basis.site_intercepts)
 
     def mixed(share: float) -> Floats:
         return (1 - share) * (federated + offset) + share * local.held_out
@@ -89,9 +89,10 @@ def own_comparison(cohort: Cohort, basis: RiskBasis, model: GlobalModel, weight:
     )
 
 
-def _offset(
+def own_offset(
     cohort: Cohort, rows: RiskRows, log_odds: Floats, design_effect: float, *, always: bool
 ) -> tuple[float, float]:
+    """Return the intercept that a member's cases support beside `log_odds` [n, K], and its variance."""
     found, precision = rows.offset(log_odds, 1 / SITE_VARIANCE if always else INTERCEPT_RIDGE)
     by_unit = np.bincount(cohort.unit, rows.residuals(log_odds + found)[0].sum(1))
     # in a member without events the precision vanishes at the estimate, so it is taken on the way there

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from ledgerfed.measures.odds_ratios import normal_quantile
-from ledgerfed.modalities.encoder import Encoded, Work
+from ledgerfed.modalities.encoder import Cases, Encoded, Work
 from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.outcomes import latest_cases, read_cases
 from ledgerfed.modalities.read import Data
@@ -102,11 +102,7 @@ class Predictor:
             InvalidValueError: a table cannot be used, or the level is no percentage.
         """
         normal_quantile(level)
-        tables = read_tables(with_rows(modalities), id_col, time_col)
-        if cases is None:
-            found, frame = latest_cases(tables.values(), id_col=id_col, time_col=time_col)
-        else:
-            found, _, frame = read_cases(cases, id_col=id_col, time_col=time_col)
+        tables, found, frame = asked_cases(cases, modalities, id_col, time_col)
         encoded = encode_asked(self.basis.encodings, tables, found, work)
         columns = self.columns(encoded, len(found), level)
         return Predictions(frame.assign(**columns), doubts(self.basis, tables, encoded))
@@ -159,6 +155,17 @@ class Predictor:
             terms[known] += design.X[known] * (pattern.slopes @ filled)
             baseline[pattern.cases] += pattern.intercepts @ filled
         return terms, baseline
+
+
+def asked_cases(
+    cases: Data | None, modalities: Mapping[str, Data], id_col: str, time_col: str
+) -> tuple[Tables, Cases, pd.DataFrame]:
+    """Return the tables, the cases, and their ids and times as given; by default each unit at its newest."""
+    tables = read_tables(with_rows(modalities), id_col, time_col)
+    if cases is None:
+        return tables, *latest_cases(tables.values(), id_col=id_col, time_col=time_col)
+    found, _, frame = read_cases(cases, id_col=id_col, time_col=time_col)
+    return tables, found, frame
 
 
 def doubts(basis: RiskBasis, tables: Tables, encoded: Mapping[str, Encoded]) -> tuple[str, ...]:

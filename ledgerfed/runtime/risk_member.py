@@ -16,14 +16,16 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, adopt_model
+from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.own_weight import own_weight
-from ledgerfed.runtime.directory import is_risk
+from ledgerfed.runtime.directory import is_risk, product_in, require_own_data
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.member import FILE, Member, MemberData, open_node, refusals, remembered
+from ledgerfed.runtime.network_member import NetworkMember, open_network
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.store import BlobStore
 
@@ -33,23 +35,29 @@ if TYPE_CHECKING:
     from ledgerfed.modalities.source import Data
     from ledgerfed.risk.cohort import Cohort
     from ledgerfed.risk.predict import Predictions
+    from ledgerfed.runtime.transformer_risk_member import TransformerRiskMember
 
-__all__ = ["Certified", "RiskMember", "is_risk", "open_member", "open_risk"]
+__all__ = ["Certified", "RiskMember", "is_risk", "open_any_risk", "open_member", "open_risk"]
 _OF_SUMS: Final = ("round", "model", "batch", "sum", "members", "cases", "step", "converged", "without")
 
 
-def open_member(directory: str | Path) -> Member | RiskMember:
-    """Open a node's directory, whether the node runs or not; a risk federation's gives a `RiskMember`.
+def open_member(directory: str | Path) -> Member | RiskMember | TransformerRiskMember | NetworkMember:
+    """Open a node's directory, whether the node runs or not.
 
+    A risk federation's gives a `RiskMember`, or with the Transformer a `TransformerRiskMember`; that of
+    members with their own clients a `NetworkMember`.
     Raises:
         NotFoundError: no node has run there.
         ConfigurationError: the directory's record is damaged.
     """
-    return open_risk(directory) if is_risk(directory) else open_node(directory)
+    if product_in(directory) == NETWORK:
+        return open_network(directory)
+    return open_any_risk(directory) if is_risk(directory) else open_node(directory)
 
 
-def open_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember:
-    """Open the directory of a risk node; NotFoundError: no node has run there, or one that forecasts."""
+def open_any_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember | TransformerRiskMember:
+    """Open the directory of a risk node; NotFoundError: no node has run there, or one with another task."""
+    require_own_data(directory)
     if Path(directory).is_dir() and not (Path(directory) / FILE).exists():
         raise NotFoundError(
             f"{directory} has no risk model yet: it comes with the first round of a node that `ledgerfed up` "
@@ -58,7 +66,21 @@ def open_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember
     remembered(Path(directory))
     if not is_risk(directory):
         raise NotFoundError(f"the federation of {directory} forecasts; use `ledgerfed forecast`")
-    return RiskMember(Path(directory), tell)
+    if read_federation_file(Path(directory) / FOUNDED).config.network is None:
+        return RiskMember(Path(directory), tell)
+    from ledgerfed.runtime.transformer_risk_member import TransformerRiskMember
+
+    return TransformerRiskMember(Path(directory), tell)
+
+
+def open_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember:
+    """Open the directory of a node with the linear risk task; NotFoundError: it is none."""
+    member = open_any_risk(directory, tell)
+    if not isinstance(member, RiskMember):
+        raise NotFoundError(
+            f"the federation of {directory} trains the Transformer, whose risks come from `ledgerfed predict`"
+        )
+    return member
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -2,52 +2,47 @@
 
 from __future__ import annotations
 
-import warnings
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager, nullcontext
-from dataclasses import asdict, dataclass, replace
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import asdict, dataclass
 from functools import cached_property
 from pathlib import Path
 from typing import Any, Final
 
 import numpy as np
 import pandas as pd
-from threadpoolctl import threadpool_limits
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.measures.odds_ratios import normal_quantile, odds_ratios
-from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
-from ledgerfed.modalities.encoder import Encoded, Flags, Texts, Work
-from ledgerfed.modalities.outcomes import Outcomes, latest_cases, read_cases
 from ledgerfed.modalities.read import Data
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.checks import leaks
-from ledgerfed.risk.cohort import Cohort, cohort_of
-from ledgerfed.risk.data import RiskData, Tables, encode_asked, labelled, notes_of, read_tables, with_rows
+from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.data import RiskData, notes_of
 from ledgerfed.risk.disclosure import shortage
-from ledgerfed.risk.founding import Survey, basis_of, survey
+from ledgerfed.risk.founding import basis_of, survey
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import doubts
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.played import absences
-from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.simulation.risk_comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.simulation.risk_federation import ATTACKS, Attack, RiskFederation
+from ledgerfed.simulation.risk_sites import (
+    Progress,
+    Sites,
+    encoded_of,
+    member_cohort,
+    members_of,
+    one_thread,
+    warn,
+)
 from ledgerfed.simulation.risk_sums import Hidden
 
 SHOWN: Final = 8
 
 
-@contextmanager
-def _one_thread() -> Iterator[None]:
-    """Keep BLAS to one thread: on matrices of this size, further ones spend their time waiting."""
-    with threadpool_limits(1, "blas"):
-        yield
-
-
-@_one_thread()
+@one_thread()
 def simulate_risk(
     outcomes: Data,
     modalities: Mapping[str, Data],
@@ -95,33 +90,33 @@ def simulate_risk(
         InvalidValueError: the input cannot be used, or too few members have events enough.
     """
     chosen = outcome, horizon or "", every or "", ridge, site_intercepts, nonlinear, min_events, min_units
-    options, shown = RiskOptions(*chosen, encoders or {}, units or {}), _Progress(on_progress, cache)
+    options, shown = RiskOptions(*chosen, encoders or {}, units or {}), Progress(on_progress, cache)
     hidden = Hidden.chosen(privacy, epsilon, delta)
     if not isinstance(publish_units, bool | None):
         raise InvalidValueError(f"publish_units is true or false, got {publish_units!r}")
     data = RiskData(outcomes, modalities, id_col, time_col)
     with shown.work() as work:
         found = survey(data, options, work, member_col)
-    members = _members(found.outcomes, member_col)
+    members = members_of(found.outcomes, member_col)
     sources = sorted(members.values(), key=lambda cases: -cases.sum())
     if hidden is None:
         basis, left_out = basis_of(found, [] if publish_units is False else sources)
     else:
         basis, left_out = basis_of(found, sources, coarse=not publish_units)
-    cohorts = {name: _cohort(basis, found, name, cases) for name, cases in members.items()}
+    cohorts = {name: member_cohort(basis, found, name, cases) for name, cases in members.items()}
     origins = {name: table.origin for name, table in found.tables.items()}
     doubtful = [
         *found.outcomes.notes,
         *leaks(found.outcomes, found.encoded, origins),
         *_about(cohorts, basis, is_open=hidden is None),
     ]
-    _warn(doubtful)
+    warn(doubtful)
     hostile, home = _attacks(attacks or {}, cohorts), Path(workspace) if workspace else None
     secure = hidden.configuration(basis, cohorts) if hidden else None
     with shown.steps() as tell:
         federation = RiskFederation.train(basis, cohorts, hostile, tell, home, secure)
     of_rounds = (*federation.rounds.notes, *_sat_out(federation))
-    _warn(of_rounds)
+    warn(of_rounds)
     notes = (
         *doubtful,
         *notes_of(found.encoded),
@@ -129,24 +124,9 @@ def simulate_risk(
         *_lacking(cohorts, basis),
         *of_rounds,
     )
-    return RiskSimulation(federation, data, member_col, hostile, shown, notes)
-
-
-@dataclass(frozen=True, slots=True)
-class _Progress:
-    """Tells the caller's function each step of long work, or else a progress bar."""
-
-    tell: Callable[[str], None] | None
-    cache: str | Path | None
-
-    def steps(self) -> AbstractContextManager[Callable[[str], None]]:
-        return progress_bar(None) if self.tell is None else nullcontext(self.tell)
-
-    @contextmanager
-    def work(self) -> Iterator[Work]:
-        with self.steps() as tell:
-            folder = None if self.cache is None else Path(self.cache)
-            yield Work(folder, lambda what, done, total: tell(f"{what}: {done} of {total}"))
+    return RiskSimulation(
+        federation, Sites(federation.basis, cohorts, data, member_col, shown), hostile, notes
+    )
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -154,10 +134,8 @@ class RiskSimulation:
     """A trained risk federation; made by `simulate_risk`. `notes` say what was not used as given."""
 
     _federation: RiskFederation
-    _data: RiskData
-    _member_col: str
+    _sites: Sites
     _attacks: Mapping[str, Attack]
-    _progress: _Progress
     notes: tuple[str, ...]
 
     def __repr__(self) -> str:
@@ -188,7 +166,7 @@ class RiskSimulation:
         """The hash of the last certified model."""
         return to_hex(self._federation.rounds.model.hash())
 
-    @_one_thread()
+    @one_thread()
     def predict(
         self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None, level: float = 95
     ) -> pd.DataFrame:
@@ -199,16 +177,16 @@ class RiskSimulation:
         `risk.predict.Predictor.columns` explains the columns.
         """
         normal_quantile(level)
-        tables, encoded, members, frame = self._encoded(cases, modalities)
-        _warn(doubts(self.basis, tables, encoded))
+        tables, _, encoded, members, frame = self._sites.encoded(cases, modalities)
+        warn(doubts(self.basis, tables, encoded))
         parts = []
-        for member, chosen in self._by_member(members, len(frame)):
+        for member, chosen in self._sites.by_member(members, len(frame)):
             columns = self._federation.predictor(member).columns(
-                _of(encoded, chosen), int(chosen.sum()), level
+                encoded_of(encoded, chosen), int(chosen.sum()), level
             )
             parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)))
         if members is not None:
-            frame = frame.assign(**{self._member_col: members})
+            frame = frame.assign(**{self._sites.member_col: members})
         return frame.assign(
             **{name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
         )
@@ -231,25 +209,21 @@ class RiskSimulation:
         """Return sentences on the gain from joining, measured as by `compare`."""
         return self.held_out(outcomes, modalities).summary()
 
-    @_one_thread()
+    @one_thread()
     def held_out(self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None) -> HeldOut:
         """Return the risks that `compare` measures."""
         federation, basis = self._federation, self.basis
         if outcomes is None:
             return self._cross_validated
-        data, tables = replace(self._data, outcomes=outcomes), self._tables(modalities)
-        has_members = read_cases(outcomes, member_col=self._member_col, **self._columns)[1] is not None
-        member_col = self._member_col if has_members else None
-        found = labelled(data, tables, basis.outcome, basis.horizon, basis.every, member_col)
-        with self._progress.work() as work:
-            encoded = encode_asked(basis.encodings, tables, found.cases, work)
-        _warn((*found.notes, *doubts(basis, tables, encoded), *self._seen(found)))
+        _, found, encoded = self._sites.tested(outcomes, modalities)
         everybody = Cohort(found.cases, design_of(basis, encoded, len(found.y)), found.y, found.followed)
         if found.members is None:
             tests = {name: everybody.as_seen_by(own, basis) for name, own in federation.cohorts.items()}
         else:
             tests = {
-                name: everybody[own] for name, own in self._by_member(found.members, len(found.y)) if name
+                name: everybody[own]
+                for name, own in self._sites.by_member(found.members, len(found.y))
+                if name
             }
         return on_test_cases(federation, tests)
 
@@ -291,79 +265,15 @@ class RiskSimulation:
         self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None
     ) -> pd.DataFrame:
         """Return what the encoders make of the cases, as recorded and NaN where unknown, for other models."""
-        _, encoded, _, frame = self._encoded(cases, modalities)
+        _, _, encoded, _, frame = self._sites.encoded(cases, modalities)
         names = [f"{name}/{feature.name}" for name, found in encoded.items() for feature in found.features]
         values = np.hstack([found.values for found in encoded.values()])
         return pd.concat([frame, pd.DataFrame(values, index=frame.index, columns=names)], axis=1)
 
     @cached_property
     def _cross_validated(self) -> HeldOut:
-        with self._progress.steps() as tell:
+        with self._sites.progress.steps() as tell:
             return cross_validated(self._federation, self._attacks, tell)
-
-    @property
-    def _columns(self) -> dict[str, str]:
-        return {"id_col": self._data.id_col, "time_col": self._data.time_col}
-
-    def _tables(self, modalities: Mapping[str, Data] | None) -> Tables:
-        given = self._data.modalities if modalities is None else with_rows(modalities)
-        return read_tables(given, **self._columns, member_col=self._member_col)
-
-    def _encoded(
-        self, cases: Data | None, modalities: Mapping[str, Data] | None
-    ) -> tuple[Tables, dict[str, Encoded], Texts | None, pd.DataFrame]:
-        tables, members = self._tables(modalities), None
-        if cases is None:
-            found, frame = latest_cases(tables.values(), **self._columns)
-        else:
-            found, members, frame = read_cases(cases, member_col=self._member_col, **self._columns)
-        with self._progress.work() as work:
-            return tables, encode_asked(self.basis.encodings, tables, found, work), members, frame
-
-    def _by_member(self, members: Texts | None, cases: int) -> Iterator[tuple[str | None, Flags]]:
-        """Yield each member with its cases; None has those of nobody, or of a site that is no member."""
-        if members is None:
-            yield None, np.ones(cases, np.bool_)
-            return
-        yield from ((name, members == name) for name in self.members if (members == name).any())
-        if (others := ~np.isin(members, self.members)).any():
-            if named := [name for name in members[others] if name]:
-                _warn([f"{self._member_col} {named[0]!r} is no member, so its cases get the global model"])
-            yield None, others
-
-    def _seen(self, tested: Outcomes) -> Iterator[str]:
-        trained = {unit for cohort in self._federation.cohorts.values() for unit in cohort.cases.units}
-        if both := trained & {*tested.cases.units}:
-            yield (
-                f"{tested.origin}: {len(both)} units, such as {min(both)!r}, were trained on, which flatters "
-                "every model; compare on other patients or machines"
-            )
-
-
-def _members(outcomes: Outcomes, member_col: str) -> dict[str, Flags]:
-    """Return each member's cases, in the order of the table."""
-    events = int(outcomes.y.sum())
-    if not 0 < events < len(outcomes.y):
-        raise InvalidValueError(
-            f"{outcomes.origin}: all {len(outcomes.y)} outcomes are {int(events > 0)}; a risk model needs "
-            "cases with the event (1) and cases without it (0)"
-        )
-    names = [] if outcomes.members is None else [*dict.fromkeys(outcomes.members)]
-    if not FEWEST_MEMBERS <= len(names) <= MOST_FOUNDERS:
-        raise InvalidValueError(
-            f"{outcomes.origin}: {member_col!r} names {len(names)} members, and a federation is founded with "
-            f"{FEWEST_MEMBERS} to {MOST_FOUNDERS}; name the column of the sites with member_col"
-        )
-    return {name: outcomes.members == name for name in names}
-
-
-def _of(encoded: Mapping[str, Encoded], cases: Flags) -> dict[str, Encoded]:
-    return {name: replace(e, values=e.values[cases], present=e.present[cases]) for name, e in encoded.items()}
-
-
-def _cohort(basis: RiskBasis, found: Survey, member: str, cases: Flags) -> Cohort:
-    origins = {name: f"{table.origin} of {member!r}" for name, table in found.tables.items()}
-    return cohort_of(basis, found.outcomes[cases], _of(found.encoded, cases), origins)
 
 
 def _about(cohorts: Mapping[str, Cohort], basis: RiskBasis, *, is_open: bool) -> Iterator[str]:
@@ -399,8 +309,3 @@ def _attacks(named: Mapping[Any, str | Attack], cohorts: Mapping[str, Cohort]) -
         if isinstance(attack, str) and attack not in ATTACKS:
             raise InvalidValueError(f"attacks: there is no attack {attack!r}; choose {', '.join(ATTACKS)}")
     return {str(member): ATTACKS[a] if isinstance(a, str) else a for member, a in named.items()}
-
-
-def _warn(notes: Iterable[str]) -> None:
-    for note in notes:
-        warnings.warn(note, stacklevel=4)

@@ -1,0 +1,147 @@
+"""One table of everybody's outcomes as the members of a simulated risk federation, linear or not."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+from threadpoolctl import threadpool_limits
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
+from ledgerfed.modalities.encoder import Cases, Encoded, Flags, Texts, Work
+from ledgerfed.modalities.outcomes import Outcomes, latest_cases, read_cases
+from ledgerfed.modalities.read import Data
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.cohort import Cohort, cohort_of
+from ledgerfed.risk.data import RiskData, Tables, encode_asked, labelled, read_tables, with_rows
+from ledgerfed.risk.founding import Survey
+from ledgerfed.risk.predict import doubts
+from ledgerfed.simulation.progress import progress_bar
+
+
+@contextmanager
+def one_thread() -> Iterator[None]:
+    """Keep BLAS to one thread: on matrices of this size, further ones spend their time waiting."""
+    with threadpool_limits(1, "blas"):
+        yield
+
+
+@dataclass(frozen=True, slots=True)
+class Progress:
+    """Tells the caller's function each step of long work, or else a progress bar."""
+
+    tell: Callable[[str], None] | None
+    cache: str | Path | None
+
+    def steps(self) -> AbstractContextManager[Callable[[str], None]]:
+        return progress_bar(None) if self.tell is None else nullcontext(self.tell)
+
+    @contextmanager
+    def work(self) -> Iterator[Work]:
+        with self.steps() as tell:
+            folder = None if self.cache is None else Path(self.cache)
+            yield Work(folder, lambda what, done, total: tell(f"{what}: {done} of {total}"))
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Sites:
+    """The members' `cohorts`, and how further tables are read like the `data` that they were made of."""
+
+    basis: RiskBasis
+    cohorts: Mapping[str, Cohort]
+    data: RiskData
+    member_col: str
+    progress: Progress
+
+    def tested(
+        self, outcomes: Data, modalities: Mapping[str, Data] | None
+    ) -> tuple[Tables, Outcomes, dict[str, Encoded]]:
+        """Return the tables, outcomes and features of test cases; warns if they were trained on."""
+        basis = self.basis
+        data, tables = replace(self.data, outcomes=outcomes), self._tables(modalities)
+        has_members = read_cases(outcomes, member_col=self.member_col, **self._columns)[1] is not None
+        member_col = self.member_col if has_members else None
+        found = labelled(data, tables, basis.outcome, basis.horizon, basis.every, member_col)
+        with self.progress.work() as work:
+            encoded = encode_asked(basis.encodings, tables, found.cases, work)
+        warn((*found.notes, *doubts(basis, tables, encoded), *self._seen(found)))
+        return tables, found, encoded
+
+    @property
+    def _columns(self) -> dict[str, str]:
+        return {"id_col": self.data.id_col, "time_col": self.data.time_col}
+
+    def _tables(self, modalities: Mapping[str, Data] | None) -> Tables:
+        given = self.data.modalities if modalities is None else with_rows(modalities)
+        return read_tables(given, **self._columns, member_col=self.member_col)
+
+    def encoded(
+        self, cases: Data | None, modalities: Mapping[str, Data] | None
+    ) -> tuple[Tables, Cases, dict[str, Encoded], Texts | None, pd.DataFrame]:
+        """Return the tables, the cases, their features and members, and their ids and times as given."""
+        tables, members = self._tables(modalities), None
+        if cases is None:
+            found, frame = latest_cases(tables.values(), **self._columns)
+        else:
+            found, members, frame = read_cases(cases, member_col=self.member_col, **self._columns)
+        with self.progress.work() as work:
+            return tables, found, encode_asked(self.basis.encodings, tables, found, work), members, frame
+
+    def by_member(self, members: Texts | None, cases: int) -> Iterator[tuple[str | None, Flags]]:
+        """Yield each member with its cases; None has those of nobody, or of a site that is no member."""
+        if members is None:
+            yield None, np.ones(cases, np.bool_)
+            return
+        yield from ((name, members == name) for name in self.cohorts if (members == name).any())
+        if (others := ~np.isin(members, [*self.cohorts])).any():
+            if named := [name for name in members[others] if name]:
+                warn([f"{self.member_col} {named[0]!r} is no member, so its cases get the global model"])
+            yield None, others
+
+    def _seen(self, tested: Outcomes) -> Iterator[str]:
+        trained = {unit for cohort in self.cohorts.values() for unit in cohort.cases.units}
+        if both := trained & {*tested.cases.units}:
+            yield (
+                f"{tested.origin}: {len(both)} units, such as {min(both)!r}, were trained on, which flatters "
+                "every model; compare on other patients or machines"
+            )
+
+
+def members_of(outcomes: Outcomes, member_col: str) -> dict[str, Flags]:
+    """Return each member's cases, in the order of the table."""
+    events = int(outcomes.y.sum())
+    if not 0 < events < len(outcomes.y):
+        raise InvalidValueError(
+            f"{outcomes.origin}: all {len(outcomes.y)} outcomes are {int(events > 0)}; a risk model needs "
+            "cases with the event (1) and cases without it (0)"
+        )
+    names = [] if outcomes.members is None else [*dict.fromkeys(outcomes.members)]
+    if not FEWEST_MEMBERS <= len(names) <= MOST_FOUNDERS:
+        raise InvalidValueError(
+            f"{outcomes.origin}: {member_col!r} names {len(names)} members, and a federation is founded with "
+            f"{FEWEST_MEMBERS} to {MOST_FOUNDERS}; name the column of the sites with member_col"
+        )
+    return {name: outcomes.members == name for name in names}
+
+
+def encoded_of(encoded: Mapping[str, Encoded], cases: Flags) -> dict[str, Encoded]:
+    """Return the features of some cases."""
+    return {name: replace(e, values=e.values[cases], present=e.present[cases]) for name, e in encoded.items()}
+
+
+def member_cohort(basis: RiskBasis, found: Survey, member: str, cases: Flags) -> Cohort:
+    """Return the cohort of a member with these cases."""
+    origins = {name: f"{table.origin} of {member!r}" for name, table in found.tables.items()}
+    return cohort_of(basis, found.outcomes[cases], encoded_of(found.encoded, cases), origins)
+
+
+def warn(notes: Iterable[str]) -> None:
+    """Warn the caller of the public function of each note."""
+    for note in notes:
+        warnings.warn(note, stacklevel=4)
