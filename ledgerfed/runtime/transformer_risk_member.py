@@ -69,7 +69,7 @@ class TransformerRiskMember:
         return tuple(cohort_in_words(self._examples().cohort, self.data.modalities, self.basis, hidden=True))
 
     def blended(self) -> Blended:
-        """Return the member's ensemble; the Transformer alone, with a note, if its outcomes are unreadable."""
+        """Return the ensemble; the Transformer alone, with a note, if the outcomes cannot be read."""
         number = self._weights.last_round()
         vector = np.concatenate([tensor.ravel() for tensor in self._weights.parameters(number)])
         model = to_hex(self._weights.model(number).hash())
