@@ -16,7 +16,9 @@ def written(folder, rate=360, channels=2, gain=0.3, spoiled_from=70):
     """Return the table of a generated recording of 70 seconds, which is loud noise from some second on."""
     t = np.arange(70 * rate) / rate
     samples = gain * np.column_stack([np.sin(7 * t) * np.sin(23 * t), np.cos(31 * t)])[:, :channels]
-    samples[spoiled_from * rate :] = np.random.default_rng(0).uniform(-1, 1, samples[spoiled_from * rate :].shape)
+    samples[spoiled_from * rate :] = np.random.default_rng(0).uniform(
+        -1, 1, samples[spoiled_from * rate :].shape
+    )
     folder.mkdir(exist_ok=True)
     soundfile.write(folder / "a.wav", samples, rate, "FLOAT")
     return listed(folder, ("a", 0, "a.wav"))
@@ -45,13 +47,13 @@ def test_no_sample_from_the_time_of_a_case_on_reaches_its_window(cut, rate):
 def test_another_sample_rate_or_gain_gives_nearly_the_same_window(cut, unlike):
     usual, other = cut(("a", 30)), cut(("a", 30), **unlike)
     assert np.sqrt(np.mean(usual**2, axis=2)) == pytest.approx(1)
-    assert np.sqrt(np.mean((usual - other) ** 2)) < 0.2
+    assert np.sqrt(np.mean((usual - other) ** 2)) < 0.25  # the last sample at 100 Hz is 7 ms older
 
 
 def test_what_was_not_recorded_is_zero(cut):
     early, before, stranger = cut(("a", 1), ("a", -5), ("b", 30), channels=1)
     assert early[0, 120:].all()
-    assert not (early[0, :120].any() or early[1].any() or before.any() or stranger.any())
+    assert not any(part.any() for part in (early[0, :120], early[1], before, stranger))
 
 
 def test_a_cache_gives_the_same_windows(cut, tmp_path):

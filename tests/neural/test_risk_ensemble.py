@@ -102,7 +102,8 @@ def test_a_member_without_a_recording_or_a_channel_has_them_missing(tmp_path):
     inputs = with_waveforms(network, read_cohort(data, network.linear), data, Work()).inputs
     has_file, known = (outcomes.unique_id == "east-0").to_numpy(), ~np.isnan(inputs["waveform of ecg"])
     assert known[has_file, :, 0].all()
-    assert not (known[~has_file].any() or known[:, :, 1].any())
+    assert not known[~has_file].any()
+    assert not known[:, :, 1].any()
     assert np.array_equal(np.isnan(inputs["features of ecg"]).all(axis=(1, 2)), ~has_file)
     vector = np.random.default_rng(0).normal(0, 0.1, network.architecture.weights).astype(np.float32)
     assert np.isfinite(network.log_odds(vector, inputs)).all()
