@@ -20,7 +20,7 @@ import os
 import re
 import zipfile
 import zlib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from importlib.metadata import version
 from itertools import chain
@@ -98,9 +98,12 @@ class Archive:
         return history
 
 
-def write_bundle(history: FederationHistory, path: Path) -> bytes:
+def write_bundle(
+    history: FederationHistory, path: Path, progress: Callable[[int, int], None] | None = None
+) -> bytes:
     """Write the bundle of a history atomically and return the SHA-256 of the archive.
 
+    `progress` is told how many shards have been written, of how many.
     Raises:
         VerificationError: the history is larger than a bundle may be.
         StoreError: the file cannot be written.
@@ -111,11 +114,16 @@ def write_bundle(history: FederationHistory, path: Path) -> bytes:
     software = f"ledgerfed {version('ledgerfed')}"
     files[MANIFEST] = manifest_bytes(files, history.federation, software, has_shards=bool(history.shards))
     _require_size(path, sum(map(len, files.values())))
-    shards = ((SHARDS + d.hex(), require_shard(d, history.shards[d])) for d in sorted(history.shards))
     digest = hashlib.sha256()
 
+    def shards() -> Iterator[tuple[str, bytes]]:
+        for done, name in enumerate(sorted(history.shards), 1):
+            yield SHARDS + name.hex(), require_shard(name, history.shards[name])
+            if progress is not None:
+                progress(done, len(history.shards))
+
     def hashed() -> Iterator[bytes]:
-        for piece in _pieces(chain(sorted(files.items()), shards)):
+        for piece in _pieces(chain(sorted(files.items()), shards())):
             digest.update(piece)
             yield piece
 

@@ -26,6 +26,7 @@ _PROVENANCE: Final = ".intoto.json"
 _SIGNED: Final = ".intoto.jsonl"
 _LINEAGE: Final = ".prov.json"
 _WEIGHTS: Final = ".safetensors"
+_WRITTEN: Final = "wrote {} of {} shards"
 _QUIET_SECONDS: Final = 5.0
 """Between two lines of progress, and before the first."""
 
@@ -169,15 +170,15 @@ def _write_weights(report: AuditReport, output: Path, of_round: int | None) -> i
     return found.round
 
 
-def _progress() -> Progress:
-    """Return what says on stderr, now and then, how far a long replay has come."""
+def _progress(words: str = "verified {} of {} rounds") -> Progress:
+    """Return what says on stderr, now and then, how far a long replay or export has come."""
     told = time.monotonic()
 
     def tell(done: int, total: int) -> None:
         nonlocal told
         if done < total and time.monotonic() >= told + _QUIET_SECONDS:
             told = time.monotonic()
-            say(f"verified {done} of {total} rounds")
+            say(words.format(done, total))
 
     return tell
 
@@ -279,7 +280,7 @@ def audit_export(
     history = read_directory(directory, rpc)
     path = output or _own_place(directory, history)
     path.parent.mkdir(parents=True, exist_ok=True)
-    digest = write_bundle(history, path)
+    digest = write_bundle(history, path, _progress(_WRITTEN))
     stamp = _stamped(path, time_stamp)
     certified = sum(isinstance(event, Certified) for event in history.events)
     document = {
@@ -377,7 +378,7 @@ def _verified(
     from ledgerfed.audit.verify import verify_bundle
 
     bundle.parent.mkdir(parents=True, exist_ok=True)
-    write_bundle(history, bundle)
+    write_bundle(history, bundle, progress and _progress(_WRITTEN))
     head = history.head
     told = TrustInputs(genesis, final_transcript=head.transcript, block_hash=head.hash)
     return verify_bundle(bundle, told, workers, progress)

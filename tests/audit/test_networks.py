@@ -247,16 +247,17 @@ def test_shards_count_for_no_limit_and_are_never_held_together(history, tmp_path
     def made(number):
         return number.to_bytes(2) * (1 << 16)
 
-    numbers = {keccak(made(number)): number for number in range(128)}
+    numbers, told = {keccak(made(number)): number for number in range(128)}, []
     many = replace(history, shards=Shards(numbers, lambda digest: made(numbers[digest])))
     monkeypatch.setattr(bundles, "MAX_BUNDLE_BYTES", 1 << 20)
     tracemalloc.start()
     try:
-        digest = write_bundle(many, tmp_path / "bundle.zip")
+        digest = write_bundle(many, tmp_path / "bundle.zip", lambda *counts: told.append(counts))
         assert open_archive(tmp_path / "bundle.zip").digest == digest
         peak = tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()
+    assert told[::127] == [(1, 128), (128, 128)]
     assert 4 * peak < (tmp_path / "bundle.zip").stat().st_size
 
 
@@ -390,6 +391,7 @@ def test_no_report_speaks_of_forecasts(history, report):
         assert not OF_FORECASTS.search(text)
 
 
+@pytest.mark.slow
 @pytest.mark.integration
 def test_the_verifier_needs_neither_pytorch_nor_a_chain(bundle, tmp_path):
     program = (
