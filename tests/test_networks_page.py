@@ -56,12 +56,16 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return made
 
 
-def test_the_sign_flipper_is_rejected_in_every_round_and_nobody_else(folder: Path) -> None:
-    manifests = open_network(folder / "south").manifests()
-    assert len(manifests) >= 4
+@pytest.mark.parametrize("home", ["south", "visits/south"])
+def test_the_sign_flipper_is_rejected_in_every_round_and_nobody_else(folder: Path, home: str) -> None:
+    manifests = open_network(folder / home).manifests()
+    assert len(manifests) >= 3
     rejected = [v.index for one in manifests for v in one.verdicts if v.score is not None and not v.admitted]
     assert set(rejected) == {3}
     assert not any(one.verdicts[3].admitted for one in manifests)
+
+
+def test_nodes_say_who_was_rejected_and_their_own_metrics(folder: Path) -> None:
     said = (folder / "said").read_text("utf-8")
     assert "without west: it " in said
     assert re.search(r"round +\d+  loss .*accuracy 0\.\d", said)

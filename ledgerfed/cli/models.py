@@ -31,6 +31,7 @@ class _Chosen:
     series: Tried
     families: Mapping[str, str]
     notes: Sequence[str]
+    of_network: bool = False
 
 
 def models(
@@ -153,7 +154,7 @@ def _of_node(directory: Path, series: str | None, steps: int | None, jobs: int |
         f"{member.basis.measured}: the models of forecasts up to {steps or data.horizon} steps ahead, with "
         f"the global model of round {data.round}"
     )
-    return _Chosen(heading, shown, dict.fromkeys(shown, data.family), found.notes)
+    return _Chosen(heading, shown, dict.fromkeys(shown, data.family), found.notes, is_network(directory))
 
 
 def _of_node_here(directory: Path, jobs: int | None) -> _Chosen:
@@ -195,5 +196,9 @@ def _show(chosen: _Chosen | None, *, as_json: bool, with_registry: bool = False)
     if chosen is not None:
         document |= as_document(chosen.series, chosen.families) | {"notes": list(chosen.notes)}
         lines += [*[""] * with_registry, chosen.heading, *chosen.notes]
-        lines += chosen_lines(chosen.series, chosen.families) if chosen.series else ()
+        lines += (
+            chosen_lines(chosen.series, chosen.families, of_network=chosen.of_network)
+            if chosen.series
+            else ()
+        )
     emit(document, as_json=as_json, lines=lines)

@@ -15,7 +15,7 @@ MOST_SHOWN: Final = 10
 _MOST_PARAMETERS: Final = 5
 _UPDATES: Final[Mapping[float | None, str]] = {1: "exact statistics", 0: "distillation", None: "-"}
 _LEGEND: Final = (
-    "* makes the update, if updates are open. weight: share of the forecast; alone: without the federation;",
+    "* {}. weight: share of the forecast; alone: without the federation;",
     "error: RMSE in rolling-origin validation, in the target's unit; --json has all parameters",
 )
 
@@ -38,7 +38,7 @@ def registry_lines(families: Sequence[Registered], added: Sequence[Mapping[str, 
         yield f"{one['name']:11}{one['description']}; {said}"
 
 
-def chosen_lines(by_series: Tried, families: Mapping[str, str]) -> Iterator[str]:
+def chosen_lines(by_series: Tried, families: Mapping[str, str], *, of_network: bool = False) -> Iterator[str]:
     """Yield a table of the models of each series, if they are few, and a summary if they are several."""
     if len(by_series) <= MOST_SHOWN:
         for name, rows in by_series.items():
@@ -46,7 +46,8 @@ def chosen_lines(by_series: Tried, families: Mapping[str, str]) -> Iterator[str]
             yield f"{name}, family = {families[name]}"
             yield from _series_lines(rows) if rows else ["too few rows for a model of its own"]
         yield ""
-        yield from _LEGEND
+        chosen = "is your family's choice" if of_network else "makes the update, if updates are open"
+        yield from (line.format(chosen) for line in _LEGEND)
     if len(by_series) > 1:
         yield ""
         yield from _summary_lines(by_series)
