@@ -11,7 +11,7 @@ from ledgerfed.cli.output import emit
 from ledgerfed.runtime.directory import founded, own_signer, product_in
 
 key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
-_READ = {"risk": "risks", "network": "models"}
+_READ = {"risk": "risks", "network": "network"}
 
 
 @key_app.command("show")

@@ -92,13 +92,15 @@ def simulate(
     if task == "forecast":
         _refuse_at_once(files or (), _steps(horizon), target, time, series, member_col, members, ignore)
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.membership.risk_settings import RISK, require_task
+    from ledgerfed.membership.risk_settings import FORECAST, RISK, require_task
     from ledgerfed.membership.secure_settings import require_mode
 
     mode = require_mode("open" if privacy is None else privacy)
     places = named_places(modality)
     timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
-    if require_task(task) == RISK:
+    if require_task(task) not in (FORECAST, RISK):
+        raise ConfigurationError("a network is simulated in Python: ledgerfed.simulate_network(clients)")
+    if task == RISK:
         from ledgerfed.cli.simulate_risk import Asked as AskedOfRisk
         from ledgerfed.cli.simulate_risk import simulate_risk
 

@@ -130,6 +130,7 @@ def test_a_wrong_setting_gets_one_line(above: str, own: str, words: str) -> None
         ("init --client client.py:Client --file client.py", "exists"),
         ("init --client transformer", "trains on your table"),
         ("up --time-limit 5", "under [own]"),
+        ("simulate --task network", "simulate_network"),
         ("config propose", "name either"),
         ("models --round 2", "belongs to --export"),
     ],

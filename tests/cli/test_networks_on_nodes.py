@@ -13,11 +13,13 @@ import pytest
 from support.command_line import PROGRAM
 from support.networks import accuracy, generated
 from support.node_processes import Running, called
+from support.ports import reserved_port
 
 import ledgerfed as lf
 from ledgerfed.models.safetensors import read_stored
 from ledgerfed.runtime.directory import require_founded
 from ledgerfed.runtime.network_member import open_network
+from ledgerfed.store.chain_place import OWN_CHAIN
 
 SECONDS = 300
 TESTS = Path(__file__).parents[1]
@@ -166,7 +168,7 @@ def test_neighbours_on_a_ring_gossip_between_rounds(nodes: Nodes) -> None:
     nodes.stop()
 
 
-def test_members_with_four_architectures_distil_on_a_public_set(nodes: Nodes) -> None:
+def test_four_architectures_distil_on_a_public_set_while_the_chain_moves(nodes: Nodes) -> None:
     public, labels = generated(77, 90)
     np.save("public.npy", public)
     np.save("other.npy", public[1:])
@@ -175,10 +177,16 @@ def test_members_with_four_architectures_distil_on_a_public_set(nodes: Nodes) ->
         return f"{tiny(seed, 'Distilling')} --option width={10 + 2 * seed} --public {file}"
 
     done(f"init {own(0)}")
-    nodes.found({name: own(seed) for seed, name in enumerate(PARTNERS, 1)})
+    partners = {name: own(seed) for seed, name in enumerate(PARTNERS, 1)}
+    nodes.found(partners | {"south": f"{own(1)} --listen 127.0.0.1:{reserved_port()}"})
     line = done("invite late").removeprefix("ledgerfed ")
     assert "get a copy of the founder's file" in refusal(f"{line} --dir late {own(4, 'other.npy')}")
     nodes["west"].expect(lambda line: line["event"] == "round" and line["round"] >= 3, SECONDS)
+    for home in PARTNERS:
+        done(f"chain move south --dir {home}" + f" --listen 127.0.0.1:{reserved_port()}" * (home == "south"))
+    nodes.hear("west", "started", anew=True)
+    nodes.hear("west", "round", "trained together", anew=True)
+    assert Path("south", OWN_CHAIN).exists()
     verified("west")
     nodes.stop()
     (predictions,) = lf.open("west").parameters()
