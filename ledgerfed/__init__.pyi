@@ -12,10 +12,13 @@ from ledgerfed.exchange import Basis, Design, Information
 from ledgerfed.exchange.basis import ChannelTerm
 from ledgerfed.ledger.keys import LocalSigner
 from ledgerfed.models import Family, Fitted, load_family
+from ledgerfed.neural.forecast_model import load_transformer
+from ledgerfed.neural.torch_client import TorchClient
 from ledgerfed.node import NodeAgent, Ports, run_rounds
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
 from ledgerfed.runtime import commands
 from ledgerfed.runtime.member import Member
+from ledgerfed.runtime.network_member import NetworkMember
 from ledgerfed.runtime.progress import NodeEvent
 from ledgerfed.runtime.risk_member import RiskMember, open_member
 from ledgerfed.series import Panel, split
@@ -43,6 +46,7 @@ __all__ = [
     "LocalSigner",
     "Member",
     "Modality",
+    "NetworkMember",
     "NodeAgent",
     "NodeEvent",
     "NotFoundError",
@@ -53,6 +57,7 @@ __all__ = [
     "RiskTransformerSimulation",
     "RoundInput",
     "Simulation",
+    "TorchClient",
     "TrustInputs",
     "Windows",
     "authenticate",
@@ -60,6 +65,7 @@ __all__ = [
     "deploy",
     "load_family",
     "load_liver",
+    "load_transformer",
     "load_transit",
     "open_store",
     "run_rounds",

@@ -1,0 +1,132 @@
+"""Exchanges a node's gossip steps with its neighbours in the topology (`neural.gossip` has the method).
+
+Rules:
+- a `gossip` request names a base model, a round, a step and a shard. The answer is that shard of the newest
+  difference, if it is of that step or a later one; nothing, if it is still to come; or NEVER;
+- only a node's own neighbours are answered, so two members gossip if both topologies say so;
+- a node waits for a neighbour as long as its own step took, and at least LEAST_PATIENCE. After each wait in
+  vain it leaves out twice as many waits, so a slow or silent neighbour costs little.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import struct
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from ledgerfed.aggregation.shards import max_shard_bytes
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.neural.gossip import Shown, gossip
+from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
+from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.network_basis import NetworkBasis
+
+if TYPE_CHECKING:
+    from ledgerfed.node.context import NodeContext
+
+GOSSIP: Final = "gossip"
+NEVER: Final = b"-"
+LEAST_PATIENCE: Final = 2.0
+PAUSE: Final = 0.05
+"""Seconds; the pause between two requests is a twentieth of the patience, and at least this."""
+MOST_MISSES: Final = 6
+_QUESTION: Final = struct.Struct("<32sIBH")
+
+
+@dataclass(frozen=True, slots=True)
+class _Step:
+    base: bytes
+    round: int
+    number: int
+    shown: Shown
+
+
+class Gossiping:
+    """A learner that trains with its neighbours, as often as the epoch's `gossip_steps` says."""
+
+    def __init__(self, node: NodeContext, learner: Learner) -> None:
+        self._node, self._learner = node, learner
+        self._newest: _Step | None = None
+        self._misses: dict[int, int] = {}
+        self._unawaited: dict[int, int] = {}
+        node.ports.transport.serve(node.index, GOSSIP, self._answer)
+
+    def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
+        return self._learner.evaluate(vector, round_number)
+
+    def train(self, vector: Vector, round_number: int) -> Trained:
+        config = self._node.chain.config
+        basis, training = config.network, config.training
+        if basis is None or training is None or not training.gossip_steps:
+            return self._learner.train(vector, round_number)
+        steps, base = gossip(self._learner, basis, training, vector, round_number), _digest(vector)
+        number, counts, began = 0, [], time.monotonic()
+        try:
+            shown = next(steps)
+            while True:
+                self._newest = step = _Step(base, round_number, number, shown)
+                heard = self._hear(basis, step, max(LEAST_PATIENCE, time.monotonic() - began))
+                counts.append(str(len(heard)))
+                number, began = number + 1, time.monotonic()
+                shown = steps.send(heard)
+        except StopIteration as done:
+            trained: Trained = done.value
+        said = f"averaged with {', '.join(counts)} of {len(self._neighbours())} neighbours"
+        self._node.reporter.queue(GOSSIP, said)
+        return trained
+
+    def _neighbours(self) -> tuple[int, ...]:
+        members = [index for index, member in enumerate(self._node.chain.view.members) if member != VACANT]
+        return self._node.ports.transport.neighbours(self._node.index, members)
+
+    def _hear(self, basis: NetworkBasis, step: _Step, patience: float) -> dict[int, Shown]:
+        """Return what the neighbours show of a step within so many seconds, by index."""
+        heard: dict[int, Shown] = {}
+        missing, end = set(self._neighbours()), time.monotonic() + patience
+        awaited = {index for index in missing if not self._unawaited.get(index)}
+        self._unawaited = {index: left - 1 for index, left in self._unawaited.items() if left}
+        while True:
+            for index in sorted(missing):
+                if (shown := self._ask(index, basis, step, end)) is not None:
+                    missing.remove(index)
+                    if shown:
+                        heard[index], self._misses[index], self._unawaited[index] = shown, 0, 0
+            if not missing & awaited or time.monotonic() >= end:
+                break
+            time.sleep(max(PAUSE, patience / 20))
+        for index in missing & awaited:
+            misses = self._misses.get(index, 0)
+            self._misses[index], self._unawaited[index] = min(misses + 1, MOST_MISSES), (1 << misses) - 1
+        return heard
+
+    def _ask(self, index: int, basis: NetworkBasis, step: _Step, end: float) -> Shown | None:
+        """Return a neighbour's shards; None if they may still come, and none if they will not."""
+        shards, node = [], self._node
+        end = max(end, time.monotonic() + LEAST_PATIENCE)  # another neighbour may have used the time
+        for place, span in enumerate(basis.spans):
+            question = _QUESTION.pack(step.base, step.round, step.number, place)
+            left = max(PAUSE, end - time.monotonic())
+            try:
+                answer = node.ports.transport.request_bulk(index, GOSSIP, question, node.index, left)
+            except LedgerFedError:  # it is away; the count of neighbours in the progress shows that
+                return None
+            if not answer:
+                return None
+            if answer == NEVER or len(answer) > max_shard_bytes(len(span)) or time.monotonic() > end:
+                return ()
+            shards.append(answer)
+        return tuple(shards)
+
+    def _answer(self, sender: int, question: bytes) -> bytes:
+        if len(question) != _QUESTION.size or sender not in self._neighbours():
+            return NEVER
+        (base, round_number, number, place), step = _QUESTION.unpack(question), self._newest
+        if step is None or (step.round, step.number) < (round_number, number):
+            return b""
+        return step.shown[place] if step.base == base and place < len(step.shown) else NEVER
+
+
+def _digest(vector: Vector) -> bytes:
+    return hashlib.sha256(vector.astype("<f4", copy=False).tobytes()).digest()
