@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
 from ledgerfed.cli import options, risk_text
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import Teller
-from ledgerfed.errors import LedgerFedError
+from ledgerfed.errors import ConfigurationError, LedgerFedError
 from ledgerfed.files import require_spared
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.runtime.inputs import node_inputs
@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from ledgerfed.runtime.risk_member import Certified, RiskMember
     from ledgerfed.runtime.transformer_risk_member import Blended, TransformerRiskMember
 
+_USUAL_LEVEL: Final = 95
+
 
 def predict(
     cases: Annotated[
@@ -26,7 +28,7 @@ def predict(
     ] = None,
     modality: options.Modalities = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
-    level: options.Level = 95,
+    level: options.Level = _USUAL_LEVEL,
     top: Annotated[
         int | None, typer.Option(min=1, help="Only so many of the highest risks; default: 20 are printed.")
     ] = None,
@@ -58,6 +60,8 @@ def predict(
     if isinstance(member, RiskMember):
         last = member.certified()
         found, (document, heading) = member.predictions(cases, places, level, last), _about(member, last)
+    elif level != _USUAL_LEVEL:
+        raise ConfigurationError(f"the Transformer's risks have no intervals; leave out --level {level:g}")
     else:
         blended = member.blended()
         found, (document, heading) = member.predictions(cases, places, blended), _of_blend(member, blended)
@@ -74,7 +78,7 @@ def predict(
 
 def model(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
-    level: options.Level = 95,
+    level: options.Level = _USUAL_LEVEL,
     top: Annotated[
         int, typer.Option(min=1, help="Print so many terms, the clearest first; --json has all.")
     ] = risk_text.SHOWN,

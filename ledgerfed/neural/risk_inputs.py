@@ -45,10 +45,14 @@ class RiskNetwork(Document):
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
-        recorded = {one.name: one for one in self.linear.encodings if one.encoder == BandEnergies.name}
+        channels = {
+            one.name: len(names)
+            for one in self.linear.encodings
+            if one.encoder == BandEnergies.name and isinstance(names := one.settings.get("channels"), list)
+        }
         shape = self.architecture
         if (
-            any(one.modality not in recorded for one in self.windows)
+            any(channels.get(one.modality) != one.channels for one in self.windows)
             or shape.branches != tuple(_branches(self.linear, self.windows))
             or shape.outputs != self.linear.intervals
         ):
