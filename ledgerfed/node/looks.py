@@ -16,6 +16,8 @@ SHORTEST_PAUSE: Final = 0.1
 LOOKS_A_BLOCK: Final = 3
 GATHERING_SECONDS: Final = 15.0
 """A round counts as under way for so long after a leaf has come: too few members may have news."""
+QUIET_PARTS: Final = 6
+"""A network's phases can be long: there the pause grows to this part of the time since anything happened."""
 
 
 def hurried_pause(config: FederationConfig, poll: float) -> float:
@@ -41,6 +43,7 @@ class Looks:
         self._heard: list[int] = []
         self._heard_at = self._looked = clock()
         self._has_left_news = False
+        self._poll, self._seen, self._seen_at = poll, self._happened(), self._looked
 
     def looked(self) -> None:
         """Note that the agent has taken a step."""
@@ -49,13 +52,31 @@ class Looks:
         self._has_left_news = self._has_news()  # such as a node whose last round is over
         if heard != self._heard:
             self._heard, self._heard_at = heard, self._looked
+        if (happened := self._happened()) != self._seen:
+            self._seen, self._seen_at = happened, self._looked
 
     def pause(self) -> float:
         """Return the seconds until the next step is due, 0 if it is."""
         now, view = self._clock(), self._agent.view
         gathers = bool(self._heard) and now - self._heard_at < GATHERING_SECONDS
         if gathers or view.phase is not Phase.OPEN or view.next_epoch is not None:
-            return max(0.0, self._looked + self._hurried - now)
+            quiet = 0.0 if self._seen is None else (self._looked - self._seen_at) / QUIET_PARTS
+            return max(0.0, self._looked + max(self._hurried, min(quiet, self._poll)) - now)
         if not self._has_left_news and self._has_news():
             return 0.0
         return self._pace.pause(now)
+
+    def _happened(self) -> object | None:
+        """Return a value that changes with each piece of a network's round; None for other tasks."""
+        node = self._agent.node
+        if node.chain.config.network is None:
+            return None
+        notebook = node.inbox.notebook
+        parts = (
+            notebook.leaves,
+            notebook.openings,
+            notebook.commitments,
+            notebook.reveals,
+            notebook.certificates,
+        )
+        return node.chain.view.transcript, *map(len, parts)

@@ -25,7 +25,7 @@ from ledgerfed.errors import LedgerFedError, NotFoundError, StoreError
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.messages import ANYBODY, BLOB
 from ledgerfed.node.work import Work
-from ledgerfed.protocol.hashing import keccak, to_hex
+from ledgerfed.protocol.hashing import to_hex
 
 if TYPE_CHECKING:
     from ledgerfed.network import InProcessTransport
@@ -181,10 +181,7 @@ class Shards:
 
     def _keep(self, digest: bytes, data: bytes) -> bool:
         """Store the bytes if they are the shard; return whether they are."""
-        is_shard = len(data) <= shard_limit(self._chain.config) and keccak(data) == digest
-        if is_shard:
-            self._blobs.put(data)
-        return is_shard
+        return len(data) <= shard_limit(self._chain.config) and self._blobs.put_as(digest, data)
 
     def _fastest(self, peers: Collection[int]) -> int | None:
         """Return the peer that was fastest; one that was never asked comes first, for each node another."""

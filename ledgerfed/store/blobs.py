@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import zlib
 from pathlib import Path
 
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
@@ -11,6 +12,8 @@ from ledgerfed.protocol.hashing import keccak, require_hash
 
 MAX_BLOB_BYTES = 1 << 26
 DRAFTS = "drafts"
+LONG_BYTES, MOST_CHECKSUMS = 1 << 16, 1 << 14
+"""A long blob is hashed once. Later readings compare its CRC-32, which finds damage several times as fast."""
 
 
 class BlobStore:
@@ -19,6 +22,7 @@ class BlobStore:
     def __init__(self, directory: Path, max_bytes: int = MAX_BLOB_BYTES) -> None:
         self._directory = directory
         self._max_bytes = max_bytes
+        self._checksums: dict[bytes, int] = {}
         try:
             directory.mkdir(parents=True, exist_ok=True)
         except OSError as error:
@@ -32,9 +36,20 @@ class BlobStore:
             InvalidValueError: the blob is larger than the limit.
             StoreError: the blob cannot be written to disk.
         """
+        digest = keccak(data)
+        self._write(digest, data)
+        return digest
+
+    def put_as(self, digest: bytes, data: bytes) -> bool:
+        """Store a blob only if it has this digest; return whether it has. Raises as `put`."""
+        has_it = keccak(data) == digest
+        if has_it:
+            self._write(digest, data)
+        return has_it
+
+    def _write(self, digest: bytes, data: bytes) -> None:
         if len(data) > self._max_bytes:
             raise InvalidValueError(f"a blob has at most {self._max_bytes} bytes, got {len(data)}")
-        digest = keccak(data)
         path = self._path(digest)
         if not self._holds(path, data):
             try:
@@ -45,7 +60,13 @@ class BlobStore:
                 if not self._holds(path, data):
                     refused = StoreError(f"the blob {digest.hex()} cannot be written: {error.strerror}")
                     raise disk_full(error, path) or refused from error
-        return digest
+        self._remember(digest, data)
+
+    def _remember(self, digest: bytes, data: bytes) -> None:
+        if len(data) > LONG_BYTES:
+            if len(self._checksums) >= MOST_CHECKSUMS:
+                self._checksums.clear()
+            self._checksums[digest] = zlib.crc32(data)
 
     def get(self, digest: bytes) -> bytes:
         """Return the blob with this digest.
@@ -63,10 +84,13 @@ class BlobStore:
             ) from error
         except OSError as error:
             raise StoreError(f"the blob {path} cannot be read: {error.strerror}") from error
+        if len(data) > LONG_BYTES and self._checksums.get(digest) == zlib.crc32(data):
+            return data
         if keccak(data) != digest:
             raise StoreError(
                 f"the file {path} does not hold what its name says; move it away and fetch the blob again"
             )
+        self._remember(digest, data)
         return data
 
     def has(self, digest: bytes) -> bool:

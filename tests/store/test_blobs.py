@@ -68,3 +68,12 @@ def test_a_blob_above_the_cap_is_refused(tmp_path: Path) -> None:
 def test_a_digest_of_another_length_is_refused(tmp_path: Path) -> None:
     with pytest.raises(InvalidValueError, match="32 bytes"):
         BlobStore(tmp_path).get(b"../../etc/passwd")
+
+
+def test_damage_to_a_long_blob_is_found_after_it_was_read_whole(tmp_path) -> None:
+    store, data = BlobStore(tmp_path), bytes(100_000)
+    digest = store.put(data)
+    assert store.get(digest) == data
+    next(tmp_path.rglob(digest.hex())).write_bytes(data[:-1] + b"!")
+    with pytest.raises(StoreError, match="does not hold what its name says"):
+        store.get(digest)
