@@ -4,6 +4,7 @@
 
     fed = lf.simulate(df, h=7)           # every series of a table a member, on this machine
     fed = lf.simulate_risk(outcomes, modalities={"labs": labs}, member_col="hospital")
+    fed = lf.simulate_network(clients, rounds=10)   # Flower clients, or PyTorch modules
     member = lf.open("ledgerfed-node")   # what a member of a real federation gets from its node
 
 `init`, `invite`, `join`, `approve` and `up` found, join and run a node as the commands of those names do.
@@ -41,6 +42,7 @@ _HOME = {
     "Member": "runtime.member.Member",
     "Modality": "series.Modality",
     "NetworkMember": "runtime.network_member.NetworkMember",
+    "NetworkSimulation": "simulation.network.NetworkSimulation",
     "NodeAgent": "node.NodeAgent",
     "NodeEvent": "runtime.progress.NodeEvent",
     "NotFoundError": "errors.NotFoundError",
@@ -69,6 +71,7 @@ _HOME = {
     "open_store": "store.open_store",
     "run_rounds": "node.run_rounds",
     "simulate": "simulation.simulated.simulate",
+    "simulate_network": "simulation.network.simulate_network",
     "simulate_risk": "simulation.risk.simulate_risk",
     "simulate_risk_transformer": "simulation.risk_transformer.simulate_risk_transformer",
     "split": "series.split",

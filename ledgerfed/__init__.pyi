@@ -23,6 +23,7 @@ from ledgerfed.runtime.progress import NodeEvent
 from ledgerfed.runtime.risk_member import RiskMember, open_member
 from ledgerfed.series import Panel, split
 from ledgerfed.series.panel import Modality
+from ledgerfed.simulation.network import NetworkSimulation, simulate_network
 from ledgerfed.simulation.risk import RiskSimulation, simulate_risk
 from ledgerfed.simulation.risk_transformer import RiskTransformerSimulation, simulate_risk_transformer
 from ledgerfed.simulation.simulated import Simulation, simulate
@@ -47,6 +48,7 @@ __all__ = [
     "Member",
     "Modality",
     "NetworkMember",
+    "NetworkSimulation",
     "NodeAgent",
     "NodeEvent",
     "NotFoundError",
@@ -70,6 +72,7 @@ __all__ = [
     "open_store",
     "run_rounds",
     "simulate",
+    "simulate_network",
     "simulate_risk",
     "simulate_risk_transformer",
     "split",

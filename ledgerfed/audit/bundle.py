@@ -21,7 +21,7 @@ import re
 import zipfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from importlib.metadata import version
 from itertools import chain
 from pathlib import Path
@@ -266,9 +266,7 @@ def _version(path: Path, archive: zipfile.ZipFile, size: int) -> int:
         return assumed
     require_known_protocol(named, path)
     try:
-        return replace(BUNDLE, version=max(BUNDLE.version, assumed)).read(
-            named.get("format"), f"{MANIFEST} of {path}"
-        )
+        return BUNDLE.read(named.get("format"), f"{MANIFEST} of {path}")
     except InvalidValueError as error:
         raise VerificationError(str(error)) from error
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from time import time
@@ -23,7 +23,7 @@ from ledgerfed.training.sum_task import SumTask
 from ledgerfed.training.task import SatOut, Task
 
 if TYPE_CHECKING:
-    from ledgerfed.simulation.federation import SimulatedFederation
+    from ledgerfed.simulation.federation import NetworkMember, SimulatedFederation, TaskMember
 
 NAME: Final = "simulation"
 
@@ -100,21 +100,33 @@ def _until_converged(
     return RiskRounds(model(), decided[-1].fit, tuple(decided), tuple(notes))
 
 
-@contextmanager
 def on_ledger(
     workspace: Path,
     config: FederationConfig,
     tasks: Mapping[str, Task | SumTask],
     told: Callable[[Progress], None] = lambda _: None,
-) -> Iterator[SimulatedFederation]:
-    """Yield the nodes of members by name, on a chain in a workspace; ConfigurationError: it is not empty."""
+) -> AbstractContextManager[SimulatedFederation]:
+    """Return `members_on_ledger` for tasks by their members' names."""
     from ledgerfed.ledger.keys import demo_key
+    from ledgerfed.simulation.federation import TaskMember
+
+    members = [TaskMember(name, task, demo_key(0, place)) for place, (name, task) in enumerate(tasks.items())]
+    return members_on_ledger(workspace, config, members, told)
+
+
+@contextmanager
+def members_on_ledger(
+    workspace: Path,
+    config: FederationConfig,
+    members: Sequence[TaskMember | NetworkMember],
+    told: Callable[[Progress], None],
+) -> Iterator[SimulatedFederation]:
+    """Yield the members' nodes, on a chain in a workspace; ConfigurationError: it is not empty."""
     from ledgerfed.runtime.devnet import own_chain
-    from ledgerfed.simulation.federation import TaskMember, simulated_tasks
+    from ledgerfed.simulation.federation import simulated_tasks
 
     if workspace.exists() and any(workspace.iterdir()):
         raise ConfigurationError(f"{workspace} is not empty; choose another directory")
-    members = [TaskMember(name, task, demo_key(0, place)) for place, (name, task) in enumerate(tasks.items())]
     with (
         own_chain(workspace, clock=lambda: int(time())) as url,
         simulated_tasks(workspace, url, config, members, told) as federation,
