@@ -13,6 +13,7 @@ import json
 import os
 import subprocess
 import sys
+import warnings
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
@@ -21,17 +22,9 @@ from typing import Any, Final
 
 import numpy as np
 from network_accuracy_attacks import ABSENT, ATTACKS, CLEAN, LAST_ROUNDS, Case
-from network_accuracy_clients import accuracy
+from network_accuracy_clients import Parameters, accuracy
 
-from ledgerfed.errors import RoundAbortedError
-from ledgerfed.membership.network_defaults import network_config
-from ledgerfed.neural.clients import ClientLearner, found, to_arrays
-from ledgerfed.neural.task import NetworkTask
-from ledgerfed.neural.vectors import read_model
-from ledgerfed.protocol.network_basis import Training
-from ledgerfed.protocol.score import ONE
-from ledgerfed.protocol.vector import encode_vector
-from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
+import ledgerfed as lf
 
 TOP_K: Final = 0.035
 """About the largest share whose updates are still 50 times smaller than float32."""
@@ -41,8 +34,7 @@ FLOWER: Final = Path(__file__).with_name("network_accuracy_flower.py")
 
 @dataclass(frozen=True, slots=True)
 class Measured:
-    """A run under ledgerfed: the shares of `honest` and `byzantine` updates that were refused, and by which
-    factor the updates were `smaller` than float32."""
+    """A run's accuracy, the refused shares of updates, and how many times `smaller` than float32."""
 
     accuracy: float
     honest: float
@@ -50,33 +42,22 @@ class Measured:
     smaller: float
 
 
-def under_ledgerfed(case: Case, rule: str | None, top_k: float) -> Measured:
+def under_ledgerfed(case: Case, rule: str | None, top_k: float | None) -> Measured:
     """Return what a simulated federation of the case's clients reaches."""
-    clients, test = case.clients()
-    basis, shards = found(clients[0])
-    config = network_config("accuracy", basis, len(clients), rule=rule, training=Training(round(top_k * ONE)))
-    store, sizes = MemoryShards(shards), []
+    (clients, test), found = case.clients(), []
 
-    class Run(TaskRun):
-        def sent(self, history):
-            made = super().sent(history)
-            sizes.extend(
-                len(encode_vector(u)) + sum(len(store.get(d)) for d in u.shards) for u in made.values()
-            )
-            return made
+    def on_round(number: int, parameters: Parameters) -> None:
+        if number > case.rounds - LAST_ROUNDS:
+            found.append(accuracy(parameters, test))
 
-    run = Run(config, [NetworkTask(config, ClientLearner(c, basis), store) for c in clients], store)
-    outcomes = [run.play() for _ in range(case.rounds)]
-    if aborted := [o for o in outcomes if isinstance(o, RoundAbortedError)]:
-        raise SystemExit(f"{case}: {aborted[0]}")
-    refused = np.array([[not v.admitted for v in o.verdicts] for o in outcomes])
-    last = [to_arrays(basis.tensors, read_model(basis, m, store.get)) for m in run.models[-LAST_ROUNDS:]]
-    return Measured(
-        float(np.mean([accuracy(parameters, test) for parameters in last])),
-        float(refused[:, : case.honest].mean()),
-        float(refused[:, case.honest :].mean()) if case.attack in ATTACKS else np.nan,
-        4 * basis.size / float(np.mean(sizes)),
-    )
+    with warnings.catch_warnings(action="ignore", category=UserWarning):  # refusals, which are counted below
+        result = lf.simulate_network(
+            clients, case.rounds, rule=rule, top_k=top_k, on_round=on_round, on_progress=lambda _: None
+        )
+    verdicts = result.verdicts()
+    refused, honest = verdicts["verdict"] != "admitted", verdicts["member"].astype(int) < case.honest
+    smaller = 4 * result.basis.size / verdicts["bytes"].mean()
+    return Measured(float(np.mean(found)), refused[honest].mean(), refused[~honest].mean(), smaller)
 
 
 def under_flower(python: str, cases: Sequence[Case]) -> Iterator[Mapping[str, float]]:
@@ -118,9 +99,9 @@ def report(cases: Sequence[Case], rules: Sequence[str | None], python: str | Non
         yield _row(name, [*(_refused(runs[column]) for column in COLUMNS[:-1]), f"{smaller:.1f}"])
 
 
-def _variants(rules: Sequence[str | None]) -> Iterator[tuple[str, str | None, float]]:
+def _variants(rules: Sequence[str | None]) -> Iterator[tuple[str, str | None, float | None]]:
     for rule in rules:
-        yield f"ledgerfed, {rule}" if rule else "ledgerfed", rule, 1.0
+        yield f"ledgerfed, {rule}" if rule else "ledgerfed", rule, None
         if rule is None:
             yield f"ledgerfed, top_k {TOP_K}", None, TOP_K
 
