@@ -358,8 +358,8 @@ def read_founder(path: Path) -> Founder:
         family = str(own.get("family", _AUTO))
         rpc, anchors = (public_url(name, own.get(name)) for name in _PUBLIC)
         place = host, port, _peers(own)
-        more = modalities, plan, _private(own), client, inputs
-        return Founder(decisions, member, source, *place, family, rpc, anchors, *more)
+        founder = Founder(decisions, member, source, *place, family, rpc, anchors, modalities, plan)
+        return replace(founder, private=_private(own), client=client, inputs=inputs)
     except InvalidValueError as error:
         known = (
             (*field_names(RiskDecisions), *field_names(RiskPlan)) if task == RISK else field_names(Decisions)
@@ -420,7 +420,7 @@ def _taken_of_network(document: dict[str, Any], privacy: SecureSettings | None) 
     """Return the plan and the windows of a network as fields of its decisions, and remove their keys."""
     if privacy is not None:
         raise InvalidValueError(NO_SECURE_SUMS)
-    windows = {name: document.pop(name) for name in WINDOW_SECONDS if name in document}
+    windows: dict[str, Any] = {name: document.pop(name) for name in WINDOW_SECONDS if name in document}
     return {"plan": NetworkPlan.taken_from(document), **windows}
 
 
