@@ -42,7 +42,7 @@ def done(line: str):
 
 
 def started(line: str) -> Running:
-    return Running(*PROGRAM, *line.split(), "--poll", "0.5", "--json", "--option", "steps=30")
+    return Running(*PROGRAM, *line.split(), "--poll", "0.5", "--json")
 
 
 def test_members_train_on_their_recordings_and_predict_with_a_stated_weight(nodes) -> None:
@@ -50,11 +50,16 @@ def test_members_train_on_their_recordings_and_predict_with_a_stated_weight(node
         "init north.csv --task risk --modality ecg=north-ecg.csv --client transformer --publish-units"
     )
     assert "your rounded means and spreads" in " ".join(said.out.split())
+    settings = Path("federation.toml")
+    settings.write_text(settings.read_text().replace("options = {}", "options = {steps = 30}"))
     nodes["north"] = started("up")
+    nodes["north"].expect(lambda line: "are held out" in line["detail"], SECONDS)
     partners = [*SITES][1:]
     for site in partners:
         line = done(f"invite {site}").out.removeprefix("ledgerfed ")
-        nodes[site] = started(f"{line} {site}.csv --modality ecg={site}-ecg.csv --dir {site}")
+        nodes[site] = started(
+            f"{line} {site}.csv --modality ecg={site}-ecg.csv --dir {site} --option steps=30"
+        )
     for site in partners:
         nodes[site].expect(lambda line: line["event"] == "asked", SECONDS)
     done(f"approve {' '.join(partners)} --yes")
