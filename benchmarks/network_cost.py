@@ -18,11 +18,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import mean
 
-from network_processes import certifications, cpu_seconds, family, peak_bytes, running_nodes
+from network_processes import certifications, cpu_seconds, family, peak_bytes, recorded, running_nodes
 from rich.console import Console
 
 from ledgerfed.network.peers_note import read_note
-from ledgerfed.runtime.network_member import open_network
 
 MEGA = 1_000_000
 CONSOLE = Console(soft_wrap=True, highlight=False)
@@ -54,7 +53,7 @@ def measure(members: int, values: int, rounds: int) -> float:
             for place, count in certifications(nodes, rounds + 1):
                 readings[place].append(Reading.of(nodes[place].process.pid, Path(scratch, str(place))))
                 status.update(f"{count} of {rounds + 1} rounds")
-        manifests = open_network(Path(scratch, "0")).manifests()[1 : rounds + 1]
+            manifests = recorded(Path(scratch, "0"), rounds + 1)[1:]
 
     def each(name: str) -> list[float]:
         return [(getattr(one[-1], name) - getattr(one[0], name)) / rounds for one in readings]

@@ -12,7 +12,7 @@ import signal
 import sys
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
@@ -20,6 +20,9 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 from support.command_line import PROGRAM
 from support.consortium import three_ports
 from support.node_processes import Running, called
+
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.runtime.network_member import open_network
 
 PATIENCE = 900.0
 CLIENT = f"{Path(__file__).with_name('network_plain_client.py')}:PlainClient"
@@ -51,11 +54,11 @@ def running_nodes(place: Path, options: Sequence[Mapping[str, object]]) -> Itera
         _run("approve", *names, "--yes", *founder)
         yield nodes
     finally:
+        for pid in [pid for node in nodes if node.process.poll() is None for pid in family(node.process.pid)]:
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
         for node in nodes:
-            if node.process.poll() is None:
-                node.process.send_signal(signal.SIGINT)
-        for node in nodes:
-            node.end()
+            node.end(signal.SIGKILL)
 
 
 def certifications(nodes: Sequence[Running], rounds: int) -> Iterator[tuple[int, int]]:
@@ -72,10 +75,22 @@ def certifications(nodes: Sequence[Running], rounds: int) -> Iterator[tuple[int,
         time.sleep(0.05)
 
 
+def recorded(home: Path, rounds: int) -> Sequence[Manifest]:
+    """Return the first manifests of a running node, which notes each one down just after it has said so."""
+    for _ in range(600):
+        if len(manifests := open_network(home).manifests()) >= rounds:
+            return manifests[:rounds]
+        time.sleep(0.1)
+    raise SystemExit(f"{home} has noted down fewer than {rounds} rounds")
+
+
 def family(pid: int) -> list[int]:
     """Return a process and its descendants."""
-    lists = (path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/children") if path.exists())
-    return [pid, *(one for children in lists for child in children.split() for one in family(int(child)))]
+    children = []
+    for path in Path(f"/proc/{pid}/task").glob("*/children"):
+        with suppress(OSError):  # the thread has ended
+            children += path.read_text().split()
+    return [pid, *(one for child in children for one in family(int(child)))]
 
 
 def cpu_seconds(pid: int) -> float:

@@ -16,11 +16,10 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from network_processes import certifications, running_nodes
+from network_processes import certifications, recorded, running_nodes
 from rich.console import Console
 
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.runtime.network_member import open_network
 
 MOST_DELAY = 0.2
 CONSOLE = Console(soft_wrap=True, highlight=False)
@@ -38,7 +37,7 @@ def play(asked: argparse.Namespace, slower: float) -> tuple[float, int, Sequence
                     times.append(time.monotonic())
                     status.update(f"{count} of {asked.rounds + 1} rounds")
             last = next(line["node"] for line in nodes[-1].said if line["event"] == "started")
-        manifests = open_network(Path(scratch, "0")).manifests()[1 : asked.rounds + 1]
+            manifests = recorded(Path(scratch, "0"), asked.rounds + 1)[1:]
     return (times[-1] - times[0]) / asked.rounds, last, manifests
 
 

@@ -72,11 +72,5 @@ class Looks:
         if node.chain.config.network is None:
             return None
         notebook = node.inbox.notebook
-        parts = (
-            notebook.leaves,
-            notebook.openings,
-            notebook.commitments,
-            notebook.reveals,
-            notebook.certificates,
-        )
-        return node.chain.view.transcript, *map(len, parts)
+        pieces = len(notebook.leaves) + len(notebook.openings) + len(notebook.commitments)
+        return node.chain.view.transcript, pieces, len(notebook.reveals), len(notebook.certificates)

@@ -129,9 +129,14 @@ class Pacing:
         return len(came) < self._chain.config.min_updates or self._awaits(Stage.TRAINING, members, came)
 
     def awaits_scores(self, scorers: Collection[int], committed: Collection[int]) -> bool:
-        """Return whether one of the `scorers` that is worth waiting for has not committed yet."""
+        """Return whether one of the `scorers` that is worth waiting for has not committed yet.
+
+        One that has not opened its update was waited for already.
+        """
+        notebook = self._node.inbox.notebook
+        here = {*scorers} - (notebook.effective_leaves().keys() - notebook.openings.keys())
         in_time = self._node.timing.should_wait(eighths=8, spare=16)
-        return in_time and self._awaits(Stage.SCORING, scorers, committed)
+        return in_time and self._awaits(Stage.SCORING, here, committed)
 
     def awaits_updates(self, held: Collection[int]) -> bool:
         """Return whether to wait for more updates than those `held`; half the window is left for scoring."""

@@ -197,6 +197,19 @@ def test_a_hanging_client_is_waited_for_once_and_an_update_that_is_too_old_is_dr
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("lost", "blocks"), [(3, WINDOWS.commit // 4), (2, WINDOWS.score // 2)])
+def test_a_member_lost_after_its_commitment_costs_a_grace_or_its_turn_as_relayer(new_world, lost, blocks):
+    sites = Sites(new_world)
+    world = sites.world
+    sites.run(1, until=lambda: world.view().phase is Phase.SEALED)
+    assert world.view().turns[0] == 2
+    sealed = world.view()
+    sites.run(1, asleep={lost})
+    assert world.verdicts(1)[lost].reason is Reason.WITHHELD
+    assert blocks <= world.view().block - sealed.end <= blocks + 4
+
+
+@pytest.mark.slow
 def test_old_models_are_deleted_and_a_latecomer_gets_all_that_an_audit_needs(new_world) -> None:
     sites = Sites(new_world, limits={"stale_rounds": 0})
     world = sites.world
