@@ -48,12 +48,15 @@ class Reading:
 def measure(members: int, values: int, rounds: int) -> float:
     """Print the cost of a round, and return the mean CPU seconds of the nodes that host no chain."""
     readings: list[list[Reading]] = [[] for _ in range(members)]
-    with tempfile.TemporaryDirectory() as scratch, CONSOLE.status("founding") as status:
-        with running_nodes(Path(scratch), [{"values": values}] * members) as nodes:
-            for place, count in certifications(nodes, rounds + 1):
-                readings[place].append(Reading.of(nodes[place].process.pid, Path(scratch, str(place))))
-                status.update(f"{count} of {rounds + 1} rounds")
-            manifests = recorded(Path(scratch, "0"), rounds + 1)[1:]
+    with (
+        tempfile.TemporaryDirectory() as scratch,
+        CONSOLE.status("founding") as status,
+        running_nodes(Path(scratch), [{"values": values}] * members) as nodes,
+    ):
+        for place, count in certifications(nodes, rounds + 1):
+            readings[place].append(Reading.of(nodes[place].process.pid, Path(scratch, str(place))))
+            status.update(f"{count} of {rounds + 1} rounds")
+        manifests = recorded(Path(scratch, "0"), rounds + 1)[1:]
 
     def each(name: str) -> list[float]:
         return [(getattr(one[-1], name) - getattr(one[0], name)) / rounds for one in readings]

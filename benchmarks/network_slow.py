@@ -30,14 +30,17 @@ def play(asked: argparse.Namespace, slower: float) -> tuple[float, int, Sequence
     usual = {"fit": asked.fit, "evaluate": asked.evaluate}
     options = [*[usual] * (asked.members - 1), {**usual, "slower": slower}]
     times = []
-    with tempfile.TemporaryDirectory() as scratch, CONSOLE.status("founding") as status:
-        with running_nodes(Path(scratch), options) as nodes:
-            for place, count in certifications(nodes, asked.rounds + 1):
-                if place == 0:
-                    times.append(time.monotonic())
-                    status.update(f"{count} of {asked.rounds + 1} rounds")
-            last = next(line["node"] for line in nodes[-1].said if line["event"] == "started")
-            manifests = recorded(Path(scratch, "0"), asked.rounds + 1)[1:]
+    with (
+        tempfile.TemporaryDirectory() as scratch,
+        CONSOLE.status("founding") as status,
+        running_nodes(Path(scratch), options) as nodes,
+    ):
+        for place, count in certifications(nodes, asked.rounds + 1):
+            if place == 0:
+                times.append(time.monotonic())
+                status.update(f"{count} of {asked.rounds + 1} rounds")
+        last = next(line["node"] for line in nodes[-1].said if line["event"] == "started")
+        manifests = recorded(Path(scratch, "0"), asked.rounds + 1)[1:]
     return (times[-1] - times[0]) / asked.rounds, last, manifests
 
 
