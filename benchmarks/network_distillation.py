@@ -4,8 +4,9 @@
 
 A third of the rows is the public set, without its labels. Of the rest, a third is the test set, and each
 member gets OWN_ROWS, identically distributed or skewed by class. Alone, a member takes as many steps of the
-optimiser as it takes in the federation on its own and on the public rows together. The Byzantine member is a
-fourth one, which publishes full confidence in the class after the one that it believes.
+optimiser as it takes in the federation on its own and on the public rows together. A federation needs a
+fourth member, which has a perceptron too. When it is Byzantine, it publishes full confidence in the class
+after the one that it believes.
 
 Figures are reported on the digits; the settings were chosen on `--data generated`.
 """
@@ -15,6 +16,7 @@ from __future__ import annotations
 import argparse
 import sys
 import time
+import warnings
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Final
@@ -24,13 +26,8 @@ import torch
 from network_accuracy_clients import CLASSES, FEATURES, Array, Rows, digits, generated, split
 from torch import nn
 
-from ledgerfed.errors import RoundAbortedError
-from ledgerfed.membership.network_defaults import network_config
-from ledgerfed.neural.distillation import DistillingLearner, found_distillation
-from ledgerfed.neural.public_set import read_public
-from ledgerfed.neural.task import NetworkTask
+import ledgerfed as lf
 from ledgerfed.neural.torch_client import TorchClient
-from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
 
 OWN_ROWS: Final = 120
 EPOCHS: Final = 3
@@ -79,7 +76,7 @@ class Byzantine(TorchClient):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Case:
-    """The data of one seed; the last of the four parts is the Byzantine member's."""
+    """The data of one seed; one part for each of the four members."""
 
     seed: int
     public: Array
@@ -90,11 +87,11 @@ class Case:
         """Return new clients, with the same first weights each time; none of them sees the test set."""
         torch.manual_seed(self.seed)
         members = [(TorchClient, make) for make in ARCHITECTURES.values()]
-        members += [(Byzantine, ARCHITECTURES["perceptron"])] * byzantine
+        members += [(Byzantine if byzantine else TorchClient, ARCHITECTURES["perceptron"])]
         options = {"epochs": EPOCHS, "learning_rate": LEARNING_RATE, "optimizer": CountingAdam}
         return [
             kind(make(), (rows.x, rows.y), seed=self.seed, **options)
-            for (kind, make), rows in zip(members, self.parts, strict=False)
+            for (kind, make), rows in zip(members, self.parts, strict=True)
         ]
 
     def accuracy(self, client: TorchClient) -> float:
@@ -115,26 +112,21 @@ def steps_of(client: TorchClient) -> int:
 def together(
     case: Case, clients: list[TorchClient], rounds: int, rule: str | None
 ) -> tuple[list[float], Array]:
-    """Return the honest members' accuracies, and in how many rounds each member's update had no weight."""
-    public = read_public(case.public)
-    basis, shards = found_distillation(case.clients()[0], public)
-    config, store = network_config("distillation", basis, len(clients), rule=rule), MemoryShards(shards)
-    learners = [DistillingLearner(client, basis, public) for client in clients]
-    run = TaskRun(config, [NetworkTask(config, learner, store) for learner in learners], store)
-    unweighted = np.zeros(len(clients), int)
-    for _ in range(rounds):
-        outcome = run.play()
-        aborted = isinstance(outcome, RoundAbortedError)
-        unweighted += [aborted or not outcome.verdicts[at].weight for at in range(len(clients))]
-    for client, learner in zip(clients, learners, strict=True):
-        client.set_parameters(learner.parameters)
+    """Return the first three members' accuracies, and each member's number of rounds without weight."""
+    with warnings.catch_warnings():
+        warnings.filterwarnings("ignore", ".* was refused in")  # counted below
+        fed = lf.simulate_network(clients, rounds, rule=rule, public=case.public)
+    weighted = [[verdict.weight > 0 for verdict in manifest.verdicts] for manifest in fed.manifests()]
+    unweighted = rounds - np.sum(weighted, axis=0)
+    for member, client in enumerate(clients):
+        client.set_parameters(fed.parameters(member))
     return [case.accuracy(client) for client in clients[: len(ARCHITECTURES)]], unweighted
 
 
 def alone(case: Case, steps: list[int]) -> tuple[list[float], list[float]]:
     """Return each member's accuracy after at least so many steps, and its best one on the way."""
     last, best = [], []
-    for client, most in zip(case.clients(), steps, strict=True):
+    for client, most in zip(case.clients()[:-1], steps[:-1], strict=True):
         seen: list[float] = []
         while steps_of(client) < most:
             client.fit(client.get_parameters(), {"server_round": len(seen) + 1})
@@ -167,7 +159,7 @@ def report(name: str, cases: list[Case], rounds: int, rule: str | None) -> None:
         )
     played = rounds * len(cases)
     lines.append(
-        f"\nUpdates without weight: {clean_out} of {3 * played} without the Byzantine member; with it, "
+        f"\nUpdates without weight: {clean_out} of {4 * played} without the Byzantine member; with it, "
         f"{honest_out} of {3 * played} honest ones and {byzantine_out} of its {played}.\n"
     )
     sys.stdout.write("\n".join(lines))
