@@ -6,7 +6,8 @@ The method follows He, Karimireddy and Jaggi, "Byzantine-robust decentralized le
   own and its neighbours' differences. After the last step it trains once more, and commits that result;
 - a neighbour counts as at most a radius away. The radius is the lower median of the neighbours' distances,
   and at most REACH times the member's own training step, which no neighbour can choose;
-- what is no difference of this model counts as absent.
+- what is no difference of this model counts as absent, and so does a neighbour whose update the last
+  certified round refused, or that has no influence. One that lies in gossip alone is only clipped.
 
 Nothing here is committed, scored or audited.
 """
@@ -21,9 +22,11 @@ from typing import Final, TypeAlias
 import numpy as np
 
 from ledgerfed.aggregation.differences import decode_difference
+from ledgerfed.consensus.reputation import influence
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.neural.learner import Learner, Trained, Vector
 from ledgerfed.neural.vectors import Compressor
+from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.network_basis import NetworkBasis, Training
 from ledgerfed.protocol.score import ONE
 
@@ -46,6 +49,17 @@ def gossip(learner: Learner, basis: NetworkBasis, training: Training, base: Vect
         heard = yield tuple(Compressor(basis, replace(training, top_k=ONE)).shards(own))
         vector = trained + pull(basis, own, heard, REACH * _norm(trained - vector))
     return learner.train(vector, number)
+
+
+def distrusted(last: Manifest | None) -> frozenset[int]:
+    """Return the members that nobody averages with after the round with this manifest."""
+    if last is None:
+        return frozenset()
+    return frozenset(
+        verdict.index
+        for verdict, reputation in zip(last.verdicts, last.reputations, strict=True)
+        if verdict.reason not in (Reason.ADMITTED, Reason.ABSENT) or not influence(reputation)
+    )
 
 
 def pull(basis: NetworkBasis, own: Vector, heard: Mapping[int, Shown], reach: float) -> Vector:

@@ -18,7 +18,7 @@ try:
     import torch
     from torch.nn import functional
 except ImportError as error:
-    raise ConfigurationError("TorchClient needs PyTorch: pip install 'ledgerfed[torch]'") from error
+    raise ConfigurationError("TorchClient needs PyTorch: pip install torch") from error
 
 Loss = Callable[[Any, Any], Any]
 """The mean loss of a batch, from the module's outputs and the targets."""

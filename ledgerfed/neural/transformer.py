@@ -19,7 +19,7 @@ try:
     import torch as torch
     from torch import nn
 except ImportError as error:
-    raise ConfigurationError("the Transformer needs PyTorch: pip install 'ledgerfed[torch]'") from error
+    raise ConfigurationError("the Transformer needs PyTorch: pip install torch") from error
 
 _SMALL: Final = 0.02
 """The standard deviation of the first positions, summary token and head."""

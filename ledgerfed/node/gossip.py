@@ -18,9 +18,10 @@ from typing import TYPE_CHECKING, Final
 
 from ledgerfed.aggregation.shards import max_shard_bytes
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.neural.gossip import Shown, gossip
+from ledgerfed.neural.gossip import Shown, distrusted, gossip
 from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
 from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import NetworkBasis
 
 if TYPE_CHECKING:
@@ -63,11 +64,12 @@ class Gossiping:
             return self._learner.train(vector, round_number)
         steps, base = gossip(self._learner, basis, training, vector, round_number), _digest(vector)
         number, counts, began = 0, [], time.monotonic()
+        trusted = {*self._neighbours()} - distrusted(self._last())
         try:
             shown = next(steps)
             while True:
                 self._newest = step = _Step(base, round_number, number, shown)
-                heard = self._hear(basis, step, max(LEAST_PATIENCE, time.monotonic() - began))
+                heard = self._hear(basis, step, trusted, max(LEAST_PATIENCE, time.monotonic() - began))
                 counts.append(str(len(heard)))
                 number, began = number + 1, time.monotonic()
                 shown = steps.send(heard)
@@ -81,10 +83,17 @@ class Gossiping:
         members = [index for index, member in enumerate(self._node.chain.view.members) if member != VACANT]
         return self._node.ports.transport.neighbours(self._node.index, members)
 
-    def _hear(self, basis: NetworkBasis, step: _Step, patience: float) -> dict[int, Shown]:
-        """Return what the neighbours show of a step within so many seconds, by index."""
+    def _last(self) -> Manifest | None:
+        """Return the last certified manifest, if it is here: only the agent's thread may fetch it."""
+        certified, blobs = self._node.chain.view.certified, self._node.ports.blobs
+        if not certified or not blobs.has(certified[-1].manifest):
+            return None
+        return Manifest.from_bytes(blobs.get(certified[-1].manifest))
+
+    def _hear(self, basis: NetworkBasis, step: _Step, trusted: set[int], patience: float) -> dict[int, Shown]:
+        """Return what the trusted neighbours show of a step within so many seconds, by index."""
         heard: dict[int, Shown] = {}
-        missing, end = set(self._neighbours()), time.monotonic() + patience
+        missing, end = set(trusted), time.monotonic() + patience
         awaited = {index for index in missing if not self._unawaited.get(index)}
         self._unawaited = {index: left - 1 for index, left in self._unawaited.items() if left}
         while True:

@@ -9,7 +9,7 @@ from pathlib import Path
 from ledgerfed.consensus import PastUpdate, RoundInput, needed_shards
 from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
 from ledgerfed.network.links import Links
-from ledgerfed.neural.gossip import Shown, gossip
+from ledgerfed.neural.gossip import Shown, distrusted, gossip
 from ledgerfed.neural.learner import Learner
 from ledgerfed.neural.task import NetworkTask
 from ledgerfed.node.reporting import Progress
@@ -81,9 +81,8 @@ class NetworkRun(TaskRun):
         updates: dict[int, VectorUpdate] = {}
 
         def advance(index: int, heard: Mapping[int, Shown]) -> None:
-            near = {
-                other: heard[other] for other in self._links.neighbours(index, everyone) if other in heard
-            }
+            trusted = heard.keys() - distrusted(self.last)
+            near = {other: heard[other] for other in trusted & {*self._links.neighbours(index, everyone)}}
             try:
                 shown[index] = running[index].send(near) if index in heard else next(running[index])
             except StopIteration as done:

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import numpy as np
 import pytest
-from support.networks import tiny_clients, tiny_federation
+from support.networks import SignFlipper, tiny_clients, tiny_federation, tiny_run
 
 from ledgerfed.network import InProcessTransport
 from ledgerfed.network.links import Links
@@ -63,10 +63,14 @@ class Ring(InProcessTransport):
         return Links("ring").neighbours(own, members)
 
 
-def nodes(count, steps):
+def nodes(count, steps, last=None):
     config = tiny_federation(tiny_clients(count), training=Training(gossip_steps=steps))[0]
-    chain = SimpleNamespace(config=config, view=SimpleNamespace(members=[b"member"] * count))
-    ports, said = SimpleNamespace(transport=Ring()), []
+    certified = [SimpleNamespace(manifest=last.hash())] if last else []
+    chain = SimpleNamespace(
+        config=config, view=SimpleNamespace(members=[b"member"] * count, certified=certified)
+    )
+    blobs = SimpleNamespace(has=lambda _: True, get=lambda _: last.to_bytes())
+    ports, said = SimpleNamespace(transport=Ring(), blobs=blobs), []
     reporter = SimpleNamespace(queue=lambda _, detail: said.append(detail))
     made = [SimpleNamespace(index=i, chain=chain, ports=ports, reporter=reporter) for i in range(count)]
     return [on_nodes.Gossiping(node, Stepping(node.index)) for node in made], ports.transport, said
@@ -101,6 +105,13 @@ def test_nodes_average_with_their_neighbours_in_the_ring_and_answer_nobody_else(
 def test_a_neighbour_that_trains_from_another_model_is_left_out(monkeypatch):
     monkeypatch.setattr(on_nodes, "LEAST_PATIENCE", 60)
     found = trained_together(nodes(4, steps=1)[0], [ZERO, ZERO, ZERO, along(9, 1)])
+    assert found[0][:4] == pytest.approx([1.5, 0.5, 0, 0], abs=1e-6)
+
+
+def test_a_neighbour_whose_update_was_refused_is_left_out(monkeypatch):
+    monkeypatch.setattr(on_nodes, "LEAST_PATIENCE", 60)
+    last = tiny_run([*tiny_clients(3), SignFlipper(3)]).play().manifest()
+    found = trained_together(nodes(4, 1, last)[0], [ZERO] * 4)
     assert found[0][:4] == pytest.approx([1.5, 0.5, 0, 0], abs=1e-6)
 
 
