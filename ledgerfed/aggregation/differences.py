@@ -78,7 +78,7 @@ def encode_difference(values: Integers) -> bytes:
     size, blocks = len(values), in_blocks(values)
     seen = np.bitwise_or.reduce(blocks, axis=1)
     shifts = np.where(seen, np.bitwise_count((seen & -seen) - 1), 0)
-    mantissas: Integers = (blocks >> shifts[:, None]).reshape(-1)[:size]
+    mantissas: Integers = (blocks >> shifts[:, None]).astype(np.int64, copy=False).reshape(-1)[:size]
     if (width := width_of(mantissas, DIFFERENCE_BITS)) > 2:
         raise InvalidValueError(f"a difference has mantissas of 1 or 2 bytes, these need {width}; round them")
     count, index = int(np.count_nonzero(mantissas)), b""
