@@ -107,6 +107,11 @@ def models(
     _require_absent({**of_tables, **timing, "members": members, "keep-unusual": keep_unusual})
     here = next(filter(_is_node, (options.DEFAULT_NODE, Path())), None)
     node = directory or here or options.DEFAULT_NODE
+    if export is not None:
+        from ledgerfed.files import require_spared
+        from ledgerfed.runtime.inputs import node_inputs
+
+        require_spared(node_inputs(node), [export])
     if export is not None or (series is None and steps is None and is_network(node)):
         show_network(node, export, round_number, as_json=as_json)
     elif directory is not None or series is not None or steps is not None:

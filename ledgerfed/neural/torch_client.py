@@ -14,16 +14,16 @@ import numpy as np
 from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError
 from ledgerfed.neural.client_calls import Array, Config, Metrics
 
+_missing: ImportError | None = None
 try:
     import torch
     from torch.nn import functional
-except ImportError as error:
-    raise ConfigurationError("TorchClient needs PyTorch: pip install torch") from error
+except ImportError as error:  # raised by the constructor: `from ledgerfed import *` needs no PyTorch
+    _missing = error
 
 Loss = Callable[[Any, Any], Any]
 """The mean loss of a batch, from the module's outputs and the targets."""
 _TARGET_KEYS: Final = ("label", "labels", "target", "y")
-_BINARY_LOSSES: Final = (torch.nn.BCEWithLogitsLoss, functional.binary_cross_entropy_with_logits)
 
 
 class TorchClient:
@@ -37,6 +37,7 @@ class TorchClient:
 
     Raises:
         InvalidValueError: the module, the data or a setting is none of that.
+        ConfigurationError: PyTorch is not installed.
     """
 
     def __init__(
@@ -49,10 +50,12 @@ class TorchClient:
         epochs: int = 1,
         batch_size: int = 32,
         learning_rate: float = 1e-3,
-        optimizer: Callable[..., Any] = torch.optim.Adam,
+        optimizer: Callable[..., Any] | None = None,
         distil_epochs: int = 1,
         seed: int = 0,
     ) -> None:
+        if _missing is not None:
+            raise ConfigurationError("TorchClient needs PyTorch: pip install torch") from _missing
         if not isinstance(module, torch.nn.Module) or not list(module.parameters()):
             raise InvalidValueError(
                 f"a {type(module).__name__} has no weights; pass a torch.nn.Module that has"
@@ -68,7 +71,7 @@ class TorchClient:
         self.parameter_names = list(self._state())
         self._train = _checked("train", train)
         self._validation = self._train if validation is None else _checked("validation", validation)
-        self._loss, self._optimizer, self._learning_rate = loss, optimizer, learning_rate
+        self._loss, self._optimizer, self._learning_rate = loss, optimizer or torch.optim.Adam, learning_rate
         self._epochs, self._distil_epochs, self._batch_size = epochs, distil_epochs, batch_size
         self._seed, self._round, self._calls = seed, 0, 0
 
@@ -203,10 +206,10 @@ class TorchClient:
         return functional.cross_entropy(outputs, functional.normalize(targets, p=1, dim=1))
 
     def _is_binary(self, outputs: Any) -> bool:
-        return outputs.ndim == 1 or outputs.shape[1] == 1 or self._uses(*_BINARY_LOSSES)
+        return outputs.ndim == 1 or outputs.shape[1] == 1 or self._uses(*_binary_losses())
 
     def _gives_logits(self) -> bool:
-        if self._uses(*_BINARY_LOSSES, torch.nn.CrossEntropyLoss, functional.cross_entropy):
+        if self._uses(*_binary_losses(), torch.nn.CrossEntropyLoss, functional.cross_entropy):
             return True
         with self._seeded(0):
             return not _split(next(iter(self._batches(self._train, shuffle=False))))[1].is_floating_point()
@@ -273,3 +276,7 @@ def _to_numpy(tensor: Any) -> Array:
     dtype = torch.float32 if tensor.dtype == torch.bfloat16 else tensor.dtype
     array: Array = tensor.detach().to("cpu", dtype, copy=True).numpy()
     return array
+
+
+def _binary_losses() -> tuple[Any, ...]:
+    return torch.nn.BCEWithLogitsLoss, functional.binary_cross_entropy_with_logits

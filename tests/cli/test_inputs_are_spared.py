@@ -43,6 +43,8 @@ WRITTEN = {
     ("audit export", "output"): "audit export -o t.csv",
     ("audit report", "output"): "audit report -o t.csv",
     ("audit verify", "report"): "audit verify t.csv --report t.csv",
+    ("audit verify", "weights"): "audit verify t.csv --weights t.csv",
+    ("models", "export"): "models --export t.csv",
 }
 """For each parameter that names an output, a command line in which it is an input, too."""
 

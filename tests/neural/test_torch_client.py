@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import os
+import runpy
 import sys
 from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 
 import numpy as np
@@ -69,9 +71,9 @@ def fitted(client, round_number=1):
 
 def test_without_pytorch_the_adapter_names_the_extra(monkeypatch):
     monkeypatch.setitem(sys.modules, "torch", None)
-    monkeypatch.delitem(sys.modules, "ledgerfed.neural.torch_client", raising=False)
+    adapter = runpy.run_path(find_spec("ledgerfed.neural.torch_client").origin)["TorchClient"]
     with pytest.raises(ConfigurationError, match="pip install torch"):
-        import_module("ledgerfed.neural.torch_client")
+        adapter(None, None)
 
 
 @needs_torch
