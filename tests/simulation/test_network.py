@@ -159,6 +159,6 @@ def test_the_example_on_the_first_page_runs_as_printed(tmp_path, monkeypatch):
     with warnings.catch_warnings():
         warnings.filterwarnings(
             "ignore", ".*copy"
-        )  # an update holds one of the 27 values, so two may be equal
+        )  # updates of one value may be equal
         exec(example, {"lf": lf, "clients": tiny_clients()})
     assert accuracy_of(read_tensors(tmp_path / "weights.safetensors").values()) > 0.8
