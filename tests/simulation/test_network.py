@@ -157,8 +157,6 @@ def test_the_example_on_the_first_page_runs_as_printed(tmp_path, monkeypatch):
     (example,) = (code for code in re.findall(r"```python\n(.*?)```", page, re.DOTALL) if "_network" in code)
     monkeypatch.chdir(tmp_path)
     with warnings.catch_warnings():
-        warnings.filterwarnings(
-            "ignore", ".*copy"
-        )  # updates of one value may be equal
+        warnings.filterwarnings("ignore", ".*copy")  # updates of one value may be equal
         exec(example, {"lf": lf, "clients": tiny_clients()})
     assert accuracy_of(read_tensors(tmp_path / "weights.safetensors").values()) > 0.8
