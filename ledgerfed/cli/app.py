@@ -50,7 +50,8 @@ EPILOG = (
 app = typer.Typer(
     name="ledgerfed",
     help=(
-        "Decentralized federated learning for time series forecasting. A Byzantine fault tolerant committee "
+        "Decentralized federated learning for forecasts, risk models and neural networks. "
+        "A Byzantine fault tolerant committee "
         "verifies the updates, and a smart contract on an Ethereum-compatible blockchain records each round."
     ),
     epilog=EPILOG,
