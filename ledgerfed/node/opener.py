@@ -4,8 +4,8 @@ Rules:
 - the roster follows from the receipts under the anchored root, so honest holders find the same one;
 - a holder signs one roster for a batch, ever. The journal keeps it by the batch's terms, not by the
   transcript: on another branch of the chain, a second roster would open a second sum;
-- its share of the sum leaves only once a quorum has signed that roster. Two quorums have an honest holder in
-  common, so no other sum over these entries can be opened;
+- its share of the sum leaves only once a quorum of different holders has signed that roster. Two quorums have
+  an honest holder in common, so no other sum over these entries can be opened;
 - if the signatures are split, the round runs out, and the batch is given up.
 """
 
@@ -28,6 +28,7 @@ from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.entry import decode_entry
 from ledgerfed.protocol.hashing import Hash
 from ledgerfed.protocol.opened_sum import OpenedSum, Part, RosterVote, part_digest, roster_digest, roster_hash
+from ledgerfed.protocol.quorum import one_honest, quorum
 from ledgerfed.protocol.signature import recover_address
 from ledgerfed.secagg import open_sum, valid_parts
 from ledgerfed.store.shares import ShareStore
@@ -96,7 +97,7 @@ class Opener:
             return
         self._vote(batch, roster)
         votes = self._signed(batch)
-        if sum(vote.roster == roster.name for vote in votes) < self._chain.config.quorum:
+        if not quorum(batch.holders).is_met(vote.index for vote in votes if vote.roster == roster.name):
             return
         self._publish_part(batch, roster)
         if notebook.opened is None and self._node.timing.may_propose():
@@ -144,7 +145,10 @@ class Opener:
                 self._node.reporter.report("roster", f"{len(roster.members)} members in batch {batch.number}")
 
     def _signed(self, batch: Batch) -> list[RosterVote]:
-        """Return the votes that their holders have signed for this batch, by ascending index."""
+        """Return the votes that their holders have signed for this batch, by ascending index.
+
+        A holder can have two among them, also for one roster.
+        """
         digest = partial(roster_digest, self._chain.view.federation, batch.name)
         votes = (vote for index in sorted(self._votes) for vote in self._votes[index])
         return [vote for vote in votes if _is_by(batch, vote.index, digest(vote.roster), vote.signature)]
@@ -166,7 +170,7 @@ class Opener:
     def _open(self, batch: Batch, roster: _Roster, votes: list[RosterVote]) -> OpenedSum | None:
         """Return the sum once f + 1 right parts are here."""
         checked = self._check_parts(batch, roster)
-        if len(checked.right) <= batch.terms.faults:
+        if not one_honest(batch.holders).is_met(checked.right):
             return None
         total, blinding = open_sum(batch.terms, {batch.seat(i): p.share for i, p in checked.right.items()})
         signers = {vote.index: vote for vote in votes if vote.roster == roster.name}
@@ -188,7 +192,8 @@ class Opener:
             and len(part.share) == batch.terms.share_bytes
             and _is_by(batch, index, digest(part.share), part.signature)
         }
-        if len(checked.right) + len(new) > batch.terms.faults and new and (publics := self._publics(roster)):
+        may_open = one_honest(batch.holders).is_met([*checked.right, *(part.index for part in new.values())])
+        if may_open and new and (publics := self._publics(roster)):
             right = valid_parts(batch.terms, publics, {seat: part.share for seat, part in new.items()})
             for seat, part in new.items():
                 (checked.right if seat in right else checked.false)[part.index] = part

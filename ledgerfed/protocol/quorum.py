@@ -1,0 +1,86 @@
+"""Counts members towards a threshold. Every count of votes, receipts, signatures or reports is made here.
+
+Rules:
+- what is counted are members, never messages: a member counts once, however often it has spoken or signed.
+  One key can make any number of valid ECDSA signatures of one digest;
+- only those count who are entitled to, such as the committee of the epoch;
+- of a committee of C, f = floor((C - 1) / 3) may be faulty. So f + 1 include an honest one, the honest are
+  the majority of 2f + 1, and two quorums of floor(2C / 3) + 1 have an honest one in common;
+- a threshold follows from the number of seats, and stays when members lose their right to count.
+
+A member is a registry index, a seat or an address. The caller checks that it has said what it is counted for.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Hashable, Iterable
+from dataclasses import dataclass
+from typing import Generic, TypeVar
+
+Member = TypeVar("Member", bound=Hashable)
+Said = TypeVar("Said", bound=Hashable)
+
+
+def faults_among(seats: int) -> int:
+    """Return f: how many of so many validators may be faulty."""
+    return (seats - 1) // 3
+
+
+def quorum_among(seats: int) -> int:
+    """Return q: how many of so many validators must sign."""
+    return 2 * seats // 3 + 1
+
+
+@dataclass(frozen=True, slots=True)
+class Threshold(Generic[Member]):
+    """So many different members are `needed`, out of those who are `entitled`."""
+
+    entitled: frozenset[Member]
+    needed: int
+
+    def without(self, members: Iterable[Member]) -> Threshold[Member]:
+        """Return the same threshold, towards which these members do not count."""
+        return Threshold(self.entitled.difference(members), self.needed)
+
+    def counted(self, members: Iterable[Member]) -> frozenset[Member]:
+        """Return those of the members that count."""
+        return self.entitled.intersection(members)
+
+    def count(self, members: Iterable[Member]) -> int:
+        """Return how many of the members count."""
+        return len(self.counted(members))
+
+    def missing(self, members: Iterable[Member]) -> int:
+        """Return how many are needed besides these members."""
+        return max(0, self.needed - self.count(members))
+
+    def is_met(self, members: Iterable[Member]) -> bool:
+        """Return whether these members are enough."""
+        return not self.missing(members)
+
+    def agreed(self, statements: Iterable[tuple[Member, Said]]) -> list[Said]:
+        """Return what enough members have said, in the order in which it was first said."""
+        speakers: dict[Said, list[Member]] = {}
+        for member, said in statements:
+            speakers.setdefault(said, []).append(member)
+        return [said for said, members in speakers.items() if self.is_met(members)]
+
+
+def at_least(needed: int, entitled: Iterable[Member]) -> Threshold[Member]:
+    """Return the threshold of so many of the entitled members."""
+    return Threshold(frozenset(entitled), needed)
+
+
+def quorum(committee: Collection[Member]) -> Threshold[Member]:
+    """Return the threshold of q of a committee."""
+    return at_least(quorum_among(len(committee)), committee)
+
+
+def one_honest(committee: Collection[Member]) -> Threshold[Member]:
+    """Return the threshold of f + 1 of a committee."""
+    return at_least(faults_among(len(committee)) + 1, committee)
+
+
+def honest_majority(committee: Collection[Member]) -> Threshold[Member]:
+    """Return the threshold of 2f + 1 of a committee."""
+    return at_least(2 * faults_among(len(committee)) + 1, committee)
