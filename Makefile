@@ -21,16 +21,20 @@ WITH_TORCH := LEDGERFED_FLOWER_PYTHON=$(abspath $(FLOWER)/bin/python) $(TORCH)/b
 # share chains and databases.
 PYTEST := $(BIN)/pytest -n 3 --dist loadfile --no-loadscope-reorder --durations 10 --durations-min 1
 UV := $(VENV)/uv/bin/uv
-# For every system and Python version that we name; test-lowest asks for its own only.
+# For every system, and Python from 3.11 on; test-lowest asks for its own only.
 SYSTEMS ?= --universal --python-version 3.11
-COMPILE = $(UV) pip compile --quiet --upgrade $(SYSTEMS) --generate-hashes --custom-compile-command "make update"
+# `make update UPGRADE=` follows a change of pyproject.toml, and keeps all other versions.
+UPGRADE ?= --upgrade
+COMPILE = $(UV) pip compile --quiet $(UPGRADE) $(SYSTEMS) --generate-hashes --custom-compile-command "make update"
+# What a member's server may need besides PyTorch.
+EXTRAS := $(addprefix --extra ,dicom noise parquet postgresql recordings time-stamps)
 
 # Python keeps compiled tests, whatever the environment says: rewriting their assertions takes ten seconds.
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo check test test-all test-timm test-torch test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
-.PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds
+.PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds test-locks
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -62,11 +66,11 @@ bench-network: $(TORCH)/installed-torch $(FLOWER)/installed
 # The suite with the oldest versions that pyproject.toml allows, and with the newest of today. Each has an
 # environment of its own. Linters run with the newest only: their rules change with their version.
 test-lowest:
-	$(MAKE) update LOCKS=$(VENV)/lowest/requirements RESOLUTION=lowest-direct SYSTEMS=
+	$(MAKE) test-locks LOCKS=$(VENV)/lowest/requirements RESOLUTION=lowest-direct SYSTEMS=
 	$(MAKE) test-installed LOCKS=$(VENV)/lowest/requirements VENV=$(VENV)/lowest
 
 test-newest:
-	$(MAKE) update LOCKS=$(VENV)/newest/requirements
+	$(MAKE) test-locks LOCKS=$(VENV)/newest/requirements
 	$(MAKE) test LOCKS=$(VENV)/newest/requirements VENV=$(VENV)/newest
 
 # What is handed out, tried where nothing else of this project is installed.
@@ -193,7 +197,13 @@ $(CLIENTS): tests/clients/package-lock.json $(PROGRAMS)
 
 # Locks
 
-update: $(UV)
+# Servers get the versions that the tests have. extras.txt holds all of demo.txt, and torch.txt all of extras.txt.
+update: test-locks
+	$(COMPILE) pyproject.toml $(EXTRAS) --constraints $(LOCKS)/test.txt --output-file $(LOCKS)/extras.txt
+	$(COMPILE) pyproject.toml requirements/torch.in $(EXTRAS) --extra torch --extra timm \
+		--constraints $(LOCKS)/extras.txt --output-file $(LOCKS)/torch.txt
+
+test-locks: $(UV)
 	mkdir -p $(LOCKS)
 	$(COMPILE) requirements/build.in --output-file $(LOCKS)/build.txt
 	$(COMPILE) requirements/analyser.in --output-file $(LOCKS)/analyser.txt
