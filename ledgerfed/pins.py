@@ -1,4 +1,4 @@
-"""HTTP sessions that know a server by the hash of its public key, and the rule for proxies.
+"""HTTP sessions that know a server by the hash of its public key, and the rules for trust and proxies.
 
 A pinned URL is `https://host:port#sha256=<hex>`, with the SHA-256 of the server's SubjectPublicKeyInfo (as in
 RFC 7469). It holds no secret.
@@ -6,6 +6,8 @@ RFC 7469). It holds no secret.
 Rules:
 - the pin is checked after the handshake and before any request is sent; name, dates and issuer of the
   certificate do not count then. Any other https:// server needs a certificate of a known authority;
+- known are the authorities that SSL_CERT_FILE, SSL_CERT_DIR and REQUESTS_CA_BUNDLE name; if none of these
+  is set, those of the system and of certifi;
 - the environment's proxy variables apply to every host but loopback;
 - redirects are not followed: they would lead away from the pinned server, or take a key along.
 
@@ -16,14 +18,19 @@ from __future__ import annotations
 
 import hashlib
 import os
+from importlib.util import find_spec
 from ipaddress import ip_address
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlsplit
 
 from ledgerfed.errors import PIN, ConfigurationError, WrongServerError, shown_url
 
 if TYPE_CHECKING:
+    import ssl
+
     import requests
+
+_TRUST_VARIABLES: Final = ("SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE")
 
 
 def pin_of(spki_der: bytes) -> str:
@@ -57,14 +64,63 @@ def proxy_for(url: str) -> str | None:
     if _is_loopback(parts.hostname or "") or should_bypass_proxies(url, None):
         return None
     named = getproxies()
-    return named.get(parts.scheme.replace("ws", "http")) or named.get("all")
+    proxy = named.get(parts.scheme.replace("ws", "http")) or named.get("all")
+    return f"http://{proxy}" if proxy and "://" not in proxy else proxy
+
+
+def usable_proxy_for(url: str, socks_module: str, socks_package: str) -> str | None:
+    """Return `proxy_for(url)` for a library that speaks SOCKS through a module of another package.
+
+    Raises:
+        ConfigurationError: the proxy is one of SOCKS, and that package is missing.
+    """
+    proxy = proxy_for(url)
+    if proxy and proxy.lower().startswith("socks") and find_spec(socks_module) is None:
+        raise ConfigurationError(
+            f"the environment names the SOCKS proxy {shown_url(proxy)} for {shown_url(url)}, which needs: "
+            f"pip install {socks_package}; or name an HTTP proxy in HTTPS_PROXY and HTTP_PROXY, or the host "
+            "in NO_PROXY"
+        )
+    return proxy
+
+
+def tls_context() -> ssl.SSLContext:
+    """Return a new context that accepts the certificates of the known authorities.
+
+    Raises:
+        ConfigurationError: a variable names no certificates.
+    """
+    import ssl
+
+    import truststore
+    from requests.utils import DEFAULT_CA_BUNDLE_PATH
+
+    named = {variable: path for variable in _TRUST_VARIABLES if (path := os.environ.get(variable))}
+    if not named:
+        system = truststore.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        system.load_verify_locations(DEFAULT_CA_BUNDLE_PATH)  # a small container has no store
+        return system
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    for path, variable in {path: variable for variable, path in named.items()}.items():
+        try:
+            if variable == "SSL_CERT_DIR" or os.path.isdir(path):
+                context.load_verify_locations(capath=path)
+            else:
+                context.load_verify_locations(cafile=path)
+        except OSError as error:
+            reason = "no certificate in PEM" if isinstance(error, ssl.SSLError) else error.strerror
+            raise ConfigurationError(
+                f"{variable} names {path}, which cannot be used ({reason}); correct the variable, or unset "
+                "it to trust the system's certificate authorities"
+            ) from error
+    return context
 
 
 def authorities() -> str:
-    """Return the file or directory with the certificate authorities that servers without a pin need."""
+    """Return one file or directory of known authorities, for a library that wants a path."""
     from requests.utils import DEFAULT_CA_BUNDLE_PATH
 
-    named = filter(None, map(os.environ.get, ("SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE")))
+    named = filter(None, map(os.environ.get, _TRUST_VARIABLES))
     return next(named, DEFAULT_CA_BUNDLE_PATH)
 
 
@@ -73,7 +129,7 @@ def session_for(url: str) -> requests.Session:
 
     Its requests raise WrongServerError if the server has another key than the pinned one.
     Raises:
-        ConfigurationError: the pin is malformed.
+        ConfigurationError: the pin is malformed, or a variable for proxies or authorities cannot be used.
     """
     import requests
 
@@ -84,13 +140,26 @@ def session_for(url: str) -> requests.Session:
     bare, pin = split_pin(url)
     session = Session()
     session.trust_env = False  # else each request reads the environment and ~/.netrc again
-    if proxy := proxy_for(bare):
+    if proxy := usable_proxy_for(bare, "socks", "PySocks"):
         session.proxies = {"all": proxy}
     if pin:
         session.adapters.clear()
         session.mount("https://", _pinned_adapter(bare, pin))
+    elif bare.lower().startswith("https://"):
+        session.mount("https://", _trusting_adapter(tls_context()))
     session.verify = False if pin else authorities()
     return session
+
+
+def _trusting_adapter(context: ssl.SSLContext) -> requests.adapters.HTTPAdapter:
+    from requests.adapters import HTTPAdapter
+
+    class Adapter(HTTPAdapter):
+        def build_connection_pool_key_attributes(self, *arguments: Any, **named: Any) -> Any:
+            host, pool = super().build_connection_pool_key_attributes(*arguments, **named)
+            return host, {**pool, "ssl_context": context}
+
+    return Adapter()
 
 
 def _pinned_adapter(url: str, pin: str) -> requests.adapters.HTTPAdapter:

@@ -3,8 +3,9 @@
 Rules:
 - a member's own URL reaches others only if it is no more than scheme, host, port and pin, and no label of the
   host looks like a key (`errors.shown_url`);
-- web3, urllib3 and httpx log the URL of each request, and parts of each answer. Within `discreet`, these
-  records and the project's errors lose the URL's secrets; other requests of the process are logged as ever.
+- web3, urllib3, httpx2 and huggingface_hub log the URL of each request, and parts of each answer. Within
+  `discreet`, these records and the project's errors lose the URL's secrets; other requests of the process are
+  logged as ever.
 """
 
 from __future__ import annotations
@@ -30,15 +31,16 @@ from ledgerfed.pins import split_pin
 
 _SCHEMES: Final = ("http://", "https://", "ws://", "wss://")
 _LOGGERS: Final = (
-    "httpx",
-    *(f"httpcore.{part}" for part in ("connection", "http11", "http2", "proxy")),
+    "httpx2",
+    *(f"httpcore2.{part}" for part in ("connection", "http11", "http2", "proxy", "socks")),
+    *(f"huggingface_hub.{part}" for part in ("file_download", "utils._http")),
     *(
         f"urllib3.{part}"
         for part in ("connection", "connectionpool", "poolmanager", "response", "util.retry")
     ),
     *(f"web3.providers.{kind}Provider" for kind in ("HTTP", "IPC", "WebSocket")),
 )
-_REQUEST_LINE: Final = re.compile(r"(GET|POST) /\S*")
+_REQUEST_LINE: Final = re.compile(r"(GET|HEAD|POST) /\S*")
 _asked: Final = ContextVar("asked", default="")
 
 

@@ -6,7 +6,6 @@ import asyncio
 import logging
 import os
 import socket
-import ssl
 from collections.abc import Callable
 from functools import cache
 from threading import Lock, Thread
@@ -18,7 +17,7 @@ from web3.providers.ipc import PersistentSocket
 from web3.types import RPCEndpoint
 
 from ledgerfed.ledger.endpoint import is_socket
-from ledgerfed.pins import authorities, proxy_for, session_for, split_pin
+from ledgerfed.pins import session_for, split_pin, tls_context, usable_proxy_for
 
 CONNECT_SECONDS: Final = 5.0
 """A machine that is switched off refuses no connection; the next endpoint should not wait long for that."""
@@ -110,14 +109,10 @@ class _BlockingWebSocket(JSONBaseProvider):
             "logger": _SILENT,
             "max_size": None,
             "open_timeout": min(CONNECT_SECONDS, timeout),
-            "proxy": proxy_for(url),
+            "proxy": usable_proxy_for(url, "python_socks", "python-socks"),
         }
         if url.startswith("wss"):
-            trusted = authorities()
-            settings["ssl"] = ssl.create_default_context(
-                cafile=None if os.path.isdir(trusted) else trusted,
-                capath=trusted if os.path.isdir(trusted) else None,
-            )
+            settings["ssl"] = tls_context()
         self._socket = _WebSocket(url, settings, use_text_frames=True, request_timeout=timeout)
         self._turn = Lock()
         self._loop = _event_loop(os.getpid())
