@@ -15,7 +15,8 @@ from statistics import median
 
 from rich.console import Console
 from support.anvil_process import running_anvil
-from support.consortium import FOUNDER, LISTENER, MEMBERS, PATIENCE, Consortium, consortium
+from support.consortium import FOUNDER, LISTENER, MEMBERS, Consortium, consortium
+from support.waiting import PATIENCE
 
 ROUNDS = 7
 QUIET_SECONDS = 8.0

@@ -8,11 +8,10 @@ import os
 import pwd
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -30,9 +29,13 @@ from sqlalchemy import make_url
 from support import chains
 from support.installed_programs import INSTALLED, program
 from support.node_processes import called
+from support.processes import finished, started
 from support.shared_fixtures import made_once
+from support.waiting import PATIENCE, until
 
 from ledgerfed.store import Store, open_store
+
+pytest_plugins = ["support.process_guard"]
 
 # Every run draws the same examples, and takes the time that it needs: others use the machine too.
 settings.register_profile(
@@ -148,25 +151,30 @@ def _unprivileged() -> str | None:
 def postgres_socket() -> Iterator[str]:
     """Start a PostgreSQL that listens on a socket in a temporary directory only; yield the directory."""
     user = _unprivileged()
-    home = tempfile.mkdtemp(prefix="lfpg-")
-    Path(home).chmod(0o755)
-    binaries = _server_for(user, Path(home))
-    if user is not None:
-        shutil.chown(home, user)
+    with tempfile.TemporaryDirectory(prefix="lfpg-") as home:
+        Path(home).chmod(0o755)
+        binaries = _server_for(user, Path(home))
+        if user is not None:
+            shutil.chown(home, user)
+        data, log = f"{home}/data", Path(home, "log")
+        initdb = binaries / "initdb", "-D", data, "-U", "ledgerfed", "--auth=trust", "-E", "UTF8", "--no-sync"
+        done = finished(initdb, user=user, cwd=home)
+        assert done.returncode == 0, f"initdb: {done.stdout}{done.stderr}"
+        command = binaries / "postgres", "-D", data, "-k", home, "-c", "listen_addresses=", "-c", "fsync=off"
+        with log.open("wb") as said, started(command, user=user, cwd=home, stderr=said) as server:
+            until(lambda: _accepts(home), lambda: f"PostgreSQL: {log.read_text()[-1000:]}", needs=[server])
+            yield home
+            server.send_signal(signal.SIGQUIT)  # a killed server would leave its shared memory behind
+            server.wait(PATIENCE)
 
-    def run(*command: str) -> None:
-        done = subprocess.run(command, user=user, cwd=home, capture_output=True, text=True, check=False)
-        assert done.returncode == 0, f"{command[0]}: {done.stdout}{done.stderr}"
 
-    data = f"{home}/data"
-    run(f"{binaries}/initdb", "-D", data, "-U", "ledgerfed", "--auth=trust", "-E", "UTF8", "--no-sync")
-    options = f"-c listen_addresses='' -c unix_socket_directories={home} -c fsync=off"
-    run(f"{binaries}/pg_ctl", "-D", data, "-o", options, "-l", f"{home}/log", "-w", "start")
-    try:
-        yield home
-    finally:
-        run(f"{binaries}/pg_ctl", "-D", data, "-m", "immediate", "-w", "stop")
-        shutil.rmtree(home, ignore_errors=True)
+def _accepts(socket: str) -> bool:
+    with (
+        suppress(psycopg.OperationalError),
+        psycopg.connect(host=socket, user="ledgerfed", dbname="postgres"),
+    ):
+        return True
+    return False
 
 
 @contextmanager

@@ -8,8 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
 import pytest
-
-PATIENCE = 120
+from support.waiting import until
 
 
 @pytest.fixture
@@ -31,12 +30,15 @@ class Running:
     def __init__(self, pool, node):
         self._events, self.heard = queue.SimpleQueue(), []
         self.end = pool.submit(node, on_event=self._events.put)
-        self.end.add_done_callback(lambda _: self._events.put(None))
 
     def until(self, name):
-        while (event := self._events.get(timeout=PATIENCE)) is not None:
-            self.heard.append(event)
-            if event.name == name:
-                return event
-        self.end.result()
-        pytest.fail(f"the node ended without the event {name!r}")
+        """Return the next event of this name; fail as soon as the node has ended."""
+
+        def next_one():
+            while not self._events.empty():
+                self.heard.append(event := self._events.get())
+                if event.name == name:
+                    return event
+            return None
+
+        return until(next_one, lambda: f"the event {name!r}, after {self.heard[-5:]}", needs=[self.end])

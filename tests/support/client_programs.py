@@ -4,15 +4,14 @@ from __future__ import annotations
 
 import json
 import shutil
-import subprocess
 import sys
 from pathlib import Path
 from typing import Any
 
 from support.installed_programs import program
+from support.processes import finished
 
 CLIENTS = Path(__file__).parents[1] / "clients"
-SECONDS = 120
 REMEDY = "run `make test`, which installs it"
 
 
@@ -41,6 +40,6 @@ def run_script(name: str, document: Path) -> dict[str, Any]:
     command = [runs, str(CLIENTS / name), str(document)]
     if name.endswith(".sh"):
         command += [foundry_program("cast"), sys.executable]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=SECONDS, check=False)
+    done = finished(command)
     assert done.returncode == 0, f"{name}: {done.stdout[-2000:]}{done.stderr[-2000:]}"
     return dict(json.loads(done.stdout))

@@ -5,11 +5,13 @@ from __future__ import annotations
 import json
 import os
 import re
-import subprocess
 import sys
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+
+from support.processes import finished
+from support.waiting import PATIENCE
 
 MAIN = "from ledgerfed.cli import main; main()"
 PROGRAM = (sys.executable, "-c", MAIN)
@@ -30,13 +32,9 @@ class Ended:
         return document
 
 
-def ledgerfed(*arguments: str, timeout: float = 240, **environment: str) -> Ended:
+def ledgerfed(*arguments: str, timeout: float = PATIENCE, **environment: str) -> Ended:
     """Run the command line in a process of its own."""
-    command = [*PROGRAM, *arguments]
-    surroundings = {**os.environ, **environment}
-    done = subprocess.run(
-        command, capture_output=True, text=True, timeout=timeout, check=False, env=surroundings
-    )
+    done = finished([*PROGRAM, *arguments], timeout, env={**os.environ, **environment})
     return Ended(done.returncode, done.stdout, done.stderr)
 
 
@@ -46,23 +44,20 @@ def commands_of(page: Path) -> str:
     return "".join(blocks)
 
 
-def run_in_shell(script: str, directory: Path, seconds: float = 280) -> Ended:
+def run_in_shell(script: str, directory: Path, seconds: float = 3 * PATIENCE) -> Ended:
     """Run commands in a directory as a person does who has `ledgerfed` on the path.
 
-    What still runs at the end is stopped.
+    What still runs at the end is stopped, and waited for.
     """
     programs = directory / "bin"
     programs.mkdir(exist_ok=True)
     program = programs / "ledgerfed"
     program.write_text(f"#!/bin/sh\nexec {sys.executable} -c '{MAIN}' \"$@\"\n")
     program.chmod(0o755)
-    done = subprocess.run(
-        ["bash", "-euc", f"trap 'kill $(jobs -p) 2> /dev/null || true' EXIT\n{script}"],
+    done = finished(
+        ["bash", "-euc", f"trap 'kill $(jobs -p) 2> /dev/null || true; wait' EXIT\n{script}"],
+        seconds,
         cwd=directory,
         env={**os.environ, "PATH": f"{programs}:{os.environ['PATH']}"},
-        capture_output=True,
-        text=True,
-        timeout=seconds,
-        check=False,
     )
     return Ended(done.returncode, done.stdout, done.stderr)

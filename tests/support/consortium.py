@@ -14,12 +14,11 @@ from pathlib import Path
 from support.command_line import PROGRAM, Ended
 from support.node_processes import Running, called, write_tables
 from support.ports import reserved_port
+from support.waiting import until
 
 FOUNDER, LISTENER = "north", "south"
 MEMBERS = (FOUNDER, LISTENER, "east", "west", "mid")
 NEWCOMER = "far"
-PATIENCE = 240.0
-"""Seconds; the benchmark measures how long things take."""
 
 
 def three_ports() -> int:
@@ -92,7 +91,7 @@ class Consortium:
     def certified(self, after: int) -> None:
         """Wait until every running node holds a round later than `after`."""
         for node in self.nodes.values():
-            node.expect(lambda line: line["event"] == "certified" and line["round"] > after, PATIENCE)
+            node.expect(lambda line: line["event"] == "certified" and line["round"] > after)
 
     def next_round(self) -> float:
         """Add rows, and return the seconds until every running node holds another certified round."""
@@ -109,11 +108,17 @@ class Consortium:
 
     def await_members(self, names: Sequence[str]) -> None:
         """Wait until every running node knows just these members."""
-        deadline = time.monotonic() + PATIENCE
-        for name, node in self.nodes.items():
-            while not (self.place / name / "founded.json").exists() or self.present(name) != [*names]:
-                assert time.monotonic() < deadline, f"{name}: {node.said[-5:]} {node.errors[-5:]}"
-                time.sleep(0.2)
+        for name in self.nodes:
+            self._await_members(name, [*names])
+
+    def _await_members(self, name: str, names: list[str]) -> None:
+        node, file = self.nodes[name], self.place / name / "founded.json"
+        until(
+            lambda: file.exists() and self.present(name) == names,
+            lambda: f"{name} to know just {names}; {node.last_words()}",
+            needs=[node.process],
+            pause=0.2,
+        )
 
     def _places(self, name: str, command: str) -> tuple[str, ...]:
         has_file = name == FOUNDER and command in ("up", "invite", "approve")
@@ -134,7 +139,8 @@ def consortium(place: Path, rpc: str | None = None) -> Iterator[Consortium]:
     try:
         yield made
     finally:
-        for name, node in made.nodes.items():
+        for node in made.nodes.values():
             node.end(signal.SIGKILL)
+        for name, node in made.nodes.items():
             lines = [*(json.dumps(line) + "\n" for line in node.said), *node.errors]
             (place / f"{name}.log").write_text("".join(lines))

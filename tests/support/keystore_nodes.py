@@ -77,7 +77,7 @@ class Members:
     def certified(self, index: int, first: int, admitted: int = 4) -> int:
         """Wait until a node holds a round with so many updates, `first` or later; return its number."""
         wanted = {"event": "certified", "detail": f"{admitted} admitted"}.items()
-        line = self.nodes[index].expect(lambda line: line.items() >= wanted and line["round"] >= first, 240)
+        line = self.nodes[index].expect(lambda line: line.items() >= wanted and line["round"] >= first)
         return line["round"]
 
 

@@ -33,8 +33,9 @@ from ledgerfed.tables.profile import survey
 from support.command_line import PROGRAM, Ended
 from support.daily_series import NAMES, daily
 from support.ports import reserved_port
+from support.processes import kill, started
+from support.waiting import PATIENCE, place_of, until
 
-START_SECONDS = 30.0
 FAMILIES = ("ar", "arx")
 
 
@@ -52,50 +53,63 @@ def called(*arguments: str, **environment: str) -> Ended:
 
 
 class Running:
-    """A process that prints JSON, one object a line."""
+    """A process that prints JSON, one object a line; `with` kills what is left of it."""
 
     def __init__(self, *command: str, **environment: str) -> None:
         self.said: list[dict[str, Any]] = []
         self.errors: list[str] = []
-        self._news = threading.Condition()
-        self.process = subprocess.Popen(
-            command,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-            env={**os.environ, **environment},
-        )
+        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+        self._stack = ExitStack()
+        self.process = self._stack.enter_context(started(command, env={**os.environ, **environment}, **pipes))
         self._readers = [
-            threading.Thread(target=self._read_out, daemon=True),
+            threading.Thread(target=self._read_out, name="the process's output", daemon=True),
             threading.Thread(target=self._read_err, daemon=True),
         ]
         for reader in self._readers:
             reader.start()
 
+    def __enter__(self) -> Running:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.end(signal.SIGKILL)
+
     def expect(
-        self, wanted: Callable[[dict[str, Any]], bool], seconds: float = START_SECONDS, after: int = 0
+        self, wanted: Callable[[dict[str, Any]], bool], seconds: float = PATIENCE, after: int = 0
     ) -> dict[str, Any]:
-        """Wait for a line."""
-        deadline = time.monotonic() + seconds
-        with self._news:
-            while True:
-                found = next((line for line in self.said[after:] if wanted(line)), None)
-                if found is not None:
-                    return found
-                left = deadline - time.monotonic()
-                ended = self.process.poll()
-                assert left > 0, f"waited {seconds} s in vain; last: {self.said[-3:]} {self.errors[-5:]}"
-                assert ended is None, f"ended with {ended}: {self.said[-3:]} {self.errors[-5:]}"
-                self._news.wait(min(left, 0.5))
+        """Wait for a line; fail as soon as no more can come."""
+        return until(
+            lambda: next(filter(wanted, self.said[after:]), None),
+            lambda: f"a line that fits {place_of(wanted)}; {self.last_words()}",
+            needs=self._readers[:1],
+            seconds=seconds,
+        )
+
+    def last_words(self) -> str:
+        """Say whether it runs, and what it has printed last."""
+        code = self.process.poll()
+        return (
+            f"{'it runs' if code is None else f'it ended with {code}'}: {self.said[-3:]} {self.errors[-5:]}"
+        )
 
     def end(self, how: signal.Signals = signal.SIGINT) -> int:
-        """Send a signal and return the exit code; negative when the signal killed it."""
-        if self.process.poll() is None:
-            self.process.send_signal(how)
-        code = self.process.wait(timeout=30)
-        for reader in self._readers:
-            reader.join(10)
-        return code
+        """Send a signal and return the exit code; negative when the signal killed it.
+
+        One that does not end is killed, and the test fails.
+        """
+        with self._stack:
+            try:
+                if how != signal.SIGKILL:
+                    self.process.send_signal(how)
+                    until(
+                        lambda: self.process.poll() is not None,
+                        lambda: f"its end after {how.name}; {self.last_words()}",
+                    )
+            finally:
+                kill(self.process)
+                for reader in self._readers:
+                    reader.join(PATIENCE)
+        return self.process.returncode
 
     def kill(self) -> None:
         assert self.end(signal.SIGKILL) == -signal.SIGKILL
@@ -103,9 +117,7 @@ class Running:
     def _read_out(self) -> None:
         assert self.process.stdout is not None
         for line in self.process.stdout:
-            with self._news:
-                self.said.append(json.loads(line))
-                self._news.notify_all()
+            self.said.append(json.loads(line))
 
     def _read_err(self) -> None:
         assert self.process.stderr is not None
@@ -115,11 +127,8 @@ class Running:
 @contextmanager
 def running_devnet(block_time: float, *options: str) -> Iterator[str]:
     command = (*PROGRAM, "devnet", "--in-memory", "--port", "0", "--json")
-    chain = Running(*command, "--block-time", str(block_time), *options)
-    try:
+    with Running(*command, "--block-time", str(block_time), *options) as chain:
         yield str(chain.expect(lambda line: "url" in line)["url"])
-    finally:
-        chain.end(signal.SIGKILL)
 
 
 class Federation:
@@ -183,7 +192,7 @@ class Federation:
         """Return a member's table."""
         return self.directory / f"{self.names[index]}.csv"
 
-    def certified(self, index: int, first: int, seconds: float = 120) -> dict[str, Any]:
+    def certified(self, index: int, first: int, seconds: float = PATIENCE) -> dict[str, Any]:
         """Wait until a node holds all of a certified round, `first` or later: a slow machine aborts some."""
         return self.nodes[index].expect(
             lambda line: line["event"] == "certified" and line["round"] >= first, seconds

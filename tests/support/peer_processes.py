@@ -6,10 +6,12 @@ import json
 import subprocess
 import sys
 from collections.abc import Collection
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
 from support.ports import reserved_port
+from support.processes import kill, started
 from support.waiting import until
 
 PROGRAM = Path(__file__).parents[1] / "network" / "town_node.py"
@@ -21,15 +23,18 @@ class Town:
     def __init__(self, topology: str, size: int) -> None:
         self.topology, self.ports = topology, [reserved_port() for _ in range(size)]
         self.nodes: dict[int, subprocess.Popen[str]] = {}
-        self.start(*range(size))
+        self._stack = ExitStack()
+        with ExitStack() as failing:
+            failing.callback(self.kill)
+            self.start(*range(size))
+            failing.pop_all()
 
     def start(self, *indices: int) -> None:
         """Start these, and wait until all that run know each other."""
         for index in indices:
             command = [sys.executable, str(PROGRAM), str(index), self.topology, *map(str, self.ports)]
-            self.nodes[index] = subprocess.Popen(
-                command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
-            )
+            pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+            self.nodes[index] = self._stack.enter_context(started(command, **pipes))
         everybody = set(self.tell("look"))  # each answers once it has started
         until(lambda: all(everybody <= {*found["known"], i} for i, found in self.tell("look").items()))
 
@@ -45,9 +50,9 @@ class Town:
     def kill(self, *indices: int) -> None:
         """End nodes without a warning, all if none is named."""
         for index in indices or list(self.nodes):
-            node = self.nodes.pop(index)
-            node.kill()
-            node.communicate()
+            kill(self.nodes.pop(index))
+        if not self.nodes:
+            self._stack.close()
 
 
 def missing(before: dict[int, dict[str, Any]], now: dict[int, dict[str, Any]], messages: int) -> int:

@@ -46,7 +46,7 @@ def clinics(directory: Path, table: pd.DataFrame) -> Iterator[tuple[str, Path]]:
     try:
         for name in MEMBERS:
             federation.expect(
-                lambda line, name=name: line.get("event") == "forecast" and line["member"] == name, 300
+                lambda line, name=name: line.get("event") == "forecast" and line["member"] == name
             )
         home = directory / "members" / "North"
         served = Running(*PROGRAM, "serve", "--dir", str(home), "--port", "0", "--json")
