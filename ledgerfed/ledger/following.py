@@ -6,7 +6,7 @@ the block's hash: those of another branch cannot get among them, and an empty bl
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Final
 
@@ -25,11 +25,18 @@ class BranchError(NotFoundError):
 
 
 def blocks_after(
-    ledger: LedgerReader, number: int, parent: bytes | None, head: BlockHeader, settled: int
+    ledger: LedgerReader,
+    number: int,
+    parent: bytes | None,
+    head: BlockHeader,
+    settled: int,
+    doubt: Callable[[], None] = lambda: None,
 ) -> Iterator[list[Block]]:
     """Yield the blocks after block `number`, whose hash is `parent` if that is known, up to `head`.
 
     Of those up to block `settled`, empty ones may be left out. What was read before an error is yielded.
+    `doubt` is called when an answer may have left out events (`ledger.confirmation`): for ranges, and for a
+    block that is told to have none though its bloom filter allows some.
     Raises:
         BranchError: the chain has changed branch, before or during the read.
         NotFoundError: the endpoint lacks a block below its head.
@@ -40,6 +47,7 @@ def blocks_after(
     if settled > number + 1:
         if parent is not None and header_at(ledger, number).hash != parent:
             raise _other_branch(number)
+        doubt()
         for found in ledger.ranges(number + 1, settled):
             yield found
             number, parent = found[-1][0].number, found[-1][0].hash
@@ -49,7 +57,10 @@ def blocks_after(
             block = head if following == head.number else header_at(ledger, following)
             if parent not in (None, block.parent_hash):
                 raise _other_branch(following - 1)
-            found.append((block, ledger.events(block.hash)))
+            events = ledger.events(block.hash)
+            if not events and not ledger.is_blank(block.hash):
+                doubt()
+            found.append((block, events))
             parent = block.hash
     except LedgerFedError:
         if found:

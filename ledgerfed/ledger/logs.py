@@ -2,7 +2,7 @@
 
 Rules:
 - logs are asked for in one batch with the header of their last block: a node that lacks it would answer with
-  too few logs, and is asked again;
+  too few logs, and is asked again. A load balancer may still split the batch (`ledger.confirmation`);
 - a range that is refused is halved, and the size that was taken is kept. It is doubled again now and then,
   since a limit may be one of results and not of blocks.
 """

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Iterator, Sequence
+from dataclasses import fields
 from functools import partial
 from itertools import groupby
 from typing import Any
@@ -21,6 +22,7 @@ from ledgerfed.ledger.transactions import ObservedTransaction, certificate_of, o
 from ledgerfed.ledger.views import (
     LedgerState,
     RegisteredNode,
+    Standing,
     read_code,
     read_views,
     state_of,
@@ -59,6 +61,11 @@ class LedgerReader:
     def transcript(self, at: int | None = None) -> bytes:
         """Return the 32-byte transcript, now or after block `at`."""
         return bytes(self._view("transcript", at=at))
+
+    def read_standing(self, at: int | None = None) -> Standing:
+        """Return transcript, owner, successor and announced change, now or after block `at`."""
+        asked = [(value.name,) for value in fields(Standing)]
+        return Standing(*map(bytes, read_views(self._rpc, self.federation, *asked, at=at)))
 
     def transcript_since(self, first: int, at: int) -> bytes:
         """Return the transcript after block `at`, even if the endpoint has dropped that block's state.
@@ -164,14 +171,18 @@ class LedgerReader:
             found.setdefault(data(end["hash"]), ())
             yield [(headers[at], told) for at, told in found.items()]
 
+    def is_blank(self, block_hash: bytes) -> bool:
+        """Return whether `head` or `block` has just shown by its bloom filter that a block has no events."""
+        return block_hash in self._empty
+
     def events(self, block_hash: bytes) -> tuple[LedgerEvent, ...]:
         """Return the federation's events in one block, even if the block is on another branch by now.
 
-        The chain is not asked if `head` or `block` has just shown that there are none.
+        The chain is not asked if the block `is_blank`.
         Raises:
             NotFoundError: the chain does not know the block (any more).
         """
-        if block_hash in self._empty:
+        if self.is_blank(block_hash):
             return ()
         try:
             return self._events(*self._logs.of_block(block_hash), BRIEFLY)[1]

@@ -70,6 +70,19 @@ class RegisteredNode:
     removed: bool
 
 
+@dataclass(frozen=True, slots=True)
+class Standing:
+    """The values of the contract that its events change; the transcript does not cover the other three.
+
+    `proposal` is the hash of the announced change, EMPTY if there is none.
+    """
+
+    transcript: bytes
+    owner: bytes
+    successor: bytes
+    proposal: bytes
+
+
 def read_views(
     rpc: JsonRpc,
     federation: Federation,
@@ -90,6 +103,10 @@ def read_views(
         answers = rpc.batch(asked)
     except RpcError as error:
         raise reverted(error, f"the view {views[0][0]}") from error
+    if None in answers:  # Besu, for a block or a state that it lacks
+        raise RpcError(
+            "eth_call", 0, f"the state of block {'latest' if at is None else at} was not found", None
+        )
     return [view.decode(data(answer)) for view, answer in zip(called, answers, strict=True)]
 
 

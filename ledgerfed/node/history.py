@@ -4,7 +4,8 @@ Rules:
 - a look costs one call when there is no new block, or one new block without events;
 - a head below the newest block read is an endpoint that lags, unless it is of another branch (`ledger.lag`);
 - after a change of branch, reading goes on from the newest block that both branches have;
-- events that were kept, or read in ranges, are compared with the contract's transcript;
+- events that were kept, or whose answers may have left some out, are compared with the contract's state. If
+  the newest are missing, the endpoint has NEWEST blocks to tell them;
 - when events do not fit together, one may have been left out by a node that lags: they are read again from
   the last one that fits, then from the first block. Only then is the endpoint distrusted.
 """
@@ -18,10 +19,10 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.errors import NotFoundError, VerificationError
+from ledgerfed.ledger.confirmation import MissingEventsError, is_confirmed
 from ledgerfed.ledger.following import NEWEST, Block, BranchError, blocks_after, header_at
 from ledgerfed.ledger.lag import is_behind
 from ledgerfed.ledger.reader import LedgerReader
-from ledgerfed.ledger.rpc import RpcError
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.replay.events import BlockHeader, LedgerEvent
@@ -43,6 +44,7 @@ class History:
         self._blocks: list[Block] = []
         self._recent: deque[BlockHeader] = deque(maxlen=RECENT)
         self._rewound = self._confirmed = False
+        self._confirmed_at: int | None = None
         if kept is not None:
             try:
                 self._take(kept.load())
@@ -76,16 +78,23 @@ class History:
         for attempt in range(3):
             try:
                 self._reach(ledger, head)
-            except VerificationError:
+            except VerificationError as error:
                 if header_at(ledger, head.number) != head:
                     raise NotFoundError(
                         f"block {head.number} left the chain while it was read; read again"
                     ) from None
+                if attempt == 1 and isinstance(error, MissingEventsError) and self._may_lag(head):
+                    raise NotFoundError(
+                        f"the endpoint has not told all events up to block {head.number} yet; read again"
+                    ) from error
                 if attempt == 2:
                     raise
                 self._go_back(self._blocks[-1][0] if self._blocks and attempt == 0 else None)
             else:
                 return
+
+    def _may_lag(self, head: BlockHeader) -> bool:
+        return self._confirmed_at is not None and head.number - self._confirmed_at <= NEWEST
 
     def _reach(self, ledger: LedgerReader, head: BlockHeader) -> None:
         try:
@@ -95,12 +104,16 @@ class History:
             self._extend(ledger, head)
         require_deployment(self._state, self._unread.block + 1)
         if not self._confirmed:
-            self._confirmed = _has_transcript(ledger, self._state)
+            self._confirmed = is_confirmed(ledger, self._state)
+        if self._confirmed:
+            self._confirmed_at = head.number
+
+    def _doubt(self) -> None:
+        self._confirmed = False
 
     def _extend(self, ledger: LedgerReader, head: BlockHeader) -> None:
         number, parent = self._state.block, self._recent[-1].hash if self._recent else None
-        self._confirmed &= head.number - number <= NEWEST + 1
-        for blocks in blocks_after(ledger, number, parent, head, head.number):
+        for blocks in blocks_after(ledger, number, parent, head, head.number, self._doubt):
             try:
                 self._take(blocks)
             finally:
@@ -154,17 +167,3 @@ def require_deployment(state: FederationState, first: int) -> None:
             f"no federation was founded at {to_hex(state.federation.contract)} in the blocks {first} to "
             f"{state.block}; check the address, the block and the chain"
         )
-
-
-def _has_transcript(ledger: LedgerReader, state: FederationState) -> bool:
-    """Return whether the contract confirms the state; False if the endpoint cannot say so now."""
-    try:
-        held = ledger.transcript(state.block)
-    except RpcError:  # it lags, or keeps the state of its newest block only
-        return ledger.transcript() == state.transcript
-    if held != state.transcript:
-        raise VerificationError(
-            f"the contract has the transcript {to_hex(held)} at block {state.block}, its events lead to "
-            f"{to_hex(state.transcript)}; do not trust this endpoint"
-        )
-    return True

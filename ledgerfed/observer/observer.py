@@ -9,6 +9,8 @@ Rules:
   marked as not canonical (threat C1); an older head of the same branch is an endpoint that lags;
 - a fork deeper than MAX_REORG, or below a final block (`finality`), is never followed: the observer stops and
   reports it. A `movable` chain may lose any block after its last final certificate;
+- after a start, and after an answer that may have left out events, the index is compared with the contract's
+  state. If they differ, or an event does not fit, indexed blocks are read again (`gaps`);
 - wherever it is stopped, starting again leads to the same rows.
 """
 
@@ -31,6 +33,7 @@ from ledgerfed.errors import (
     StoreError,
     VerificationError,
 )
+from ledgerfed.ledger.confirmation import is_confirmed
 from ledgerfed.ledger.following import Block, BranchError, blocks_after, header_at
 from ledgerfed.ledger.lag import is_behind
 from ledgerfed.ledger.pace import Pace
@@ -38,6 +41,7 @@ from ledgerfed.ledger.reader import LedgerReader
 from ledgerfed.ledger.rpc import RpcError
 from ledgerfed.observer import projector
 from ledgerfed.observer.finality import MAX_REORG, Finality
+from ledgerfed.observer.gaps import fill_gaps
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.events import BlockHeader, Certified
@@ -47,7 +51,9 @@ from ledgerfed.store.reading import lacks_documents
 from ledgerfed.store.records import Checkpoint, FederationRecord, RoundRecord
 
 ATTEMPTS: Final = 3
-"""So often a look begins again when the chain changes branch during it, or its events do not fit."""
+"""So often a look begins again without progress, when the chain changes branch or its events do not fit."""
+FIRST_PAUSE, LONGEST_PAUSE = 2.0, 600.0
+"""Seconds that `follow` waits after events that do not fit; the pause doubles, since all is read again."""
 TAG_EVERY: Final = 4
 """`follow` asks the chain for its final block once in so many blocks."""
 _PASSING: Final = (ChainUnreachableError, NotFoundError, RpcError, StoreError)
@@ -75,6 +81,7 @@ class Observer:
     last_error: str | None = field(default=None, init=False)
     head: int = field(default=-1, init=False)
     _tagged: tuple[int, int] | None = field(default=None, init=False)
+    _confirmed: bytes | None = field(default=None, init=False)
 
     def advance(self) -> None:
         """Index all blocks up to the newest, and the rows of every document that is here.
@@ -88,7 +95,8 @@ class Observer:
     def look(self, source: Callable[[], LedgerReader] | None = None) -> None:
         """Index all blocks up to the newest; `source` returns the connection to use from now on.
 
-        ConflictError: the chain removed what was final, or more than MAX_REORG blocks.
+        ConflictError: the chain removed what was final, or more than MAX_REORG blocks. VerificationError:
+        the endpoint's events do not fit together, or to the contract's state, however often they are read.
         """
         try:
             self._source = self._source if source is None else source()
@@ -112,16 +120,28 @@ class Observer:
                 after = projector.unfold_next(connection, self._record, state, self._store.blobs, after)
 
     def _insist(self) -> str | None:
-        failures = 0
+        failures, stored = 0, None
         while True:
             try:
                 return self._catch_up(self._source.head())
             except _MovedError:
                 continue
-            except (BranchError, VerificationError):
-                failures += 1
+            except (BranchError, VerificationError) as error:
+                with self._store.database.read() as connection:
+                    before, stored = stored, chain_log.count_events(connection, self._record.id)
+                failures = failures + 1 if stored == before else 1
                 if failures == ATTEMPTS:
                     raise
+                if isinstance(error, VerificationError):
+                    self._read_again(whole=failures > 1)
+
+    def _read_again(self, *, whole: bool) -> None:
+        self._doubt()
+        if added := fill_gaps(self._store, self._source, self._record, whole=whole):
+            _log.warning("the endpoint had left out events; the index has read %d more", added)
+
+    def _doubt(self) -> None:
+        self._confirmed = None
 
     def _catch_up(self, head: BlockHeader) -> str | None:
         """Index the blocks up to `head`; return how the endpoint lags, if it does."""
@@ -135,12 +155,25 @@ class Observer:
         if reached is not None and self._is_behind(head, reached):
             return f"the endpoint is at block {head.number}, behind the index at block {reached.number}"
         self.head, final = head.number, self._final(head.number)
+        if reached is None or reached.hash != self._confirmed:
+            self._doubt()
         try:
             reached = self._enter_up_to(head, final, reached)
         except BranchError:
             reached = self._enter_up_to(head, final, self._step_back(head))
+        if self._confirmed is None and not self._is_confirmed(reached):
+            return (
+                f"the endpoint cannot tell the contract's state at block {reached.number}, the index's last"
+            )
+        self._confirmed = reached.hash
         self._finalize(reached, head.number, final)
         return None
+
+    def _is_confirmed(self, reached: Checkpoint) -> bool:
+        with self._store.database.read() as connection:
+            self._require_at(connection, reached)
+            state = self._state(connection, reached)
+        return is_confirmed(self._source, state)
 
     def _is_behind(self, head: BlockHeader, reached: Checkpoint) -> bool:
         if head.number >= reached.number:
@@ -203,7 +236,7 @@ class Observer:
         for last, settled in stages:
             number = self._record.first_block - 1 if reached is None else reached.number
             parent = None if reached is None else reached.hash
-            for found in blocks_after(self._source, number, parent, last, settled):
+            for found in blocks_after(self._source, number, parent, last, settled, self._doubt):
                 for at in range(0, len(found), projector.BATCH):
                     reached = self._enter(found[at : at + projector.BATCH], reached, head.number, final)
         assert reached is not None  # the head is not before the first block
@@ -249,6 +282,9 @@ class Observer:
 
     def _require_unmoved(self, connection: Connection, expected: Checkpoint | None) -> None:
         chain_log.hold_federation(connection, self._record.id)
+        self._require_at(connection, expected)
+
+    def _require_at(self, connection: Connection, expected: Checkpoint | None) -> None:
         found = chain_log.checkpoint(connection, self._record.id)
         if (found and (found.number, found.hash)) != (expected and (expected.number, expected.hash)):
             raise _MovedError
@@ -310,10 +346,10 @@ def follow(
     The chain is asked when a block is due (`ledger.pace`), through the connection that `source` returns.
     Every `seconds`, new documents are indexed, and `tell` is called if the last look was good.
 
-    If the chain or the database fails, it says so once and tries again. Only a contradiction ends it: the
-    checkpoint then holds the error, which the API's health check shows.
+    If the chain or the database fails, it says so once and tries again. While events do not fit, the
+    checkpoint holds the error, which the API's health check shows. Only a fork that is too deep ends it.
     """
-    pace, is_waiting = Pace(seconds), False
+    pace, is_waiting, pause = Pace(seconds), False, FIRST_PAUSE
     while not stop.is_set():
         try:
             if pace.pause(time.monotonic()) == 0:
@@ -324,11 +360,15 @@ def follow(
             observer.unfold()
             if observer.last_error is None:
                 tell()
-                is_waiting = False
+                is_waiting, pause = False, FIRST_PAUSE
         except _PASSING as error:
             if not is_waiting:
                 _log.warning("the index waits: %s", error)
             is_waiting = True
+        except VerificationError as error:
+            _log.error("the index stands still, and reads again in %.0f s: %s", pause, error)
+            stop.wait(pause)
+            pause = min(2 * pause, LONGEST_PAUSE)
         except LedgerFedError as error:
             _log.error("the index stands still: %s", error)
             return

@@ -16,14 +16,16 @@ from ledgerfed.audit.round_checks import standing as standing_certificates
 from ledgerfed.audit.shards import Shards
 from ledgerfed.consensus.history import held_openings
 from ledgerfed.errors import NotFoundError, UnprovableError, VerificationError
+from ledgerfed.ledger.confirmation import require_standing
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.lag import AT_LENGTH
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.ledger.transactions import observe_transaction
+from ledgerfed.ledger.views import Standing
 from ledgerfed.node.history import after, require_deployment
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
-from ledgerfed.protocol.hashing import EMPTY, keccak, to_hex
+from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.statement import bound_statement
@@ -79,27 +81,25 @@ def _read_chain(
     """
     is_last = False
     while True:
-        header, transcript, proofs = _head(ledger, deployed_in)
+        header, held, proofs = _head(ledger, deployed_in)
         blocks = [block for found in ledger.ranges(deployed_in, header.number) for block in found]
         events = tuple(event for _, told in blocks for event in told)
         try:
             state = after(unread, events).seen(header.number, header.hash)
             require_deployment(state, deployed_in)
-            if (state.transcript, blocks[-1][0]) != (transcript, header):
-                raise VerificationError(
-                    f"the events do not lead to the transcript {to_hex(transcript)} of block "
-                    f"{header.number}; export again, or from another endpoint (--rpc)"
-                )
+            if blocks[-1][0] != header:
+                raise VerificationError(f"block {header.number} left the chain; export again")
+            require_standing(state, held)
         except VerificationError:
             if is_last:
                 raise
             is_last = True
         else:
-            return ChainHead(header.number, header.hash, transcript), events, proofs
+            return ChainHead(header.number, header.hash, held.transcript), events, proofs
 
 
-def _head(ledger: LedgerGateway, deployed_in: int) -> tuple[BlockHeader, bytes, _Proofs]:
-    """Return the newest block, the transcript after it, and the proof of that.
+def _head(ledger: LedgerGateway, deployed_in: int) -> tuple[BlockHeader, Standing, _Proofs]:
+    """Return the newest block, the contract's state after it, and the proof of its transcript.
 
     They are asked for before all else, and again with a new head: a node may keep only its newest state.
     """
@@ -112,11 +112,11 @@ def _head(ledger: LedgerGateway, deployed_in: int) -> tuple[BlockHeader, bytes, 
                     f"the chain ends at block {head.number}, before the federation's first block "
                     f"{deployed_in}; the endpoint lags, or it is another chain"
                 )
-            transcript = ledger.transcript(head.number)
+            held = ledger.read_standing(head.number)
             try:
-                return head, transcript, ledger.prove_slot(head, transcript_slot())
+                return head, held, ledger.prove_slot(head, transcript_slot())
             except UnprovableError as error:
-                return head, transcript, error
+                return head, held, error
         except (NotFoundError, RpcError):
             if not pauses:
                 raise

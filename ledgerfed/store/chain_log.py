@@ -89,20 +89,28 @@ def add_blocks(
 ) -> None:
     """Insert canonical blocks with their events, in ascending order; empty ones between may be left out.
 
-    A block that a fork had removed is marked as canonical again.
+    A block that a fork had removed is marked as canonical again, and a stored one gets the events it lacks.
     """
     c, first, last = blocks.c, found[0][0].number, found[-1][0].number
     here = (c.federation == federation) & c.number.between(first, last)
     known = set(connection.execute(select(c.hash).where(here)).scalars())
+    stored, e = set[tuple[bytes, int]](), chain_events.c
     for block, _ in found:
         if block.hash in known:
+            held = select(e.log_index).where(e.federation == federation, e.block_hash == block.hash)
+            stored |= {(block.hash, index) for index in connection.execute(held).scalars()}
             same = (c.federation == federation) & (c.hash == block.hash)
             connection.execute(update(blocks).where(same).values(canonical=True))
-    new = [(block, events) for block, events in found if block.hash not in known]
+    new = [block for block, _ in found if block.hash not in known]
     new_row = {"federation": federation, "canonical": True}
     if new:
-        connection.execute(insert(blocks), [new_row | asdict(block) for block, _ in new])
-    rows = [_event_values(federation, block, event) for block, events in new for event in events]
+        connection.execute(insert(blocks), [new_row | asdict(block) for block in new])
+    rows = [
+        _event_values(federation, block, event)
+        for block, events in found
+        for event in events
+        if (block.hash, event.at.log_index) not in stored
+    ]
     if rows:
         connection.execute(insert(chain_events), rows)
 
@@ -161,6 +169,13 @@ def canonical_events(connection: Connection, federation: int, after: int = -1) -
     for row in connection.execute(query):
         at = Place(row.block_number, row.block_hash, row.tx_hash, row.log_index, row.timestamp)
         yield make_event(row.kind, at, row.arguments)
+
+
+def count_events(connection: Connection, federation: int) -> int:
+    """Return how many events are stored, canonical or not."""
+    return connection.execute(
+        select(func.count()).where(chain_events.c.federation == federation)
+    ).scalar_one()
 
 
 def _event_values(federation: int, block: BlockHeader, event: LedgerEvent) -> dict[str, object]:

@@ -37,7 +37,8 @@ class States:
             return state
         with self._lock:
             kept = self._kept[record.id]
-            state = next((found for found in kept if _stands(connection, record, found)), state)
+            newest_first = sorted(kept, key=lambda found: -found.block)
+            state = next((found for found in newest_first if _stands(connection, record, found)), state)
             if state.block_hash == reached.hash:
                 return state
             for event in canonical_events(connection, record.id, after=state.block):
@@ -50,6 +51,11 @@ class States:
         """Keep the state at a checkpoint that was just written."""
         with self._lock:
             self._kept[record.id].appendleft(state)
+
+    def forget(self, record: FederationRecord) -> None:
+        """Replay a federation's events anew, since some were added to earlier blocks."""
+        with self._lock:
+            self._kept[record.id].clear()
 
 
 def _stands(connection: Connection, record: FederationRecord, state: FederationState) -> bool:

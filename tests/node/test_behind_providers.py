@@ -20,9 +20,10 @@ from support.second_verifier import verify_bundle
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.trust import TrustInputs
-from ledgerfed.errors import NotFoundError
+from ledgerfed.errors import NotFoundError, VerificationError
 from ledgerfed.ledger.anchors import AnchorChain, found_anchors
 from ledgerfed.ledger.calls import TransactionKind
+from ledgerfed.ledger.keys import demo_key
 from ledgerfed.ledger.reader import LedgerReader
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.node.history import History
@@ -170,7 +171,8 @@ def test_logs_that_were_once_left_out_are_read_again(world, devnet) -> None:
     history.read(world.gateway())
     with rewritten(devnet.url, lagging) as url:
         world.run(1, until=lambda: world.phase() is Phase.SEALED)
-        assert history.read(_reader(world, url))[0].phase is Phase.OPEN
+        assert history.read(_reader(world, url))[0].phase is Phase.SEALED
+        assert not empty
         world.run(1)
         assert history.read(_reader(world, url))[0].transcript == world.gateway().transcript()
         _mine(world, 20)
@@ -179,6 +181,41 @@ def test_logs_that_were_once_left_out_are_read_again(world, devnet) -> None:
         empty.append(True)
         assert _export(world, url).head.transcript == world.gateway().transcript()
         assert not empty
+
+
+def test_node_index_and_export_miss_no_event_that_the_transcript_does_not_cover(new_world, devnet) -> None:
+    world, lost = new_world(owner=demo_key(11, 0).address), []
+    heir = world.key(1).address
+    world.start(0)
+
+    def forgetful(method: str, _params: list[Any], forward: Forward) -> dict[str, Any]:
+        told = forward()
+        if method == "eth_getLogs" and lost and any(log["blockHash"] == block for log in told["result"]):
+            lost.pop()
+            return {"result": [log for log in told["result"] if log["blockHash"] != block]}
+        return told
+
+    with rewritten(devnet.url, forgetful) as url:
+        ledger, history = _reader(world, url), _history(world)
+        observer = observe(world.store(0), ledger, world.federation, world.deployed_in, Finality(0))
+        history.read(ledger)
+        observer.advance()
+        block = to_hex(world.gateway(world.store(0)).propose_owner(world.key(0), heir).block_hash)
+        lost += [True]
+        observer.advance()
+        assert (indexed(world.store(0)).successor, lost) == (heir, [])
+        lost += [True]
+        assert (_export(world, url).events[-1].successor, lost) == (heir, [])
+        lost += [True] * 2
+        with pytest.raises(NotFoundError, match="has not told all events"):
+            history.read(ledger)
+        assert (history.read(ledger)[0].successor, lost) == (heir, [])
+
+        block = to_hex(world.gateway(world.store(0)).propose_owner(world.key(0), bytes(20)).block_hash)
+        _mine(world, 9)
+        lost += [True] * 9
+        with pytest.raises(VerificationError, match="the contract has the successor 0x0000"):
+            history.read(ledger)
 
 
 def test_anchors_are_read_in_the_ranges_that_are_taken(new_world, devnet, proxy) -> None:
@@ -224,7 +261,7 @@ def test_a_restart_goes_on_from_what_was_kept_whatever_happened_to_it(world, pro
         return _history(world, tmp_path).read(ledger)[0]
 
     assert restarted() == truth
-    assert proxy.calls() == {"eth_getBlockByNumber": 1, "eth_call": 1}
+    assert proxy.calls() == {"eth_getBlockByNumber": 1, "eth_call": 4}
     assert not caplog.text
 
     lines = whole.splitlines(keepends=True)

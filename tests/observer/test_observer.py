@@ -254,6 +254,8 @@ def test_a_chain_that_moves_while_it_is_read_is_not_mixed_up(
 
         head = staticmethod(chain.head)
         events = staticmethod(chain.events)
+        is_blank = staticmethod(chain.is_blank)
+        read_standing = staticmethod(chain.read_standing)
 
         def block(self, number: int):
             if number in moves:
@@ -458,6 +460,8 @@ def test_following_survives_a_chain_that_is_away_for_a_while_and_says_so_once(
         block = staticmethod(chain.block)
         events = staticmethod(chain.events)
         ranges = staticmethod(chain.ranges)
+        is_blank = staticmethod(chain.is_blank)
+        read_standing = staticmethod(chain.read_standing)
 
     chain.run_round()
     observer, told = observe(store, Shaky(), chain.federation, FIRST_BLOCK, Finality(0)), []

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.exchange import Basis
+from ledgerfed.ledger.confirmation import standing_of
 from ledgerfed.protocol import transcript
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.change import VACANT, Change
@@ -155,6 +156,12 @@ class SimulatedFederation:
     def ranges(self, first: int, last: int) -> list[list[tuple[BlockHeader, Sequence[LedgerEvent]]]]:
         blocks = self._blocks[first : last + 1]
         return [[(block, events) for block, events, _ in blocks if events or block.number == last]]
+
+    def is_blank(self, block_hash: bytes) -> bool:
+        return False
+
+    def read_standing(self, at: int = -1):
+        return standing_of(self._blocks[at][2].state)
 
     # ---- what happens on it ----
 
