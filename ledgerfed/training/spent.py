@@ -1,23 +1,20 @@
 """Which of a member's values have gone into a secure sum; they never go into another one.
 
 A value is named by what it is about and when, never by its number, so a corrected row is the same value.
-So is one whose id a spreadsheet has written again in another case, or without its leading zeros.
+So is one whose id is written in another way (`modalities.same_ids`).
 """
 
 from __future__ import annotations
 
-import re
-import unicodedata
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from functools import lru_cache
 from typing import Final
 
+from ledgerfed.modalities.same_ids import plain
 from ledgerfed.protocol.hashing import MAX_NUMBER
 
 EARLIEST: Final = -MAX_NUMBER
 LATEST: Final = MAX_NUMBER
-_PADDING: Final = re.compile(r"(?<![0-9])0+(?=[0-9])|(?<=[0-9])[.,]0+$")
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,18 +35,13 @@ class Spent:
     def touches(self, span: Span) -> bool:
         """Return whether any value of a span is spent."""
         return any(
-            s.first <= span.last and span.first <= s.last for s in self.spans.get(_plain(span.subject), ())
+            s.first <= span.last and span.first <= s.last for s in self.spans.get(plain(span.subject), ())
         )
 
     def plus(self, spans: Iterable[Span]) -> Spent:
         """Return these and further spans."""
         found = dict(self.spans)
         for span in spans:
-            subject = _plain(span.subject)
+            subject = plain(span.subject)
             found[subject] = (*found.get(subject, ()), span)
         return Spent(found)
-
-
-@lru_cache(maxsize=1 << 17)
-def _plain(subject: str) -> str:
-    return _PADDING.sub("", " ".join(unicodedata.normalize("NFKC", subject).casefold().split()))
