@@ -16,6 +16,7 @@ from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.model import GlobalModel, decode_model
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
+from ledgerfed.protocol.quorum import quorum_among
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD
 from ledgerfed.protocol.transcript import Phase
@@ -314,7 +315,7 @@ def _genesis(start: Genesis) -> schemas.Genesis:
         reputation_root=to_hex(start.reputations),
         transcript=to_hex(start.transcript),
         committee=list(start.committee),
-        quorum=2 * len(start.committee) // 3 + 1,
+        quorum=quorum_among(len(start.committee)),
         depth=start.depth,
         min_updates=start.min_updates,
         windows=_windows(start.windows),

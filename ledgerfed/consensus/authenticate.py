@@ -25,6 +25,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.merkle import build_tree
+from ledgerfed.protocol.quorum import one_honest, quorum
 from ledgerfed.protocol.score import NOT_HELD
 from ledgerfed.protocol.signature import require_signer
 from ledgerfed.protocol.transition import Certify, Dispute, Force, Scores, Seal, Transition
@@ -153,16 +154,19 @@ def _check_leaves(members: Sequence[bytes], evidence: RoundEvidence, sealed_in: 
 
 
 def _check_commitments(config: FederationConfig, members: Sequence[bytes], evidence: RoundEvidence) -> None:
-    if len(evidence.commitments) < config.quorum:
+    committed = [item.index for item in evidence.commitments]
+    for index in committed:
+        if index not in config.committee:
+            raise VerificationError(
+                f"round {evidence.round}: score commitment {index} is not by a committee member"
+            )
+    if not quorum(config.committee).is_met(committed):
         raise VerificationError(
-            f"round {evidence.round}: {len(evidence.commitments)} score commitments, "
-            f"{config.quorum} are needed"
+            f"round {evidence.round}: {len(committed)} score commitments, {config.quorum} are needed"
         )
     sealed = sealed_transcript(config, evidence)
     for item in evidence.commitments:
         what = f"round {evidence.round}: score commitment {item.index}"
-        if item.index not in config.committee:
-            raise VerificationError(f"{what} is not by a committee member")
         digest = score_commitment_digest(
             evidence.federation, evidence.round, item.index, item.commitment, sealed
         )
@@ -198,8 +202,9 @@ def require_complete(config: FederationConfig, evidence: RoundEvidence) -> None:
     """Check that every update that f + 1 reveals hold is opened (rule 6)."""
     opened = {opening.index for opening in evidence.openings}
     for index in effective_leaves(evidence).keys() - opened:
-        holders = sum(reveal.scores[index] != NOT_HELD for reveal in evidence.reveals)
-        if holders > config.faults:
+        holders = [reveal.index for reveal in evidence.reveals if reveal.scores[index] != NOT_HELD]
+        if one_honest(config.committee).is_met(holders):
             raise VerificationError(
-                f"round {evidence.round}: opening {index} is left out, though {holders} validators hold it"
+                f"round {evidence.round}: opening {index} is left out, "
+                f"though {len(holders)} validators hold it"
             )

@@ -22,6 +22,7 @@ from math import comb
 
 from ledgerfed.consensus.round_input import RoundInput, order_key
 from ledgerfed.protocol.manifest import Conduct
+from ledgerfed.protocol.quorum import honest_majority
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, lower_median
 
 COMMON = 3
@@ -66,7 +67,8 @@ def suspects(given: RoundInput, *, private: bool = True) -> Mapping[int, Conduct
 
 def _telling(given: RoundInput, index: int) -> ScoresByValidator | None:
     said = scores_of(given, index)
-    return said if len(said) + has_revealed(given, index) > 2 * given.config.faults else None
+    heard = [*said, index] if has_revealed(given, index) else [*said]
+    return said if honest_majority(given.config.committee).is_met(heard) else None
 
 
 def _colluders(given: RoundInput, telling: Sequence[ScoresByValidator]) -> frozenset[int]:

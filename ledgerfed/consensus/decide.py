@@ -27,6 +27,7 @@ from ledgerfed.consensus.sum_outcome import conclude
 from ledgerfed.consensus.task import task_of
 from ledgerfed.errors import InvalidValueError, RoundAbortedError, VerificationError
 from ledgerfed.protocol.manifest import Outcome, Scorer
+from ledgerfed.protocol.quorum import honest_majority
 from ledgerfed.protocol.reputation import Reputation
 
 
@@ -38,10 +39,11 @@ def decide(given: RoundInput) -> Outcome:
             the integers of the model.
         VerificationError: the evidence holds a false sum, or one where updates are open.
     """
-    reveals = given.evidence.reveals
-    needed = 2 * given.config.faults + 1
-    if len(reveals) < needed:
-        raise RoundAbortedError(f"{len(reveals)} score reveals, {needed} are needed; the round aborts")
+    enough, revealed = honest_majority(given.config.committee), [one.index for one in given.evidence.reveals]
+    if not enough.is_met(revealed):
+        raise RoundAbortedError(
+            f"{enough.count(revealed)} score reveals, {enough.needed} are needed; the round aborts"
+        )
     if given.config.privacy is not None:
         return conclude(given, verified_sum(given))
     if given.evidence.opened is not None:

@@ -30,6 +30,7 @@ from ledgerfed.consensus.stability import stabilise
 from ledgerfed.consensus.weights import Standing, require_enough, require_weight, standings, weights
 from ledgerfed.protocol.manifest import Drift, Reason, Verdict
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.score import lower_median
 
 
@@ -106,7 +107,7 @@ def _weighed(
         RoundAbortedError: too few of them have influence.
     """
     admitted = [c for c, v in zip(candidates, judged, strict=True) if v.admitted]
-    require_enough(given, sum(found[c.index].votes for c in admitted))
+    require_enough(given, given.enough_updates.count(c.index for c in admitted if found[c.index].votes))
     full, scale = weights(given, admitted, found), given.config.gates.regret_scale
     weighed = tuple(
         replace(v, weight=full[v.index] * share(regrets[v.index], scale) >> 16) if v.admitted else v
@@ -131,11 +132,11 @@ def _aggregate(
 
 
 def _drift(given: RoundInput, candidates: Sequence[Candidate], verdicts: Sequence[Verdict]) -> Drift:
+    weighed = {c.index: c for c, v in zip(candidates, verdicts, strict=True) if v.weight > 0}
     flags = [
-        c.information is not None and c.information.update.drift
-        for c, v in zip(candidates, verdicts, strict=True)
-        if v.weight > 0
+        index for index, c in weighed.items() if c.information is not None and c.information.update.drift
     ]
-    flagged, of = sum(flags), len(flags)
+    flagged, of = len(flags), len(weighed)
     enough = flagged << 16 >= given.config.gates.drift_share * of
-    return Drift(flagged, of, enough and flagged > max(1, given.config.faults))
+    is_vouched_for = at_least(max(1, given.config.faults) + 1, weighed).is_met(flags)
+    return Drift(flagged, of, enough and is_vouched_for)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable
 
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.quorum import at_least, one_honest
 from ledgerfed.protocol.score import ONE, ScoreVector
 from ledgerfed.secagg import choose_roster
 
@@ -21,6 +21,7 @@ def roster_of(config: FederationConfig, reveals: Iterable[ScoreVector]) -> tuple
         for reveal in reveals
     }
     roster = choose_roster(len(config.committee), receipts)
-    held = Counter(member for members in receipts.values() for member in members)
-    offered = sum(count > config.faults for count in held.values())
-    return roster if len(roster) >= config.min_updates and 2 * len(roster) > offered else ()
+    held = ((seat, member) for seat, members in receipts.items() for member in members)
+    offered = one_honest(range(len(config.committee))).agreed(held)
+    enough = at_least(max(config.min_updates, len(offered) // 2 + 1), offered)
+    return roster if enough.is_met(roster) else ()

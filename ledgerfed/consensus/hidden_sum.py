@@ -22,6 +22,7 @@ from ledgerfed.consensus.sum_rules import Opened
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.opened_sum import OpenedSum, part_digest, roster_digest, roster_hash
+from ledgerfed.protocol.quorum import one_honest, quorum
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.signature import require_signer
 from ledgerfed.secagg import Terms, is_sum, valid_parts
@@ -86,17 +87,16 @@ def _check_entries(given: RoundInput, opened: OpenedSum, examined: Examined) -> 
 
 def _check_roster(given: RoundInput, opened: OpenedSum) -> None:
     config, size = given.config, len(opened.roster)
-    _require(
-        given, size >= config.min_updates, f"the roster has {size} members, {config.min_updates} are needed"
-    )
+    is_full = given.enough_updates.is_met(opened.roster)
+    _require(given, is_full, f"the roster has {size} members, {config.min_updates} are needed")
     for index in opened.roster:
-        receipts = sum(reveal.scores[index] == ONE for reveal in given.evidence.reveals)
-        _require(given, receipts > config.faults, f"node {index} is on the roster with {receipts} receipts")
+        holders = [reveal.index for reveal in given.evidence.reveals if reveal.scores[index] == ONE]
+        is_held = one_honest(config.committee).is_met(holders)
+        _require(given, is_held, f"node {index} is on the roster with {len(holders)} receipts")
 
 
 def _check_votes(given: RoundInput, terms: Terms, opened: OpenedSum, roster: bytes) -> None:
-    needed, signers = given.config.quorum, {vote.index for vote in opened.votes}
-    _require(given, len(signers) >= needed, f"{len(signers)} holders signed the roster, {needed} are needed")
+    enough, signers = quorum(given.config.committee), {vote.index for vote in opened.votes}
     for vote in opened.votes:
         _require(given, vote.roster == roster, f"holder {vote.index} signed another roster")
     for vote in opened.double_votes:
@@ -105,6 +105,8 @@ def _check_votes(given: RoundInput, terms: Terms, opened: OpenedSum, roster: byt
     for vote in (*opened.votes, *opened.double_votes):
         digest = roster_digest(given.evidence.federation, terms.hash(), vote.roster)
         _require_holder(given, vote.index, digest, vote.signature, "the roster")
+    too_few = f"{len(signers)} holders signed the roster, {enough.needed} are needed"
+    _require(given, enough.is_met(signers), too_few)
 
 
 def _check_false_parts(

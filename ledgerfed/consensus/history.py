@@ -23,6 +23,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Verdict
+from ledgerfed.protocol.quorum import one_honest
 from ledgerfed.protocol.score import NOT_HELD
 
 
@@ -65,8 +66,8 @@ def held_openings(config: FederationConfig, evidence: RoundEvidence) -> tuple[Op
 def held_indices(config: FederationConfig, evidence: RoundEvidence) -> frozenset[int]:
     """Return the indices whose opening at least f + 1 reveals hold, opened in the evidence or not."""
     positions = range(min((len(reveal.scores) for reveal in evidence.reveals), default=0))
-    holders = {k: sum(reveal.scores[k] != NOT_HELD for reveal in evidence.reveals) for k in positions}
-    return frozenset(index for index, count in holders.items() if count > config.faults)
+    held = ((one.index, k) for one in evidence.reveals for k in positions if one.scores[k] != NOT_HELD)
+    return frozenset(one_honest(config.committee).agreed(held))
 
 
 def _remembers(config: FederationConfig, now: int, then: int) -> bool:

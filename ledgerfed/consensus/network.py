@@ -35,6 +35,7 @@ from ledgerfed.errors import RoundAbortedError
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.model import vector_model
+from ledgerfed.protocol.quorum import one_honest
 from ledgerfed.protocol.score import ONE, lower_median
 
 AGAINST_PROGRESS: Final = -ONE // 8
@@ -46,7 +47,7 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     config, passed = given.config, [c for c in candidates if c.reason is None]
     verdicts = [Verdict(c.index, c.reason or Reason.ADMITTED, measures=c.measures) for c in candidates]
     influence = influences(given, passed)
-    if len(passed) < config.min_updates:  # else so many have influence
+    if not given.enough_updates.is_met(c.index for c in passed):  # else so many have influence
         raise _aborted(f"{len(passed)} updates passed the gates, {config.min_updates} are needed", verdicts)
     usual, found = usual_of(passed, influence), directions(given, passed, influence)
     for c in passed:
@@ -83,8 +84,9 @@ def _judge(
 
 
 def _is_below(given: RoundInput, verdict: Verdict, floor: int) -> bool:
-    say_so = sum(score < floor for score in scores_of(given, verdict.index).values())
-    return say_so > given.config.faults and (verdict.score is None or verdict.score < floor)
+    say_so = (index for index, score in scores_of(given, verdict.index).items() if score < floor)
+    is_vouched_for = one_honest(given.config.committee).is_met(say_so)
+    return is_vouched_for and (verdict.score is None or verdict.score < floor)
 
 
 def _aborted(why: str, verdicts: Sequence[Verdict]) -> RoundAbortedError:

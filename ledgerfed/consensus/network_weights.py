@@ -26,6 +26,7 @@ from ledgerfed.consensus.network_gates import vector_of
 from ledgerfed.consensus.round_input import Candidate, RoundInput, order_key
 from ledgerfed.consensus.weights import discounted
 from ledgerfed.protocol.network_basis import read_network_basis
+from ledgerfed.protocol.quorum import faults_among
 from ledgerfed.protocol.rule import BY_COORDINATE, Aggregation, Rule
 from ledgerfed.protocol.score import ONE, weighted_median
 
@@ -86,7 +87,7 @@ def next_shards(
 
 
 def _tolerated(rule: Rule, n: int) -> int:
-    return 0 if rule is Rule.MEAN or n < 3 else max(1, (n - 1) // 3)
+    return 0 if rule is Rule.MEAN or n < 3 else max(1, faults_among(n))
 
 
 def _parts(

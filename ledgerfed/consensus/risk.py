@@ -50,7 +50,7 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     earned = earned_by_samples(given, [c for c in candidates if c.reason is None])
     verdicts = tuple(_judge(given, c, earned, scorer_weights) for c in candidates)
     voters = [c for c in candidates if verdicts[c.index].admitted and earned[c.index]]
-    require_enough(given, len(voters))
+    require_enough(given, given.enough_updates.count(c.index for c in voters))
     weighed = [(*step_of(candidates[v.index]), v.weight) for v in require_weight(verdicts) if v.weight]
     config, basis = given.config, read_risk_basis(given.config.basis)
     ridge, design_effect = votes(given, voters)

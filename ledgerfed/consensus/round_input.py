@@ -17,6 +17,7 @@ from ledgerfed.protocol.manifest import Drift, Manifest, Reason, Verdict
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.payload import update_hash
+from ledgerfed.protocol.quorum import Threshold, at_least
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.update import AnyUpdate
@@ -67,6 +68,11 @@ class RoundInput:
     holders: tuple[bytes, ...] = ()
     last: Manifest | None = None
     shard: ReadShard = field(default=no_shards, compare=False)
+
+    @property
+    def enough_updates(self) -> Threshold[int]:
+        """The threshold of members whose updates the round needs."""
+        return at_least(self.config.min_updates, range(len(self.reputations)))
 
     def __post_init__(self) -> None:
         config, base = self.config, self.base

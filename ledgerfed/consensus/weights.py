@@ -157,7 +157,7 @@ def _ratio_caps(claimed: Mapping[int, int], cap: int, influence: Mapping[int, in
 def influences(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, int]:
     """Return per index the Q16 influence of its author."""
     earned = {c.index: reputation.influence(given.reputations[c.index], given.rules) for c in survivors}
-    if sum(value > 0 for value in earned.values()) >= given.config.min_updates:
+    if given.enough_updates.is_met(index for index, value in earned.items() if value > 0):
         return earned
     return {index: max(value, LEAST) for index, value in earned.items()}
 

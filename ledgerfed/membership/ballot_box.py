@@ -30,6 +30,7 @@ from ledgerfed.membership.motions import (
 from ledgerfed.protocol.canonical import rows
 from ledgerfed.protocol.document import Document, Record
 from ledgerfed.protocol.hashing import Address, Hash, Signature
+from ledgerfed.protocol.quorum import Threshold, at_least
 from ledgerfed.store.lock import locked
 
 OWN, COUNT, PROPOSALS = "votes.json", "motions.json", "proposals"
@@ -69,6 +70,11 @@ class Standing(Record):
     owner: Annotated[bytes, 20]
     voters: tuple[Address, ...]
     quorum: int
+
+    @property
+    def threshold(self) -> Threshold[bytes]:
+        """The voters' threshold, by address."""
+        return at_least(self.quorum, self.voters)
 
 
 @dataclass(frozen=True, slots=True)
@@ -163,7 +169,7 @@ class BallotBox:
         deciders = {standing.owner} if is_owners else {*standing.voters}
         voters = deciders & (cast if is_owners else valid)
         concerned = {*file.addresses[motion.index :][:1]} if isinstance(motion, Removal | NewKey) else set()
-        is_spared = not is_owners and len(deciders - concerned) >= standing.quorum  # it may be gone
+        is_spared = not is_owners and standing.threshold.is_met(deciders - concerned)  # it may be gone
         return {
             "id": label(motion),
             "what": motion.words(file),

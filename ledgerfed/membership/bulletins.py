@@ -11,7 +11,6 @@ Rules:
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Final
@@ -23,6 +22,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.document import Document, Record
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash, MemberIndex, Signature
+from ledgerfed.protocol.quorum import one_honest
 from ledgerfed.protocol.typed_data import typed_digest
 
 BULLETIN: Final = f"{ASIDE}bulletin"
@@ -82,7 +82,7 @@ def completed(file: FederationFile, told: Mapping[int, FederationFile], owner: b
 def _believed(file: FederationFile, index: int, rows: Mapping[int, Peer], owner: bytes) -> Peer | None:
     """Return the row whose name counts for the member at `index`, out of those that members have told."""
     validators = [row for sender, row in rows.items() if sender in file.config.committee]
-    agreed = [name for name, n in Counter(row.name for row in validators).items() if n > file.config.faults]
+    agreed = one_honest(file.config.committee).agreed((sender, row.name) for sender, row in rows.items())
     owners = rows.get(file.addresses.index(owner)) if owner != VACANT and owner in file.addresses else None
     choices = (
         *(row for row in validators if row.name in agreed),
@@ -115,9 +115,10 @@ def agreed_on(file: FederationFile, told: Mapping[int, Bulletin]) -> Bulletin | 
 
     It is for who has no chain to ask, as a relay. `told` are the newest bulletins by their senders' index.
     """
-    groups: dict[tuple[int, bytes, tuple[bytes, ...]], list[Bulletin]] = {}
-    for sender, said in told.items():
-        if sender in file.config.committee and said.file.federation == file.federation:
-            groups.setdefault((said.epoch, said.file.config.hash(), said.file.addresses), []).append(said)
-    enough = [key for key, group in groups.items() if len(group) > file.config.faults]
-    return groups[max(enough)][0] if enough else None
+    epochs = {
+        sender: (said.epoch, said.file.config.hash(), said.file.addresses)
+        for sender, said in told.items()
+        if sender in file.config.committee and said.file.federation == file.federation
+    }
+    newest = max(one_honest(file.config.committee).agreed(epochs.items()), default=None)
+    return next((told[sender] for sender, epoch in epochs.items() if epoch == newest), None)

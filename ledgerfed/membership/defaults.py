@@ -18,6 +18,7 @@ from ledgerfed.membership.thresholds import derived
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.protocol.quorum import faults_among
 from ledgerfed.protocol.reputation import Evidence, Reputation
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
@@ -119,4 +120,4 @@ def fewest_updates(committee: int) -> int:
 
 def hostile_bound(committee: int) -> int:
     """Return how many of so many committee members may be faulty: floor((n - 1) / 3)."""
-    return (committee - 1) // 3
+    return faults_among(committee)

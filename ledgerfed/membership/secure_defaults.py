@@ -7,6 +7,7 @@ from typing import Final
 
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.protocol.quorum import faults_among
 
 HOLDERS: Final = 7
 """The default committee: two of them may conspire, or fail."""
@@ -26,7 +27,7 @@ def with_privacy(config: FederationConfig, privacy: SecureSum) -> FederationConf
 
 def with_holders(config: FederationConfig, holders: int) -> FederationConfig:
     """Return a new federation's configuration with its first members as holders, and 2f + 1 updates a sum."""
-    faults = (holders - 1) // 3
+    faults = faults_among(holders)
     return replace(
         config,
         committee=tuple(range(holders)),

@@ -78,12 +78,13 @@ class Tally:
 
     def by_quorum(self, checked: Sequence[Vote]) -> Carried | None:
         """Return the first step that a quorum has signed and that can be sent now; new owners come first."""
-        quorum = self.standing.quorum
+        enough = self.standing.threshold
         for key, step in sorted(self._steps.items(), key=lambda item: (isinstance(item[1], Change), item[0])):
             its = {vote.voter: vote for vote in checked if vote.signature and identity(vote.motion) == key}
             seats = [its[voter] for voter in self.standing.voters if voter in its]
-            if 0 < quorum <= len(seats) and not (isinstance(step, Change) and self._view.next_epoch):
-                signatures = tuple(vote.signature or b"" for vote in seats[:quorum])
+            is_queued = isinstance(step, Change) and self._view.next_epoch is not None
+            if enough.needed and enough.is_met(its) and not is_queued:
+                signatures = tuple(vote.signature or b"" for vote in seats[: enough.needed])
                 voters = tuple(vote.voter for vote in seats)
                 return Carried(seats[0].motion.words(self._file), step, signatures, voters)
         return None

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import threading
 from collections import defaultdict, deque
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import count
 from sys import maxsize
 from typing import Final, Generic, TypeVar
@@ -30,11 +30,15 @@ Item = TypeVar("Item")
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """A message as it arrives. `sender` is a registry index; only the signatures inside `data` prove it."""
+    """A message as it arrives. `sender` is a registry index, at which another key may sit later.
+
+    `key` is the address that signed its envelope. Without one, only signatures inside `data` prove anything.
+    """
 
     topic: str
     sender: int
     data: bytes
+    key: bytes | None = field(default=None, compare=False)
 
     def __post_init__(self) -> None:
         require_range("the sender of a message", self.sender, 0, (1 << 20) - 1)
@@ -42,6 +46,10 @@ class Message:
             raise InvalidValueError(
                 f"a message has at most {MAX_MESSAGE_BYTES} bytes, got {len(self.data)}; publish its hash"
             )
+
+    def author(self, members: Sequence[bytes]) -> bytes | None:
+        """Return the address whose word this is: its `key`, else the sender's among `members`, if any."""
+        return self.key or (members[self.sender] if self.sender < len(members) else None)
 
 
 class Newest(deque[tuple[int, Item]], Generic[Item]):
@@ -110,8 +118,10 @@ class InProcessTransport:
 
     def publish(self, topic: str, sender: int, data: bytes) -> None:
         """Send to every other subscriber of a topic; InvalidValueError: the data is too large."""
-        message = Message(topic, sender, data)
-        for peer in self._listeners(topic, sender):
+        self._deliver(Message(topic, sender, data))
+
+    def _deliver(self, message: Message) -> None:
+        for peer in self._listeners(message.topic, message.sender):
             self._inboxes[peer].put(message)
 
     def receive(self, topic: str, receiver: int) -> list[Message]:

@@ -229,15 +229,17 @@ class ZenohTransport(InProcessTransport):
     def _hear(self, heard: zenoh.Sample | zenoh.Query) -> None:
         """Process a message or request, later if its sender's session is unknown."""
         with suppress(LedgerFedError):
+            before = self._peers.peers  # if a key is replaced meanwhile, its word is not its successor's
             envelope, data = self._peers.open(heard.attachment, heard.payload)
-            if not self._peers.accept(envelope, len(data), lambda: self._take(heard, envelope, data)):
+            key = (before if envelope.sender < len(before) else self._peers.peers)[envelope.sender].address
+            if not self._peers.accept(envelope, len(data), lambda: self._take(heard, envelope, data, key)):
                 self._greet(envelope.sender)
 
-    def _take(self, heard: zenoh.Sample | zenoh.Query, envelope: Envelope, data: bytes) -> None:
+    def _take(self, heard: zenoh.Sample | zenoh.Query, envelope: Envelope, data: bytes, key: bytes) -> None:
         """Do what a message is for. zenoh ends a request without an answer when nobody refers to it."""
         if isinstance(heard, zenoh.Sample):
             if envelope.kind is Kind.GOSSIP:
-                super().publish(envelope.topic, envelope.sender, data)
+                self._deliver(Message(envelope.topic, envelope.sender, data, key))
         elif envelope.kind is Kind.HELLO:
             self._reply(heard, envelope, self._introduction(int.from_bytes(data, "big") / 1000))
         elif envelope.kind is Kind.REQUEST:

@@ -16,7 +16,7 @@ Rules:
 from __future__ import annotations
 
 import struct
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from enum import IntEnum
@@ -26,6 +26,7 @@ from ledgerfed.errors import NotFoundError
 from ledgerfed.node.messages import PACE
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.quorum import at_least
 
 if TYPE_CHECKING:
     from ledgerfed.node.context import NodeContext
@@ -126,7 +127,8 @@ class Pacing:
         """Return whether a member that is worth waiting for has sent no leaf yet."""
         members = [index for index, address in enumerate(self._chain.view.members) if address != VACANT]
         came = self._node.inbox.notebook.leaves.keys()
-        return len(came) < self._chain.config.min_updates or self._awaits(Stage.TRAINING, members, came)
+        are_enough = at_least(self._chain.config.min_updates, members).is_met(came)
+        return not are_enough or self._awaits(Stage.TRAINING, members, came)
 
     def awaits_scores(self, scorers: Collection[int], committed: Collection[int]) -> bool:
         """Return whether one of the `scorers` that is worth waiting for has not committed yet.
@@ -153,7 +155,7 @@ class Pacing:
 
     def _awaits(self, stage: Stage, members: Collection[int], came: Collection[int]) -> bool:
         paces = self._paces(stage, members)
-        usual = self._usual(paces.values())
+        usual = self._usual(paces)
         awaited = {
             index
             for index, pace in paces.items()
@@ -176,10 +178,11 @@ class Pacing:
                 found[index] = paces[stage] if number >= now else Pace(paces[stage].seconds)
         return found
 
-    def _usual(self, paces: Collection[Pace]) -> float | None:
+    def _usual(self, paces: Mapping[int, Pace]) -> float | None:
         """Return the median time; None while so few have told theirs that liars could be the majority."""
-        times = sorted(pace.seconds for pace in paces if pace.seconds and not pace.is_out)
-        return times[len(times) // 2] if len(times) > 2 * self._chain.config.faults else None
+        times = {index: pace.seconds for index, pace in paces.items() if pace.seconds and not pace.is_out}
+        enough = at_least(2 * self._chain.config.faults + 1, paces)
+        return sorted(times.values())[len(times) // 2] if enough.is_met(times) else None
 
     def _since(self, what: str) -> tuple[int, float]:
         """Return block and time of the first call in this round."""

@@ -30,6 +30,7 @@ from ledgerfed.node.validator import Validator
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
 from ledgerfed.protocol.manifest import certified_transcript
+from ledgerfed.protocol.quorum import at_least, honest_majority, quorum
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 
 if TYPE_CHECKING:
@@ -99,7 +100,7 @@ class Relayer:
         patient = self._is_patient()
         if (
             not self._timing.may_relay()
-            or len(leaves) < self._chain.config.min_updates
+            or not view.epoch.enough_updates.is_met(leaf.index for leaf in leaves)
             or self._would_break_a_receipt()
         ):
             return
@@ -118,7 +119,8 @@ class Relayer:
         if self._pacing is not None:
             return self._pacing.awaits_leaves() and self._chain.head < late
         if self._called_for is None or self._called_for[0] != view.opened_at:
-            if len(self._inbox.notebook.leaves) < max(config.faults + 1, config.min_updates):
+            callers = at_least(max(config.faults + 1, config.min_updates), view.epoch.present)
+            if not callers.is_met(self._inbox.notebook.leaves):
                 return True
             self._called_for = view.opened_at, max(self._chain.head, view.end)
         return self._chain.head < min(self._called_for[1] + view.window // 4, late)
@@ -139,7 +141,7 @@ class Relayer:
             return
         anchorable = self._inbox.notebook.anchorable()
         committed = {item.index for item in anchorable.commitments} - view.discredited
-        if len(committed) < self._chain.config.quorum:
+        if not quorum(view.committee).is_met(committed):
             return
         if self._awaits_scores(committed):
             return
@@ -230,9 +232,8 @@ class Relayer:
         if not (revealed and notebook.sealed and held <= notebook.openings.keys()):
             self._listener.ask_validators()
         known = notebook.scored is not None and notebook.sealed is not None
-        return (
-            notebook.evidence() if known and len(notebook.reveals) > 2 * self._chain.config.faults else None
-        )
+        can_decide = honest_majority(self._chain.config.committee).is_met(notebook.reveals)
+        return notebook.evidence() if known and can_decide else None
 
     def _send_certificate(self) -> None:
         view = self._chain.view
@@ -240,7 +241,7 @@ class Relayer:
         if outcome is None:
             return
         signatures = self._inbox.notebook.signatures(certified_transcript(outcome, view.transcript))
-        if len(signatures) < self._chain.config.quorum:
+        if not quorum(view.committee).is_met(signatures):
             return
         chosen = b"".join(list(signatures.values())[: self._chain.config.quorum])
         data, manifest = self._signing.remembered(SENT, view.transcript, lambda: chosen), outcome.manifest()

@@ -81,7 +81,7 @@ class NodeSums:
         if self._chain.config.risk is None or view.phase is not Phase.OPEN or not view.certified:
             return False
         is_quiet = node.timing.is_idle() and not node.timing.should_wait()
-        return is_quiet and len(node.inbox.notebook.leaves) < self._chain.config.min_updates
+        return is_quiet and not view.epoch.enough_updates.is_met(node.inbox.notebook.leaves)
 
     def update(self, start: RoundStart) -> Entry:
         del start  # it may name an older model; a batch waits for the one in force

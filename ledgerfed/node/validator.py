@@ -40,6 +40,7 @@ from ledgerfed.protocol.evidence import RoundEvidence, SignedScoreCommitment
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Outcome, certified_transcript
 from ledgerfed.protocol.model import encode_model
+from ledgerfed.protocol.quorum import one_honest, quorum
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.typed_data import certificate_digest
 
@@ -158,8 +159,8 @@ class Validator:
         scored = self._inbox.notebook.scored or ()
         if data is None or all(item.index != self._chain.index for item in scored):
             return
-        if len(scored) < self._chain.config.quorum:  # no honest relayer anchors so few; others may still copy
-            return
+        if not quorum(self._chain.config.committee).is_met(item.index for item in scored):
+            return  # no honest relayer anchors so few; others may still copy
         mine = RoundEvidence.from_bytes(data)
         if self._publisher.publish_evidence("reveal", self._inbox.notebook.fragment(reveals=mine.reveals)):
             self._reporter.report("reveal")
@@ -198,7 +199,7 @@ class Validator:
 
     def _is_vouched_for(self, outcome: Outcome) -> bool:
         after = certified_transcript(outcome, self._chain.view.transcript)
-        return len(self._inbox.notebook.signatures(after)) > self._chain.config.faults
+        return one_honest(self._chain.config.committee).is_met(self._inbox.notebook.signatures(after))
 
     def _decide(self, digest: bytes, proposal: RoundEvidence) -> Outcome | None:
         """Return the outcome of a proposal, None if it is refused; each is computed once."""

@@ -9,6 +9,7 @@ Rules:
   when the force window is over, and the one with which the next epoch begins, before it does;
 - the validators that count are those of the last epoch that was confirmed, whatever the endpoint lists. The
   journal records which epochs were. At first they are those listed in a federation file;
+- a report counts for the key that made it, and not for a key that replaces it;
 - a node that was away when an epoch began asks its peers for the transcript that they see now
   (`node.recovery`). If too few of its validators are left, their signatures under the transcript with which
   the next epoch began count in their place, whoever passes them on (`membership.bulletins`).
@@ -31,6 +32,7 @@ from ledgerfed.node.reporting import Reporter
 from ledgerfed.node.signing import Signing
 from ledgerfed.node.timing import Timing
 from ledgerfed.protocol.hashing import EMPTY
+from ledgerfed.protocol.quorum import one_honest, quorum
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import EpochOpening
 from ledgerfed.replay import FederationState
@@ -74,7 +76,7 @@ class Witnesses:
         self._ledger = ledger
         self._transport = transport
         self._named = frozenset(named)
-        self._heard: defaultdict[int, deque[bytes]] = defaultdict(partial(deque, maxlen=MAX_KEPT))
+        self._heard: defaultdict[bytes, deque[bytes]] = defaultdict(partial(deque, maxlen=MAX_KEPT))
 
     def listen(self) -> None:
         """Record the transcripts that other validators publish as final, and since when a quorum has.
@@ -86,9 +88,9 @@ class Witnesses:
         late = self._chain.view.end + self._chain.view.window // 8
         transport.subscribe(SETTLED, self._chain.index)
         for message in transport.receive(SETTLED, self._chain.index):
-            heard = self._heard[message.sender]
-            if len(message.data) == len(EMPTY) and message.data not in heard:
-                heard.append(message.data)
+            author = message.author(self.members())
+            if author and len(message.data) == len(EMPTY) and message.data not in self._heard[author]:
+                self._heard[author].append(message.data)
                 if message.data == self._chain.view.sealed_transcript and self._chain.head > late:
                     self._publisher.repeat_for(message.sender)  # it was away, and has missed what others sent
         if not self._is_quorum_here():
@@ -99,10 +101,8 @@ class Witnesses:
         opened their updates: one that did not may have been killed in between."""
         sealed = self._chain.view.sealed_transcript
         closed = self._inbox.notebook.effective_leaves().keys() - self._inbox.notebook.openings.keys()
-        here = {index for index, heard in self._heard.items() if sealed in heard} - closed | {
-            self._chain.index
-        }
-        return len(here & set(self._chain.view.active_validators)) >= self._chain.config.quorum
+        here = self.seeing(sealed) - closed | {self._chain.index}
+        return quorum(self._chain.view.committee).without(self._chain.view.removed).is_met(here)
 
     def publish_settled(self) -> None:
         """Publish the transcript that is final on this validator's chain, if there is one now."""
@@ -116,14 +116,13 @@ class Witnesses:
 
     def seeing(self, transcript: bytes) -> set[int]:
         """Return the validators that have published this transcript as final."""
-        return {index for index, heard in self._heard.items() if transcript in heard}
+        keys = {key for key, heard in self._heard.items() if transcript in heard}
+        return {index for index, key in enumerate(self.members()) if key in keys} if keys else set()
 
     def missing(self, agreeing: Collection[int]) -> int:
         """Return how many more validators must confirm, if the members `agreeing` (by index) already do."""
-        committee = self._last_confirmed().committee
-        others = set(committee) - {self._chain.index}
-        needed = min((len(committee) - 1) // 3 + 1, len(others))
-        return max(0, needed - len(others & set(agreeing)))
+        others = one_honest(self._last_confirmed().committee).without([self._chain.index])
+        return others.missing(agreeing) if others.entitled else 0  # a committee of one has nobody to ask
 
     def confirm_epoch(self) -> bool:
         """Return whether enough validators confirm the epoch in force, now or earlier."""

@@ -24,6 +24,7 @@ from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH
 from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.protocol.predictions import PREDICTIONS
 from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MOST_HOLDERS, SecureSum
+from ledgerfed.protocol.quorum import faults_among, quorum_among
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.rule import BY_COORDINATE, NETWORK_RULES, Aggregation
@@ -321,12 +322,12 @@ class FederationConfig(Document):
     @property
     def faults(self) -> int:
         """f: the number of validators that may be faulty, floor((C - 1) / 3)."""
-        return (len(self.committee) - 1) // 3
+        return faults_among(len(self.committee))
 
     @property
     def quorum(self) -> int:
         """q: the number of validators that must sign, floor(2C / 3) + 1."""
-        return 2 * len(self.committee) // 3 + 1
+        return quorum_among(len(self.committee))
 
     def require_successor(self, after: FederationConfig, contract: Contract = NEWEST_CONTRACT) -> None:
         """Check that an epoch may replace this configuration by `after`.

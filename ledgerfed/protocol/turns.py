@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
+from ledgerfed.protocol.quorum import quorum
 from ledgerfed.protocol.transcript import Phase
 
 
@@ -51,4 +52,4 @@ def without_turns(
 ) -> frozenset[int]:
     """Return the members without turns after the round that `relayers` sealed and scored was aborted."""
     after = suspended | frozenset(relayers)
-    return after if len(after) < 2 * len(committee) // 3 + 1 else frozenset()
+    return frozenset() if quorum(committee).is_met(after) else after

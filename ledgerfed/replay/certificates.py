@@ -6,6 +6,7 @@ from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.abi import decode
 from ledgerfed.protocol.anchor import Anchor
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.quorum import quorum
 from ledgerfed.protocol.signature import recover_address, split_signatures
 from ledgerfed.protocol.typed_data import certificate_digest
 from ledgerfed.replay.events import Certified, QuorumSigned
@@ -51,8 +52,8 @@ def quorum_of(state: FederationState, event: Certified | QuorumSigned, digest: b
         signers.append(index)
     once_each = signers == sorted(set(signers))
     require(event, once_each, f"signed by {signers}, not once each in ascending index")
-    quorum = state.epoch.quorum
-    require(event, len(signers) >= quorum, f"signed by {len(signers)}, {quorum} are needed")
+    enough = quorum(state.committee)
+    require(event, enough.is_met(signers), f"signed by {len(signers)}, {enough.needed} are needed")
     return tuple(signers)
 
 
@@ -62,13 +63,11 @@ def is_signed(state: FederationState, anchor: Anchor) -> bool:
     if len(anchor.signatures) > len(epoch.committee):  # nobody checks thousands of them
         return False
     digest = certificate_digest(state.federation, anchor.round, anchor.transcript)
-    signers = set()
-    for signature in anchor.signatures:
-        try:
-            signers.add(epoch.index_of(recover_address(digest, signature)))
-        except VerificationError:
-            return False
-    return len(signers - {None}) >= epoch.quorum
+    try:
+        signers = [recover_address(digest, signature) for signature in anchor.signatures]
+    except VerificationError:
+        return False
+    return quorum(epoch.holders).is_met(signers)
 
 
 def contradiction(state: FederationState, anchor: Anchor) -> str | None:

@@ -16,6 +16,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.quorum import quorum
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Dispute, Fault
 from ledgerfed.replay.events import Aborted, Certified, Disputed, LedgerEvent
@@ -51,7 +52,7 @@ def dispute(state: FederationState, event: Disputed) -> FederationState:
         told = replace(told, current=opened, since=(*state.since, event) if state.last else ())
     else:
         told = replace(told, current=replace(state.current, steps=(*state.current.steps, event)))
-    aborts = told.phase is not Phase.OPEN and len(told.active_validators) < state.epoch.quorum
+    aborts = told.phase is not Phase.OPEN and not quorum(state.committee).is_met(told.active_validators)
     end = block + state.windows.certify if told.phase is Phase.SCORED else state.end
     proven = DisputeTrace(event, state.epoch, culprits, aborts, state.certified[-1] if fell else None)
     return replace(told, end=end, doomed=event if aborts else None, disputes=(*state.disputes, proven))

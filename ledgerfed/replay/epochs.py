@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.configuration import MAX_COMMITTEE
+from ledgerfed.protocol.quorum import Threshold, at_least, quorum_among
 
 MAX_MEMBERS = 1024
 
@@ -43,12 +44,22 @@ class Epoch:
     @property
     def quorum(self) -> int:
         """The number of committee members that must sign an outcome."""
-        return 2 * len(self.committee) // 3 + 1
+        return quorum_among(len(self.committee))
 
     @property
     def holders(self) -> tuple[bytes, ...]:
         """The addresses of the committee, by seat."""
         return tuple(self.members[index] for index in self.committee)
+
+    @property
+    def present(self) -> tuple[int, ...]:
+        """The registry indices of the members that have not left."""
+        return tuple(index for index, address in enumerate(self.members) if address != VACANT)
+
+    @property
+    def enough_updates(self) -> Threshold[int]:
+        """The threshold of members whose updates a round needs."""
+        return at_least(self.min_updates, self.present)
 
     def index_of(self, address: bytes) -> int | None:
         """Return the registry index of a committee member's address; None for anybody else."""

@@ -13,6 +13,7 @@ from ledgerfed.network.tls import TlsKey
 from ledgerfed.network.web_server import listen
 from ledgerfed.node import NodeAgent
 from ledgerfed.node.round_trigger import LONGEST_PAUSE
+from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.runtime.directory import bound
 from ledgerfed.runtime.embedded_chain import BLOCK_SECONDS, EMBEDDED_ID, label
@@ -96,6 +97,7 @@ class Hosting:
         if (state := (view.transcript, view.next_epoch, leaves)) != self._waiting[0]:
             self._waiting = state, view.block
         is_busy = view.phase is not Phase.OPEN or view.next_epoch is not None
-        windows = LONGEST_PAUSE + 1 if is_busy or len(leaves) > agent.node.chain.config.faults else 1
+        is_called_for = at_least(agent.node.chain.config.faults + 1, view.epoch.present).is_met(leaves)
+        windows = LONGEST_PAUSE + 1 if is_busy or is_called_for else 1
         if (is_busy or leaves) and view.block < self._waiting[1] + windows * view.window:
             self._server.stay_awake(view.window)

@@ -19,6 +19,7 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.network.in_process import ASIDE
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.quorum import quorum
 from ledgerfed.runtime.chain_votes import (
     Note,
     newest_place,
@@ -71,7 +72,7 @@ def vote_for_host(home: Path, name: str, listen: str | None = None) -> Cast:
     """
     require_home(home)
     file, signer = require_founded(home), own_signer(home)
-    host, quorum = _address_of(file, name), file.config.quorum
+    host, needed = _address_of(file, name), file.config.quorum
     with locked(home / f"{BALLOT}.lock"):
         place, last = known_place(home, file), read_ballot(home)
         if place is None:
@@ -90,12 +91,12 @@ def vote_for_host(home: Path, name: str, listen: str | None = None) -> Cast:
                 _require_free(address)
         if host == place.host:
             keep(home, replace(last, after=None))
-            return Cast(WITHDRAWN if is_open else THERE, name, place.number, quorum, address)
+            return Cast(WITHDRAWN if is_open else THERE, name, place.number, needed, address)
         if signer.address not in (host, *file.validators[1]):
-            return Cast(NO_SEAT, name, place.number + 1, quorum)
+            return Cast(NO_SEAT, name, place.number + 1, needed)
         number = last.number if is_open and last.host == host else max(place.number, last.number) + 1
         keep(home, _signed(replace(last, number=number, host=host, after=place.number), file, signer))
-        return Cast(VOTED, name, number, quorum, address)
+        return Cast(VOTED, name, number, needed, address)
 
 
 def chain_address(home: Path, node_url: str | None, listen: str) -> str:
@@ -128,7 +129,7 @@ class ChainNotes:
     ) -> None:
         self._home, self._signer, self._transport, self._index = home, signer, transport, index
         self._tell = tell
-        self._notes: dict[int, Note] = {}
+        self._heard: dict[bytes, Note] = {}  # by key: a replaced key's note is not its successor's
         self._told: Note | None = None
         self._told_at, self._pause, self._crowd = -inf, SHORTEST_PAUSE, 1.0
         transport.subscribe(TOPIC, index)
@@ -136,14 +137,18 @@ class ChainNotes:
     def look(self, place: ChainPlace, *, away: bool) -> ChainPlace:
         """Exchange notes, without waiting; return where the chain is, which the directory then holds too."""
         own = Note.of(place, read_ballot(self._home))
-        before = dict(self._notes)
-        self._notes[self._index] = own
-        for message in self._transport.receive(TOPIC, self._index):
+        before = dict(self._heard)
+        self._heard[self._signer.address] = own
+        messages = self._transport.receive(TOPIC, self._index)
+        members = require_founded(self._home).addresses if messages else ()
+        for message in messages:
             with suppress(InvalidValueError):  # a member's nonsense must not stop this node
-                note = self._notes[message.sender] = Note.from_bytes(message.data)
+                note = Note.from_bytes(message.data)
+                if author := message.author(members):
+                    self._heard[author] = note
                 if self._lacks(note.place, place):
                     self._pause = SHORTEST_PAUSE
-        if self._notes != before:
+        if self._heard != before:
             place = self._decide(place, own)
         self._publish(Note.of(place, read_ballot(self._home)), away=away)
         return place
@@ -152,10 +157,14 @@ class ChainNotes:
         is_host = own.host == self._signer.address
         return theirs.number < own.number or (theirs.url != own.url and (is_host or not theirs.url))
 
+    def _notes(self, file: FederationFile) -> dict[int, Note]:
+        """Return the newest notes of the file's members, by registry index."""
+        return {index: self._heard[key] for index, key in enumerate(file.addresses) if key in self._heard}
+
     def _decide(self, place: ChainPlace, own: Note) -> ChainPlace:
         file = require_founded(self._home)
         self._crowd = max(1.0, len(file.members) / MANY)
-        newest = newest_place(file, place, self._notes)
+        newest = newest_place(file, place, self._notes(file))
         if newest.host == self._signer.address:  # only this node knows where it serves
             newest = place if newest.number == place.number else replace(newest, url="")
         if newest != place:
@@ -173,7 +182,8 @@ class ChainNotes:
 
     def _follow(self, file: FederationFile, own: Note) -> None:
         """Vote for the same host under the higher number that another member has taken."""
-        if own.vote is None or (number := number_to_follow(file, own.vote, self._notes)) == own.vote.number:
+        notes = self._notes(file)
+        if own.vote is None or (number := number_to_follow(file, own.vote, notes)) == own.vote.number:
             return
         with locked(self._home / f"{BALLOT}.lock"):
             ballot = read_ballot(self._home)
@@ -183,14 +193,15 @@ class ChainNotes:
                 keep(self._home, _signed(replace(ballot, number=number), file, self._signer))
 
     def _tell_votes(self, file: FederationFile, place: ChainPlace) -> None:
-        votes = [n.vote for n in self._notes.values() if n.vote is not None and n.vote.number > place.number]
+        notes, enough = self._notes(file), quorum(file.validators[1])
+        votes = [n.vote for n in notes.values() if n.vote is not None and n.vote.number > place.number]
         for vote in {vote.host: vote for vote in sorted(votes, key=lambda vote: vote.number)}.values():
-            signed, host = votes_for(file, vote, self._notes), name_of(file, vote.host)
-            count, quorum = len(signed.keys() & set(file.validators[1])), file.config.quorum
+            signed, host = votes_for(file, vote, notes), name_of(file, vote.host)
+            count, needed = enough.count(signed), enough.needed
             if signed:
                 lacking = "" if vote.host in signed else f", and {host} must vote too"
-                said = f"votes for move {vote.number} of the chain, to {host}: {count} of {quorum}{lacking}"
-                self._tell.once("move", said, host=host, move=vote.number, votes=count, needed=quorum)
+                said = f"votes for move {vote.number} of the chain, to {host}: {count} of {needed}{lacking}"
+                self._tell.once("move", said, host=host, move=vote.number, votes=count, needed=needed)
 
     def _publish(self, note: Note, *, away: bool) -> None:
         """Publish what has changed at once, and repeat it ever less often; not for ever if it is no news."""

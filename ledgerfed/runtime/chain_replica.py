@@ -35,6 +35,7 @@ from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import EMPTY, keccak
+from ledgerfed.protocol.quorum import Threshold, at_least, one_honest
 from ledgerfed.store.block_copy import BlockCopy
 
 BLOCKS: Final = "blocks"
@@ -192,8 +193,8 @@ def still_missing(
     patience: float = PATIENCE_SECONDS,
 ) -> int:
     """Return how many validators the founder still waits for, `quiet` seconds after the newest answer."""
-    silent = len({*config.committee} - {own, *answered})
-    return max(0, silent - config.faults) if quiet >= patience else silent
+    spared = config.faults if quiet >= patience else 0
+    return at_least(len(config.committee) - spared, config.committee).missing([own, *answered])
 
 
 def best_history(
@@ -213,9 +214,8 @@ def best_history(
                 raise
             except LedgerFedError:
                 continue  # what came before may hold
-    voters = [copy for member, copy in copies.items() if member in config.committee]
     for trial in tried[1:]:
-        trial.cut(max(len(own), _beyond_doubt(trial, voters, config.faults)))
+        trial.cut(max(len(own), _beyond_doubt(trial, copies, one_honest(config.committee))))
     return max(tried, key=lambda trial: (len(trial.certificates()), len(trial)))
 
 
@@ -228,9 +228,10 @@ def _take(trial: Trial, count: int, ask: Callable[[int], Part]) -> None:
         trial.extend(part.blocks)
 
 
-def _beyond_doubt(trial: Trial, copies: Sequence[Part], faults: int) -> int:
-    """Return how many blocks a quorum has signed, or more than `faults` validators have."""
-    reaching = sorted((copy.count for copy in copies if trial.knows(copy.newest)), reverse=True)
-    shared = min(reaching[faults], len(trial)) if len(reaching) > faults else 0
+def _beyond_doubt(trial: Trial, copies: Mapping[int, Part], enough: Threshold[int]) -> int:
+    """Return how many blocks a quorum has signed, or `enough` members have in their copies."""
+    reach = {member: copy.count for member, copy in copies.items() if trial.knows(copy.newest)}
+    held = (n for n in {*reach.values()} if enough.is_met(member for member in reach if reach[member] >= n))
+    shared = min(max(held, default=0), len(trial))
     signed = max(trial.certificates(), default=-1) + 1
     return max(signed, shared)

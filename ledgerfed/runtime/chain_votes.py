@@ -13,7 +13,6 @@ Rules:
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -26,6 +25,7 @@ from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, word
+from ledgerfed.protocol.quorum import one_honest, quorum
 from ledgerfed.protocol.signature import SIGNATURE_BYTES, recover_address
 from ledgerfed.store.chain_place import Ballot, ChainPlace
 
@@ -126,9 +126,8 @@ def newest_place(file: FederationFile, own: ChainPlace, notes: Mapping[int, Note
     for index, url in agreeing.items():
         if index < len(file.members) and file.members[index].address == place.host:
             return replace(place, url=url)
-    told = Counter(url for index, url in agreeing.items() if index in file.config.committee)
-    believed = (url for url, count in told.items() if count > file.config.faults)
-    return replace(place, url=place.url or next(believed, ""))
+    believed = one_honest(file.config.committee).agreed(agreeing.items())
+    return replace(place, url=place.url or next(iter(believed), ""))
 
 
 def number_to_follow(file: FederationFile, own: Vote, notes: Mapping[int, Note]) -> int:
@@ -150,12 +149,12 @@ def _moves(file: FederationFile, after: int, notes: Mapping[int, Note]) -> Itera
         if _certify(file, vote.host, found := votes_for(file, vote, notes)):
             yield ChainPlace(vote.number, vote.host, signatures=tuple(found.values()))
     later = {index: note.place for index, note in notes.items() if note.place.number > after}
-    taken = Counter((p.number, p.host) for index, p in later.items() if index in file.config.committee)
+    taken = one_honest(file.config.committee).agreed((i, (p.number, p.host)) for i, p in later.items())
     for place in later.values():
         found = supporters(file, place.number, place.host, place.signatures)
-        if _certify(file, place.host, found) or taken[place.number, place.host] > file.config.faults:
+        if _certify(file, place.host, found) or (place.number, place.host) in taken:
             yield ChainPlace(place.number, place.host, signatures=tuple(found.values()))
 
 
 def _certify(file: FederationFile, host: bytes, signed: Mapping[bytes, bytes]) -> bool:
-    return host in signed and len(signed.keys() & set(file.validators[1])) >= file.config.quorum
+    return host in signed and quorum(file.validators[1]).is_met(signed)

@@ -86,9 +86,9 @@ class FileKeeper:
     def _listen(self) -> bool:
         transport, own = self._running.transport, self._agent.index
         for message in transport.receive(BULLETIN, own):
-            members = self._agent.witnesses.members()
-            with suppress(LedgerFedError, IndexError):  # a faulty member's, or a later release's
-                self._told[members[message.sender]], self._seen = Bulletin.from_bytes(message.data), None
+            if author := message.author(self._agent.witnesses.members()):
+                with suppress(LedgerFedError, IndexError):  # a faulty member's, or a later release's
+                    self._told[author], self._seen = Bulletin.from_bytes(message.data), None
         inquiries = transport.receive(INQUIRY, own)
         if inquiries:
             self._bulletins.again()

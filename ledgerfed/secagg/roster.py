@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from itertools import combinations
 
+from ledgerfed.protocol.quorum import honest_majority
+
 
 def choose_roster(holders: int, receipts: Mapping[int, frozenset[int]]) -> tuple[int, ...]:
     """Return the roster, ascending, from the members that each seat has receipted; it may be empty.
@@ -17,6 +19,6 @@ def choose_roster(holders: int, receipts: Mapping[int, frozenset[int]]) -> tuple
     Among equally long rosters, that of the first set of seats in lexicographic order is taken.
     """
     seats = [seat for seat in range(holders) if seat in receipts]
-    groups = combinations(seats, 2 * ((holders - 1) // 3) + 1)
+    groups = combinations(seats, honest_majority(range(holders)).needed)
     common = (frozenset.intersection(*(frozenset(receipts[seat]) for seat in group)) for group in groups)
     return max((tuple(sorted(members)) for members in common), key=len, default=())

@@ -10,6 +10,7 @@ from math import prod
 from operator import add
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.quorum import one_honest
 from ledgerfed.secagg.scalars import ORDER, decode, dot, encode, signed
 from ledgerfed.secagg.terms import Terms
 
@@ -39,10 +40,10 @@ def open_sum(terms: Terms, parts: Mapping[int, bytes]) -> tuple[tuple[int, ...],
     InvalidValueError: there are fewer, or one is malformed.
     """
     seats = sorted(parts)[: terms.faults + 1]
-    if len(seats) <= terms.faults:
-        raise InvalidValueError(f"a sum is opened from {terms.faults + 1} holders' parts, got {len(seats)}")
     for seat in seats:
         _require_seat(terms, seat)
+    if not one_honest(range(terms.holders)).is_met(seats):
+        raise InvalidValueError(f"a sum is opened from {terms.faults + 1} holders' parts, got {len(seats)}")
     factors = [prod((k + 1) * pow(k - j, -1, ORDER) for k in seats if k != j) % ORDER for j in seats]
     blinding, *total = _weighted(factors, [decode(parts[seat], terms.size + 1) for seat in seats])
     return tuple(map(signed, total)), encode([blinding])

@@ -8,6 +8,7 @@ from typing import Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.entry import Block
 from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MOST_HOLDERS
+from ledgerfed.protocol.quorum import faults_among
 from ledgerfed.secagg.pedersen import POINT_BYTES
 from ledgerfed.secagg.projection import PROJECTION_BYTES, ROWS
 from ledgerfed.secagg.scalars import SCALAR_BYTES, encode, expand
@@ -59,7 +60,7 @@ class Terms:
     @property
     def faults(self) -> int:
         """f: the holders that may be faulty, and the degree of the sharing."""
-        return (self.holders - 1) // 3
+        return faults_among(self.holders)
 
     @property
     def commitment_bytes(self) -> int:

@@ -28,6 +28,7 @@ from ledgerfed.protocol.abi import decode
 from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY, to_hex
+from ledgerfed.protocol.quorum import quorum_among
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay.events import Forced, Genesis, LedgerEvent, Scored, Sealed
 
@@ -71,7 +72,7 @@ class _State(LedgerState):
     @property
     def quorum(self) -> int:
         """How many committee members must sign an outcome."""
-        return 2 * self.committee // 3 + 1
+        return quorum_among(self.committee)
 
     @cached_property
     def _counts(self) -> tuple[int, int]:

@@ -29,6 +29,7 @@ from ledgerfed.evaluation.attacks.hostile import HONEST, Attack, Hostile, ScoreM
 from ledgerfed.evaluation.attacks.poisoning import TargetFlip, TargetShift
 from ledgerfed.evaluation.attacks.scores import Colluding, Constant, Favouring, Inverting, Silent
 from ledgerfed.evaluation.attacks.timing import OnOff, Sleeper
+from ledgerfed.protocol.quorum import faults_among
 from ledgerfed.protocol.score import ONE
 
 ROUNDS: Final = 3
@@ -46,7 +47,7 @@ class Setting:
     @property
     def faults(self) -> int:
         """f of a committee of all nodes."""
-        return (len(self.ring) + len(self.honest) - 1) // 3
+        return faults_among(len(self.ring) + len(self.honest))
 
 
 def _always(_: int) -> bool:
