@@ -37,6 +37,7 @@ from ledgerfed.cli.serve import serve
 from ledgerfed.cli.simulate import compare, simulate
 from ledgerfed.cli.statement import statement_app
 from ledgerfed.cli.status import status
+from ledgerfed.cli.terms import terms_app
 from ledgerfed.cli.up import up
 from ledgerfed.cli.upgrade import upgrade
 from ledgerfed.compat.commands import add_released_spellings
@@ -65,6 +66,7 @@ app.add_typer(chain_app, name="chain")
 app.add_typer(key_app, name="key")
 app.add_typer(config_app, name="config")
 app.add_typer(owner_app, name="owner")
+app.add_typer(terms_app, name="terms")
 app.add_typer(statement_app, name="statement")
 for command in (
     *(init, up, invite, join, approve, remove, motions),

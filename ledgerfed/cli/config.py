@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ledgerfed.runtime.governance import Announcement, Moved
 
 config_app = typer.Typer(no_args_is_help=True, help="Show the rules, or change them between rounds.")
-owner_app = typer.Typer(no_args_is_help=True, help="Hand the ownership of a federation over, or vote for it.")
+owner_app = typer.Typer(no_args_is_help=True, help="Hand the ownership of a federation over, or end it.")
 
 
 @config_app.command("show")
@@ -194,6 +194,34 @@ def owner_replace(
     from ledgerfed.runtime.governance import replace_owner
 
     tell_moved(replace_owner(directory, name, rpc), as_json=as_json)
+
+
+@owner_app.command("renounce")
+def owner_renounce(
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    rpc: options.ChainFound = None,
+    as_json: options.AsJson = False,
+) -> None:
+    """End the owner's powers, so that only a quorum of the committee changes the federation.
+
+    Run by the owner, it needs no other command: the committee's running nodes carry it out.
+    Run by another member, it is a vote. Nobody can then replace a committee that has lost its quorum.
+
+    Example: ledgerfed owner renounce
+    """
+    from ledgerfed.runtime.governance import renounce_ownership
+
+    moved = renounce_ownership(directory, rpc)
+    if moved.offer is None:
+        tell_moved(moved, as_json=as_json)
+        return
+    for note in moved.notes:
+        say(note)
+    said = (
+        f"renounced in block {moved.offer.mined.block_number}; the powers end once the nodes of a quorum "
+        "have signed that, and `ledgerfed status` then lists no owner"
+    )
+    emit({"renounced": True, **mined_keys(moved.offer.mined)}, as_json=as_json, lines=[said])
 
 
 @owner_app.command("propose")

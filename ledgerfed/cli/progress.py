@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 PLAIN: Final = frozenset(
     {
         *("round", "forecast", "note", "no forecast", "no news", "old rows", "left out", "drift"),
-        *("no update", "sit out", "abort", "trouble", "chain away", "stall", "unconfirmed"),
+        *("no update", "sit out", "abort", "trouble", "chain away", "stall", "unconfirmed", "terms"),
         *("anchor", "no anchor", "rewritten", "newton step", "converged", "loss", "late", "gossip"),
     }
 )

@@ -4,6 +4,7 @@ Rules:
 - a motion says what is wanted, not the bytes of a transaction. A node derives these in each epoch and signs
   them anew, so a vote outlasts other changes. Only a whole file holds for one epoch alone;
 - the owner's vote is enough, except to give away its own power. Else a quorum of the committee is needed;
+- an owner that names the contract as its successor renounces: the committee's nodes then vote for that;
 - a key that leaves the registry keeps no power: first the ownership goes to the member's new key, or to the
   contract itself, whose key nobody has.
 """
@@ -26,6 +27,8 @@ from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.hashing import MemberIndex, to_hex
 from ledgerfed.replay import FederationState
+
+RENOUNCED: Final = "the owner has asked for it, so the committee's running nodes vote by themselves"
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,6 +120,25 @@ class NewOwner(Record):
 
 
 @dataclass(frozen=True, slots=True)
+class NoOwner(Record):
+    """Makes the contract its own owner, so that only a quorum can change the federation."""
+
+    CONSTANTS: ClassVar = {"kind": "no owner"}
+
+    def words(self, _file: FederationFile) -> str:
+        return "end the owner's powers"
+
+    def command(self, _file: FederationFile) -> str:
+        return "ledgerfed owner renounce"
+
+    def is_over(self, view: FederationState) -> bool:
+        return view.owner == view.federation.contract
+
+    def applied(self, file: FederationFile) -> FederationFile:
+        return file
+
+
+@dataclass(frozen=True, slots=True)
 class Amendment(Record):
     """Lets the epoch of a federation file follow the epoch `after`. Later, it would undo other changes."""
 
@@ -141,9 +163,9 @@ class Amendment(Record):
         return self.file
 
 
-Motion = Admission | NewKey | Removal | NewOwner | Amendment
+Motion = Admission | NewKey | Removal | NewOwner | NoOwner | Amendment
 _KINDS: Final[dict[str, type[Motion]]] = {
-    kind.CONSTANTS["kind"]: kind for kind in (Admission, NewKey, Removal, NewOwner, Amendment)
+    kind.CONSTANTS["kind"]: kind for kind in (Admission, NewKey, Removal, NewOwner, NoOwner, Amendment)
 }
 
 
@@ -181,7 +203,12 @@ def is_up_to_owner(motion: Motion, file: FederationFile, owner: bytes) -> bool:
             return False
     if isinstance(motion, Removal | NewKey):
         return file.addresses[motion.index : motion.index + 1] != (owner,)
-    return not isinstance(motion, NewOwner)
+    return not isinstance(motion, NewOwner | NoOwner)
+
+
+def has_renounced(view: FederationState) -> bool:
+    """Return whether the owner has asked for the end of its powers, which only a quorum can carry out."""
+    return view.contract.quorum_governs and view.successor == view.federation.contract
 
 
 def next_step(motion: Motion, file: FederationFile, owner: bytes, successor: bytes) -> Change | bytes:
@@ -193,6 +220,8 @@ def next_step(motion: Motion, file: FederationFile, owner: bytes, successor: byt
     """
     if isinstance(motion, NewOwner):
         return file.addresses[motion.index]
+    if isinstance(motion, NoOwner):
+        return file.federation.contract
     after = motion.applied(file)
     change, leaving = change_to(file.addresses, after), {*file.addresses} - {*after.addresses, VACANT}
     if owner in leaving:

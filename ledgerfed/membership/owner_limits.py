@@ -1,18 +1,23 @@
 """What the owner of a federation with secure sums may not change alone.
 
-The contract lets it. But with keys of its own as holders or in a roster, or with fewer of either, it could
-read updates. So such a change needs a quorum's votes, and members deal no share after one that had none.
+The contract lets it. But with keys of its own as holders or in a roster, with holders of its choice, or with
+fewer of either, it could read updates. So commands ask for a quorum's votes, and after an epoch that had none
+each member sends nothing until its operator accepts (`membership.consent`). Only other holders need no vote:
+that is how a federation which has lost its quorum goes on.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from itertools import pairwise
 
 from ledgerfed.membership.defaults import hostile_bound
 from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.protocol.canonical import document_hash
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.released import keep_released
 from ledgerfed.replay.epochs import Epoch
 
 
@@ -22,10 +27,25 @@ def needs_quorum(before: FederationFile, after: FederationFile) -> bool:
     return is_secure and _weakens(before.addresses, before.config, after.addresses, after.config)
 
 
-def imposed(epochs: Sequence[Epoch]) -> Epoch | None:
-    """Return the first epoch of a secure federation that needed a quorum and had none."""
-    alone = ((old, new) for old, new in pairwise(epochs) if not new.signers)
-    return next((new for old, new in alone if _weakens(old.members, old, new.members, new)), None)
+def seating(epoch: Epoch) -> bytes:
+    """Return the hash by which a member accepts the keys, the holders and `min_updates` of an epoch."""
+    seats = {"members": [*map(to_hex, epoch.members)], "committee": [*epoch.committee]}
+    return document_hash(seats | {"epoch": epoch.number, "min_updates": epoch.min_updates})
+
+
+def last_agreed(epochs: Sequence[Epoch], accepted: Collection[bytes] = ()) -> Epoch:
+    """Return the newest epoch that the owner has not imposed; `accepted` are a member's `seating` hashes.
+
+    A quorum counts only if its own epoch was agreed: the owner could otherwise seat one that obeys it.
+    """
+    agreed = epochs[0]
+    for before, epoch in pairwise(epochs):
+        is_voted = bool(epoch.signers) and before is agreed
+        has_new_holder = not {*epoch.holders} <= {*agreed.holders}
+        is_harmless = not has_new_holder and not _weakens(agreed.members, agreed, epoch.members, epoch)
+        if is_voted or is_harmless or seating(epoch) in accepted:
+            agreed = epoch
+    return agreed
 
 
 def _weakens(
@@ -39,3 +59,6 @@ def _weakens(
         or hostile_bound(len(next_rules.committee)) < hostile_bound(len(rules.committee))
         or next_rules.min_updates < rules.min_updates
     )
+
+
+keep_released(__name__)

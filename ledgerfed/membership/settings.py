@@ -191,6 +191,10 @@ class Decisions(Terms):
         if len(set(names)) < len(names):
             raise InvalidValueError(f"a column is named twice in {', '.join(names)}; name each once")
 
+    def in_force(self, config: FederationConfig, members: int) -> Self:
+        """Return the decisions with the privacy and the `min_series` of a founded federation."""
+        return replace(Terms.in_force(self, config, members), min_series=config.min_series)
+
     def _require_calendar(self) -> None:
         frequency = self.frequency
         if not isinstance(self.country, str):

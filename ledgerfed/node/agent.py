@@ -287,17 +287,20 @@ class NodeAgent:
             self._abort()
         elif node.chain.view.phase is Phase.SEALED:
             node.listener.find_sealed_set()
-            on_committee = (
-                (self._validator.while_sealed, self._relayer.while_sealed) if node.chain.is_validator else ()
-            )
+            scoring = self._with_consent(self._validator.while_sealed)
+            on_committee = (*scoring, self._relayer.while_sealed) if node.chain.is_validator else ()
             # the trainer last: if its transaction fails, validator and relayer have already acted
-            self._take_parts(*on_committee, self._trainer.while_sealed)
+            self._take_parts(*on_committee, *self._with_consent(self._trainer.while_sealed))
         else:
             on_committee = (
                 (self._validator.while_scored, self._relayer.while_scored) if node.chain.is_validator else ()
             )
             opening = (self._open_sum,) if node.chain.is_validator else ()
-            self._take_parts(self._trainer.while_scored, *opening, *on_committee)
+            self._take_parts(*self._with_consent(self._trainer.while_scored), *opening, *on_committee)
+
+    def _with_consent(self, part: Callable[[], None]) -> tuple[Callable[[], None], ...]:
+        """Return a part that discloses the member's data, unless the epoch's terms await acceptance."""
+        return (part,) if self.node.consenting.is_given else ()
 
     def _open_sum(self) -> None:
         if self._sums is not None:
@@ -319,7 +322,7 @@ class NodeAgent:
         on_committee = (
             (self._relayer.acknowledge, self._relayer.while_open) if node.chain.is_validator else ()
         )
-        self._take_parts(self._train, *on_committee)
+        self._take_parts(*self._with_consent(self._train), *on_committee)
 
     def _train(self) -> None:
         if self._news.joins():

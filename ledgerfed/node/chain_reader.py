@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.node.history import History
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import EMPTY, to_hex
@@ -50,9 +51,10 @@ def followed(before: FederationConfig, after: FederationConfig, view: Federation
     try:
         before.require_successor(after, view.contract)
     except InvalidValueError as error:
+        more = "; ".join(weakened(MemberTerms.of(before), MemberTerms.of(after)))
         raise ConfigurationError(
-            f"the configuration {to_hex(after.hash())} of epoch {view.epoch.number} cannot be followed: "
-            f"{error}"
+            f"the configuration {to_hex(after.hash())} of epoch {view.epoch.number} cannot be followed"
+            f"{f' and discloses more ({more})' if more else ''}: {error}"
         ) from error
     named = (after.committee, after.min_updates, after.depth, after.windows, after.leaves_on_chain)
     enforced = (view.committee, view.epoch.min_updates, view.depth, view.windows, view.leaves_on_chain)

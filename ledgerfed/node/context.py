@@ -10,6 +10,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundErro
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.node.chain_reader import followed, require_known, require_member
 from ledgerfed.node.chain_view import ChainView
+from ledgerfed.node.consenting import Consenting
 from ledgerfed.node.evidence_pool import Notebook
 from ledgerfed.node.fetching import Fetcher
 from ledgerfed.node.history import History
@@ -32,6 +33,7 @@ from ledgerfed.replay import FederationState
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
+    from ledgerfed.membership.consent import TermsFile
     from ledgerfed.network import InProcessTransport
     from ledgerfed.store.blobs import BlobStore
     from ledgerfed.store.journal import Journal
@@ -44,7 +46,8 @@ class Ports:
     """The adapters through which a node reaches its key, ledger, network, journal and blob store.
 
     Without a `history`, each start reads all events from the chain. Secure sums need `shares`. Without
-    `work`, long jobs get threads, unless the chain mines on demand.
+    `work`, long jobs get threads, unless the chain mines on demand. Without `terms`, the member can accept no
+    change that discloses more.
     """
 
     signer: Signer
@@ -55,6 +58,7 @@ class Ports:
     history: KeptHistory | None = None
     shares: ShareStore | None = None
     work: Work | None = None
+    terms: TermsFile | None = None
 
 
 class NodeContext:
@@ -92,6 +96,7 @@ class NodeContext:
         self.reporter = Reporter(chain, on_progress)
         self.fetcher = Fetcher(chain, transport, blobs, self.work)
         self.archive = self.fetcher.archive
+        self.consenting = Consenting(chain, self.fetcher, self.reporter, blobs, ports.terms)
         self.publisher = Publisher(chain, inbox, self.reporter, transport)
         self.listener = Listener(chain, inbox, self.publisher, self.fetcher, transport, blobs)
         blobs.put(config.to_bytes())
@@ -115,6 +120,7 @@ class NodeContext:
             self._take_view(view, rewound)
             if has_new_rules and self.inbox.notebook.config is not self.chain.config:  # they came late
                 self.inbox.notebook = Notebook(self.chain.config, view)
+        self.consenting.look()
 
     def _follow_rules(self, view: FederationState) -> bool:
         """Adopt the configuration of the view's epoch; return whether that was possible."""

@@ -2,7 +2,7 @@
 
 Rules:
 - a batch has one dealing, which is on disk before its leaf is signed: a retry sends the same bytes;
-- nothing is dealt once the owner alone has weakened the committee (`membership.owner_limits`);
+- nothing is dealt to holders that the member has not accepted (`node.consenting`);
 - no share leaves before other members confirm the seal, nor before its values count as spent;
 - a share is encrypted to a key that its holder has signed for this batch. It is never published or stored as
   a blob, and the dealing is erased when the batch is over.
@@ -15,7 +15,6 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.owner_limits import imposed
 from ledgerfed.node.batches import Batch, Batches
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.messages import SHARE, ShareRequest
@@ -76,12 +75,8 @@ class Dealer:
     def lacks(self) -> str | None:
         """Return why the member has no entry for the present batch; None if it has or can make one."""
         view, dealt = self._chain.view, self._recalled()
-        if (epoch := imposed(view.epochs)) is not None:
-            return (
-                f"in epoch {epoch.number} the owner alone brought in a key, or lowered the holders or "
-                "min_updates, and could now read updates: this member sends none any more; found a new "
-                "federation"
-            )
+        if not self._node.consenting.is_given:
+            return "this epoch discloses more than the member has accepted; see `ledgerfed terms`"
         until = self._node.archive.reputations(self._chain.config, view)[self._chain.index].quarantined_until
         if until >= view.round or self._chain.index in view.faulted:
             return "this member is left out after a proven fault; its values wait until it may send again"

@@ -60,7 +60,8 @@ class Gossiping:
     def train(self, vector: Vector, round_number: int) -> Trained:
         config = self._node.chain.config
         basis, training = config.network, config.training
-        if basis is None or training is None or not training.gossip_steps:
+        is_accepted = self._node.consenting.covers(config)  # an epoch may have begun since this job did
+        if basis is None or training is None or not training.gossip_steps or not is_accepted:
             return self._learner.train(vector, round_number)
         steps, base = gossip(self._learner, basis, training, vector, round_number), _digest(vector)
         number, counts, began = 0, [], time.monotonic()

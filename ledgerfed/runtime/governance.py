@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError, VerificationError
 from ledgerfed.ledger.gateway import LedgerGateway
@@ -21,11 +21,21 @@ from ledgerfed.membership.ballot_box import ANNOUNCED, BallotBox, Count, Standin
 from ledgerfed.membership.epochs import as_registered, change_to, place_of, resized
 from ledgerfed.membership.federation_file import FederationFile, read_federation_file, write_federation_file
 from ledgerfed.membership.invitees import Guest, GuestBook
-from ledgerfed.membership.motions import Admission, Amendment, Motion, NewKey, NewOwner, Removal, label
+from ledgerfed.membership.motions import (
+    RENOUNCED,
+    Admission,
+    Amendment,
+    Motion,
+    NewKey,
+    NewOwner,
+    NoOwner,
+    Removal,
+    label,
+)
 from ledgerfed.membership.network_settings import NetworkPlan
 from ledgerfed.membership.owner_limits import needs_quorum
-from ledgerfed.membership.secure_settings import hides_less, promises
 from ledgerfed.membership.tally import OBSTACLES
+from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.network import peers_note
 from ledgerfed.network.peer_tracker import SILENT_SECONDS
 from ledgerfed.protocol.change import Change
@@ -36,6 +46,11 @@ from ledgerfed.runtime.directory import founded, require_founded, require_home
 from ledgerfed.runtime.inputs import file_stamp
 from ledgerfed.runtime.owner import owned, require_next_epoch
 from ledgerfed.store import open_store
+
+NO_RESCUE: Final = (
+    "afterwards only a quorum of the committee changes the federation, and nobody can replace a committee "
+    "that has lost its quorum"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -183,6 +198,28 @@ def replace_owner(directory: Path, name: str, rpc: str | None = None) -> Moved:
         return _vote(directory, NewOwner(index), file, ledger, signer)
 
 
+def renounce_ownership(directory: Path, rpc: str | None = None) -> Moved:
+    """End the owner's powers as the owner, or vote for it.
+
+    The contract takes that only from a quorum, whose running nodes sign it once the owner has asked.
+    Raises:
+        NotFoundError: the federation is closed.
+        ConflictError: there is no owner any more, the contract knows no quorum, or this member has no vote.
+    """
+    with owned(directory, rpc) as (kept, ledger, signer):
+        file, owner, nobody = _in_force(directory, kept, ledger), ledger.owner(), kept.federation.contract
+        if not ledger.contract.quorum_governs:
+            raise ConflictError(
+                f"under contract version {ledger.contract.version} nobody but the owner could change the "
+                "federation; run `ledgerfed upgrade` first"
+            )
+        if owner == nobody:
+            raise ConflictError("there is no owner any more; only a quorum of the committee decides")
+        if signer.address != owner:
+            return _vote(directory, NoOwner(), file, ledger, signer, NO_RESCUE)
+        return Moved(offer=Offer(nobody, ledger.propose_owner(signer, nobody)), notes=(NO_RESCUE,))
+
+
 def list_motions(directory: Path) -> list[dict[str, Any]]:
     """Return the changes that wait, as `open_motions` does; NotFoundError: the directory is no node's."""
     require_home(directory)
@@ -204,6 +241,8 @@ def withdraw_vote(directory: Path, motion_id: str) -> str:
     motion, what = own[motion_id], own[motion_id].words(require_founded(directory))
     if any(one["id"] == motion_id and one["note"] == ANNOUNCED for one in waiting):
         raise ConflictError(f"the motion to {what} is announced already; only another change undoes it")
+    if any(one["id"] == motion_id and one["note"] == RENOUNCED for one in waiting):
+        raise ConflictError(f"the motion to {what} has no vote to take back: {RENOUNCED}")
     for name, guest in book.read().items():
         if isinstance(motion, Admission | NewKey) and guest.address == motion.peer.address:
             book.change(name, lambda known: replace(known or Guest(b""), approved=False))
@@ -234,14 +273,18 @@ def _announce(
     made = announced(after, ledger, signer)
     BallotBox(directory).cast(motion)
     notes = unless_running(directory) if isinstance(motion, Amendment) else ()
-    return Moved(made, notes=(*_fewer_may_conspire(require_founded(directory), after), *notes))
+    return Moved(made, notes=(*_discloses_more(require_founded(directory), after), *notes))
 
 
-def _fewer_may_conspire(before: FederationFile, after: FederationFile) -> tuple[str, ...]:
-    """Return a note if a change weakens what secure sums promise."""
-    if not hides_less(after.config, before.config):
+def _discloses_more(before: FederationFile, after: FederationFile) -> tuple[str, ...]:
+    """Return a note if a change weakens the terms in force."""
+    changes = weakened(MemberTerms.of(before.config), MemberTerms.of(after.config))
+    if not changes:
         return ()
-    return (f"after this change, updates are less well hidden: {'; '.join(promises(after.config))}",)
+    return (
+        f"this change discloses more: {'; '.join(changes)}. A member that joined under stricter terms, this "
+        "one too, sends nothing under it until it runs `ledgerfed terms accept`",
+    )
 
 
 def _announced_votes(directory: Path, file: FederationFile, ledger: LedgerGateway) -> list[Motion]:
@@ -275,7 +318,7 @@ def _vote(
     votes = next((one for one in waiting if one["id"] == label(motion)), None)
     if votes is None:
         raise ConflictError(f"the motion to {motion.words(file)} is over already")
-    weaker = _fewer_may_conspire(file, motion.applied(file))
+    weaker = _discloses_more(file, motion.applied(file))
     return Moved(votes=votes, notes=(*notes, *weaker, *unless_running(directory)))
 
 

@@ -23,9 +23,13 @@ from ledgerfed.forecasting.accuracy import FOLDER as FORECASTS
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
+from ledgerfed.membership.consent import TermsFile
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, peers_of, write_federation_file
+from ledgerfed.membership.terms import MemberTerms
+from ledgerfed.network.peers_note import FILE as PEERS
 from ledgerfed.node.chain_reader import read_new
 from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.reputation import reputation_tree
@@ -130,13 +134,22 @@ def follow(store: Store, url: str, old: FederationFile, new: FederationFile, giv
         return store.blobs.get(digest)
 
     require_link(url, old, new, fetch)
+    _keep_terms(store.directory, connect(url, old), old, fetch)
     for document in (new.config.to_bytes(), encode_model(new.config.genesis_model())):
         store.blobs.put(document)
     keep_original(store.directory / FOUNDED, old)
     forecasts = store.directory / FORECASTS
     if forecasts.is_dir():  # they are stored by round, and rounds count from 1 again
         forecasts.rename(forecasts.with_name(f"{FORECASTS}-{old.federation.contract.hex()[:8]}"))
+    (store.directory / PEERS).unlink(missing_ok=True)  # its rounds are those of the old contract
     write_federation_file(store.directory / FOUNDED, new)
+
+
+def _keep_terms(home: Path, ledger: LedgerGateway, old: FederationFile, fetch: Fetch) -> None:
+    """Record the old federation's first terms, if the member has none: the successor shows only its last."""
+    founding = reduce(apply, ledger.read_events(old.deployed_in, old.deployed_in), _unread(ledger, old))
+    first = FederationConfig.from_bytes(fetch(founding.configs[0]))
+    TermsFile(home).join(MemberTerms.of(first).stricter(MemberTerms.of(old.config)))
 
 
 def keep_original(path: Path, old: FederationFile) -> Path:

@@ -15,6 +15,7 @@ from ledgerfed.ledger.anchors import AnchorChain
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import require_key_fits_chain
 from ledgerfed.ledger.rpc import pausing_by
+from ledgerfed.membership.consent import TermsFile
 from ledgerfed.membership.door_note import FILE as NOTE
 from ledgerfed.membership.door_note import read_door_note
 from ledgerfed.membership.federation_file import (
@@ -127,7 +128,16 @@ def _run(
 
         tell = say.steps(lambda: agent.last_heard(), awaited)
         kept = KeptHistory(home, own.file.federation)
-        ports = Ports(own.signer, ledger, transport, store.journal, store.blobs, kept, store.shares)
+        ports = Ports(
+            own.signer,
+            ledger,
+            transport,
+            store.journal,
+            store.blobs,
+            kept,
+            store.shares,
+            terms=TermsFile(home),
+        )
         own = own if own.task is None else replace(own, task=partial(_closed_with, stack, own.task))
         agent = _agent(home, own, index, ports, tell, roster.named)
         running = Running(home, own, run, control, store, ledger, transport, agent, names)

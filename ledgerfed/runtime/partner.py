@@ -13,6 +13,7 @@ from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership import join_client
+from ledgerfed.membership.consent import TermsFile
 from ledgerfed.membership.door_note import DoorNote, read_door_note, write_door_note
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.invitation import Invitation, fingerprint, node_document
@@ -25,6 +26,7 @@ from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.secure_settings import refusal_of_open, require_as_shown
 from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.membership.table_options import checked_source
+from ledgerfed.membership.terms import MemberTerms
 from ledgerfed.network import Links, Peer
 from ledgerfed.network.links import contact
 from ledgerfed.network.peer import peer_url
@@ -166,6 +168,7 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     tell("key", f"tell the member who invited you that your key is {shown}", key=shown)
     welcome, file = _await_seat(ask_to_join, invitation.founder, control)
     require_as_shown(promised, file.config)
+    TermsFile(home).join(MemberTerms.of(promised).stricter(MemberTerms.of(file.config)))
     write_federation_file(home / FOUNDED, file)
     rpc, anchor_chain = _endpoints(welcome, partner.rpc, partner.anchor_chain)  # the chain may have moved
     write_door_note(home, DoorNote(welcome.decisions, welcome.chain_url, inviter=invitation.founder))

@@ -26,9 +26,17 @@ from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.ledger.transactions import MinedTransaction
 from ledgerfed.ledger.views import Notice
 from ledgerfed.membership import ballot_box, invitees
-from ledgerfed.membership.ballot_box import MOST_VOTES, Ballot, BallotBox, Count, Vote
+from ledgerfed.membership.ballot_box import MOST_VOTES, Ballot, BallotBox, Count, Remark, Vote
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.membership.motions import Admission, Amendment, Motion, identity
+from ledgerfed.membership.motions import (
+    RENOUNCED,
+    Admission,
+    Amendment,
+    Motion,
+    NoOwner,
+    has_renounced,
+    identity,
+)
 from ledgerfed.membership.tally import Carried, Tally, planned
 from ledgerfed.node.messages import BALLOT
 from ledgerfed.protocol.change import VACANT, Change
@@ -80,6 +88,8 @@ class Voting:
         view = self._agent.view
         if self._has_changed(invitees.FILE):
             self._box.change(lambda own: (*own, *self._approved(own, file)))
+        if has_renounced(view) and self._agent.node.chain.is_validator and NoOwner() not in self._own:
+            self._box.cast(NoOwner())
         powers = view.epoch, view.proposed, view.removed, view.owner, view.successor, view.owner_nonce
         if (seen := (file, self._own, dict(self._heard), powers)) != self._seen:
             self._seen = seen  # first: a damaged file is an error once, and holds up no round
@@ -125,7 +135,8 @@ class Voting:
         if carried is not None and carried != self._carried:
             self._send_at = view.block + TURN_BLOCKS * [*carried.voters, me].index(me)
         self._carried = carried
-        count = Count(me, tally.standing, tuple(others), tuple(tally.remarks))
+        asked = [Remark(identity(NoOwner()), RENOUNCED)] if has_renounced(view) else []
+        count = Count(me, tally.standing, tuple(others), (*tally.remarks, *asked))
         if count != self._count:
             self._box.keep(count)
             self._count = count

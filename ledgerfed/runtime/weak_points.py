@@ -39,7 +39,7 @@ class Layout:
 
 
 def weak_points(layout: Layout, name: Names) -> tuple[Concern, ...]:
-    """Return each thing whose loss alone would stop the federation, or harm this member."""
+    """Return each thing whose loss or failure alone would stop the federation, or harm this member."""
     return (*_chain(layout), *_network(layout), *_members(layout, name), *_directory(layout))
 
 
@@ -89,6 +89,20 @@ def _members(layout: Layout, name: Names) -> Iterator[Concern]:
             "`ledgerfed upgrade` moves the federation to a contract in which a quorum can."
             if layout.owner
             else "Only a new federation can have other members.",
+        )
+    elif standing.owner is not None:
+        yield Concern(
+            "owner",
+            f"The owner, {layout.owner}, can change members, committee and rules alone, and so take the "
+            "federation over; so can whoever gets its key.",
+            "`ledgerfed owner renounce`, run by the owner or by a quorum of the committee, ends that. Nobody "
+            "can then replace a committee that has lost its quorum.",
+        )
+    elif standing.announced_by_owner:
+        yield Concern(
+            "owner",
+            "The former owner has announced a change alone, which still begins and may restore its powers.",
+            "Once it is in force, check the committee with `ledgerfed config show`.",
         )
     for kind, among, needed, what, remedy in (
         (

@@ -12,7 +12,7 @@ from types import SimpleNamespace
 import pytest
 from support.node_processes import called
 
-from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError
+from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError, TransactionRevertedError
 from ledgerfed.membership.ballot_box import Ballot, BallotBox, Vote, open_motions
 from ledgerfed.membership.bulletins import BULLETIN, Bulletin, with_peer
 from ledgerfed.membership.federation_file import (
@@ -26,12 +26,15 @@ from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.motions import Admission, Removal
 from ledgerfed.network import Peer
 from ledgerfed.node.messages import BALLOT
+from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.versions import CONTRACT_1, CONTRACT_2, NEWEST_CONTRACT
 from ledgerfed.runtime import admission, governance, owner, repeating
 from ledgerfed.runtime.directory import KEY, PASSWORD
 from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent
 from ledgerfed.runtime.roster import Roster
+from ledgerfed.runtime.standing import Standing
+from ledgerfed.runtime.weak_points import Layout, weak_points
 
 from .conftest import WINDOWS, World, key
 
@@ -322,3 +325,66 @@ def test_damaged_votes_are_named_with_the_remedy(tmp_path: Path, text: str) -> N
     (tmp_path / "votes.json").write_text(text)
     with pytest.raises(ConfigurationError, match=r"votes\.json is damaged.*move it away and vote again"):
         BallotBox(tmp_path).own()
+
+
+@pytest.mark.threat("O6")
+def test_the_owner_renounces_with_one_command_and_then_changes_nothing_alone(members: Members) -> None:
+    ledger, nobody = members.world.gateway(members.world.store(0)), members.world.federation.contract
+    members.stop(3, 4)
+    assert "the powers end once the nodes of a quorum" in members.run(0, "owner", "renounce")
+    members.turn(3)
+    (waits,) = open_motions(members.home(1))
+    assert (waits["what"], waits["votes"], waits["needed"]) == ("end the owner's powers", 3, 4)
+    with pytest.raises(ConflictError, match="the owner has asked for it"):
+        governance.withdraw_vote(members.home(1), waits["id"])
+    members.start(3)
+    members.until(lambda: ledger.owner() == nobody)
+    members.turn(2)
+    assert [open_motions(members.home(index)) for index in range(4)] == [[]] * 4
+
+    alone = Change(ledger.config_hash(), 1, (0,))
+    for call in (
+        lambda: ledger.propose(key(0), 1, alone),
+        lambda: ledger.propose_owner(key(0), key(0).address),
+    ):
+        with pytest.raises(TransactionRevertedError, match="the sender is not the owner"):
+            call()
+    with pytest.raises(TransactionRevertedError, match="the sender is not the successor"):
+        ledger.accept_ownership(key(0))
+    assert "1 of 4 votes" in members.run(0, "remove", "elm")
+    with pytest.raises(ConflictError, match="there is no owner any more"):
+        governance.renounce_ownership(members.home(0), members.world.rpc.url)
+
+
+@pytest.mark.threat("O6")
+def test_a_quorum_ends_the_powers_of_an_owner_that_is_away_and_fewer_do_not(members: Members) -> None:
+    ledger = members.world.gateway()
+    members.stop(0)
+    for index in (1, 2, 3):
+        assert "must run: ledgerfed owner renounce" in members.run(index, "owner", "renounce")
+    members.turn(4)
+    assert ledger.owner() == key(0).address
+    members.run(4, "owner", "renounce")
+    members.until(lambda: ledger.owner() == members.world.federation.contract)
+
+
+@pytest.mark.threat("O6")
+def test_a_change_that_the_owner_announced_before_it_renounced_stays_a_point_of_failure(
+    members: Members,
+) -> None:
+    world, ledger = members.world, members.world.gateway(members.world.store(0))
+    ledger.propose(key(0), 1, Change(ledger.config_hash(), 1, (0,)))
+    nobody = world.federation.contract
+    signatures = [key(index).sign_digest(ledger.owner_digest(nobody)) for index in range(1, 5)]
+    ledger.replace_owner(key(1), nobody, signatures)
+    world.agents[1].node.follow()
+    standing = Standing.of(world.agents[1].view)
+    layout = Layout(None, 2, ("alm", "brook"), standing, standing.owner, frozenset(), 0.0, True, 10**12)
+    (found,) = weak_points(layout, str)
+    assert (found.kind, found.what.startswith("The former owner has announced")) == ("owner", True)
+
+
+@pytest.mark.parametrize("members", [CONTRACT_2], indirect=True)
+def test_the_owner_of_an_earlier_contract_cannot_renounce(members: Members) -> None:
+    with pytest.raises(ConflictError, match="run `ledgerfed upgrade` first"):
+        governance.renounce_ownership(members.home(0), members.world.rpc.url)

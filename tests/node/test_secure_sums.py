@@ -86,6 +86,7 @@ def test_members_deal_to_a_new_key_only_if_a_quorum_has_seated_it(new_world, vot
         ),
     )
 
-    refusals = [one for one in world.seen if "the owner alone brought in a key" in one.detail]
+    refusals = [one for one in world.seen if "the owner alone brought in member 4" in one.detail]
+    refusals = [one for one in refusals if "is announced" not in one.detail]
     assert len(refusals) == (0 if voters else 4)
     assert [len(own.made) for own in members.values()] == [2 if voters else 1] * 4

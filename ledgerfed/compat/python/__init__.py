@@ -57,6 +57,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "replay.events": "BlockHeader",
     },
     "membership.epochs": {"compat.python.seating": "Seating with_members"},
+    "membership.owner_limits": {"compat.python.membership": "imposed"},
     "models": {"models.family": "Iterated family_names"},
     "network": {"compat.python.network": "Fault deliver"},
     "node.context": {

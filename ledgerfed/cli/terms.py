@@ -1,0 +1,93 @@
+"""`ledgerfed terms`: what a member has agreed to disclose, and the changes that wait for its operator."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from ledgerfed.cli import options
+from ledgerfed.cli.output import emit
+from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.runtime.directory import require_founded
+
+if TYPE_CHECKING:
+    from ledgerfed.membership.consent import Offer
+
+terms_app = typer.Typer(invoke_without_command=True)
+
+
+@terms_app.callback()
+def terms(
+    context: typer.Context,
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    as_json: options.AsJson = False,
+) -> None:
+    """Show the terms that this member has accepted, and changes that disclose more.
+
+    Under such a change your node sends nothing until you accept it.
+
+    Example: ledgerfed terms
+    """
+    if context.invoked_subcommand is not None:
+        if (directory, as_json) != (options.DEFAULT_NODE, False):
+            raise ConfigurationError(f"write the options after `{context.invoked_subcommand}`")
+        return
+    from ledgerfed.membership.consent import TermsFile
+    from ledgerfed.membership.secure_settings import promises
+    from ledgerfed.membership.terms import MemberTerms
+
+    config = require_founded(directory).config
+    consent = TermsFile(directory).read()
+    accepted = consent.terms or MemberTerms.of(config)
+    lines = [
+        f"privacy is {'; '.join(promises(config))}",
+        *(f"accepted: {term}" for term in accepted.in_words()),
+        *(f"{offer.what} {offer.remedy}" for offer in consent.offers),
+    ]
+    if not consent.offers:
+        has_compared = consent.terms is not None
+        lines.append("no change waits" if has_compared else "your node compares the epochs once it runs")
+    document = {"accepted": accepted.document(), "changes": [*map(_document, consent.offers)]}
+    emit(document, as_json=as_json, lines=lines)
+
+
+@terms_app.command("accept")
+def terms_accept(
+    change: Annotated[
+        str | None, typer.Argument(metavar="[ID]", help="The change, as `ledgerfed terms` names it.")
+    ] = None,
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    as_json: options.AsJson = False,
+) -> None:
+    """Accept a change that discloses more; your node then sends under it, without a restart.
+
+    Without an ID it shows the change, and asks.
+
+    Example: ledgerfed terms accept 5c1d0e9a7b3f2468
+    """
+    from ledgerfed.membership.consent import TermsFile
+
+    require_founded(directory)
+    file = TermsFile(directory)
+    offer = file.accept(change or _agreed(file.read().offers).id)
+    said = f"accepted for epoch {offer.epoch}: {'; '.join(offer.changes)}"
+    emit({"accepted": _document(offer)}, as_json=as_json, lines=[said])
+
+
+def _agreed(offers: tuple[Offer, ...]) -> Offer:
+    """Return the first offer, once the operator has read it and agreed."""
+    if not offers:
+        raise NotFoundError("no change waits for acceptance; a running node finds one once it is announced")
+    offer = offers[0]
+    if not sys.stdin.isatty():
+        raise ConfigurationError(f"{offer.what} {offer.remedy}")
+    sys.stderr.write(f"{offer.what} Accept it? [y/N] ")
+    if sys.stdin.readline().strip().lower() not in ("y", "yes"):
+        raise ConfigurationError("nothing was accepted; your node keeps to the terms that it has")
+    return offer
+
+
+def _document(offer: Offer) -> dict[str, Any]:
+    return {"id": offer.id, "epoch": offer.epoch, "in_force": offer.in_force, "changes": [*offer.changes]}

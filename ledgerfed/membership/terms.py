@@ -1,0 +1,116 @@
+"""The terms of a federation: those of its rules that limit what a member discloses.
+
+An epoch can change some of them, and the contract cannot tell which way. So each member compares them with
+the terms that it has accepted (`membership.consent`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Any, Final
+
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.noise import Noise
+
+_FLOORS: Final = {
+    "min_series": "the least number of series behind an update (min_series)",
+    "min_events": "the least number of events behind an update (min_events)",
+    "min_units": "the least number of patients or machines behind an update (min_units)",
+    "min_cases": "the least number of cases behind a hidden update (min_cases)",
+    "min_members": "the least number of members in a sum (min_members)",
+    "readers": "the number of holders who together can read every update",
+}
+"""The terms that disclose more when they fall."""
+
+
+@dataclass(frozen=True, slots=True)
+class MemberTerms(Record):
+    """What a configuration promises a member; 0 or None where its task or privacy mode has no such term.
+
+    Any `readers` holders together can read a hidden update. `noise` is that of differential privacy.
+    Neighbours see the member's model `gossip_steps` times a round.
+    """
+
+    min_series: int = 0
+    min_events: int = 0
+    min_units: int = 0
+    min_cases: int = 0
+    min_members: int = 0
+    readers: int = 0
+    noise: Noise | None = None
+    gossip_steps: int = 0
+
+    @classmethod
+    def of(cls, config: FederationConfig) -> MemberTerms:
+        """Return the terms of a configuration."""
+        found: dict[str, Any] = {}
+        if config.training is not None:
+            found |= {"gossip_steps": config.training.gossip_steps}
+        elif config.risk is not None:
+            found |= {"min_events": config.risk.min_events, "min_units": config.risk.min_units}
+        else:
+            found |= {"min_series": config.min_series}
+        if config.privacy is not None:
+            found |= {"min_cases": config.privacy.min_cases, "noise": config.privacy.noise}
+            found |= {"min_members": config.min_updates, "readers": config.faults + 1}
+        return cls(**found)
+
+    def stricter(self, other: MemberTerms) -> MemberTerms:
+        """Return, term by term, the one of the two that discloses less."""
+        return self._combined(other, safeguard=max, exposure=min)
+
+    def laxer(self, other: MemberTerms) -> MemberTerms:
+        """Return, term by term, the one of the two that discloses more."""
+        return self._combined(other, safeguard=min, exposure=max)
+
+    def in_words(self) -> Iterator[str]:
+        """Yield each term that is set."""
+        for name, words in _FLOORS.items():
+            if value := getattr(self, name):
+                yield f"{words} is {value}"
+        if self.noise is not None:
+            yield f"epsilon is {self.noise.epsilon}, and delta {self.noise.delta}"
+        if self.gossip_steps:
+            yield f"neighbours see this member's model {self.gossip_steps} times a round (gossip_steps)"
+
+    def _combined(
+        self, other: MemberTerms, *, safeguard: Callable[..., Any], exposure: Callable[..., Any]
+    ) -> MemberTerms:
+        return MemberTerms(
+            **{name: safeguard(getattr(self, name), getattr(other, name)) for name in _FLOORS},
+            noise=safeguard(self.noise, other.noise, key=_scale),
+            gossip_steps=exposure(self.gossip_steps, other.gossip_steps),
+        )
+
+
+def weakened(accepted: MemberTerms, now: MemberTerms) -> tuple[str, ...]:
+    """Return in words each way in which `now` discloses more than `accepted`; none if it does not."""
+    if accepted.readers and not now.readers:
+        return ("updates are no longer hidden in secure sums",)
+    found = [
+        f"{words} falls from {getattr(accepted, name)} to {getattr(now, name)}"
+        for name, words in _FLOORS.items()
+        if getattr(now, name) < getattr(accepted, name)
+    ]
+    if accepted.noise is not None and _scale(now.noise) < accepted.noise.scale:
+        found.append(_less_noise(accepted.noise, now.noise))
+    if now.gossip_steps > accepted.gossip_steps:
+        found.append(
+            "the number of times a round that neighbours see this member's model (gossip_steps) rises from "
+            f"{accepted.gossip_steps} to {now.gossip_steps}"
+        )
+    return tuple(found)
+
+
+def _scale(noise: Noise | None) -> int:
+    return 0 if noise is None else noise.scale
+
+
+def _less_noise(accepted: Noise, now: Noise | None) -> str:
+    before = f"epsilon {accepted.epsilon} and delta {accepted.delta}"
+    if now is None:
+        return f"sums no longer get the noise of {before}"
+    after = f"epsilon {now.epsilon} and delta {now.delta}"
+    return f"the noise of sums falls from that of {before} to that of {after}"
