@@ -13,6 +13,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, field_names
 from ledgerfed.protocol.noise_budget import budget_of
 from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MODES, MOST_HOLDERS, OPEN, SECURE_SUM, SecureSum
+from ledgerfed.protocol.quorum import faults_among
 
 AUTO: Final = "auto"
 PRICE: Final = "a verified update is then only proved to be bounded, and a poisoner is limited but not named"
@@ -87,7 +88,7 @@ class SecureSettings(Record):
         holders = self.holders or min(members, HOLDERS)
         if holders > members:
             raise InvalidValueError(f"holders is {holders}, and there are {members} members; lower it")
-        faults = (holders - 1) // 3
+        faults = faults_among(holders)
         if self.min_members is not None and not 2 * faults < self.min_members <= members:
             raise InvalidValueError(
                 f"with {holders} holders among {members} members, min_members is from {2 * faults + 1} to "

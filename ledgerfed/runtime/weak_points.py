@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
+from ledgerfed.protocol.quorum import at_least
 from ledgerfed.replay.words import Names
 from ledgerfed.runtime.concerns import Concern, listed, span
 from ledgerfed.runtime.standing import Standing
@@ -115,7 +116,8 @@ def _members(layout: Layout, name: Names) -> Iterator[Concern]:
         ("min-updates", standing.members, standing.min_updates, "updates", "Admit another member"),
     ):
         silent = layout.away.intersection(among)
-        if len(there := set(among) - silent) <= needed:
+        there = set(among) - silent
+        if not at_least(needed + 1, among).is_met(there):
             back = f"Bring back or replace {listed(silent, name)}" if silent else remedy
             left = listed(there, name) or "nobody"
             yield Concern(
