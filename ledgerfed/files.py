@@ -6,13 +6,15 @@ import errno
 import os
 import secrets
 import stat
+import sys
 import tempfile
+import time
 import tomllib
 from collections.abc import Callable, Iterable
 from functools import partial
 from glob import escape
 from pathlib import Path
-from typing import Any, Final
+from typing import IO, Any, Final
 
 from ledgerfed.errors import ConfigurationError, NotFoundError, StoreError
 
@@ -23,6 +25,8 @@ _NO_ROOM: Final = {
 }
 _SQLITE_FULL, _SQLITE_IOERR, _SQLITE_CANTOPEN = 13, 10, 14
 _PROBE_BYTES: Final = 1 << 16
+_REPLACE_PAUSES: Final = (0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0)
+_NO_FULL_SYNC: Final = (errno.ENOTSUP, errno.EINVAL, errno.ENOTTY)
 
 
 class DiskFullError(StoreError, OSError):
@@ -134,9 +138,8 @@ def write_whole(path: Path, data: bytes | Iterable[bytes], *, private: bool = Fa
     try:
         with open(draft, "xb", opener=partial(os.open, mode=mode)) as file:
             file.writelines([data] if isinstance(data, bytes | bytearray | memoryview) else data)
-            file.flush()
-            os.fsync(file.fileno())
-        draft.replace(path)
+            sync_file(file)
+        replace_file(draft, path)
     except BaseException as error:
         draft.unlink(missing_ok=True)
         if (full := disk_full(error, path)) is not None:
@@ -163,12 +166,42 @@ def read_toml(path: Path, remedy: str, revised: Callable[[str], str] = str) -> d
         raise ConfigurationError(f"{path} cannot be read: {error}") from error
 
 
+def replace_file(draft: Path, path: Path) -> None:
+    """Rename `draft` to `path`. Windows refuses while either is open, so there it waits for short readers."""
+    for pause in _REPLACE_PAUSES if sys.platform == "win32" else ():
+        try:
+            draft.replace(path)
+        except PermissionError:
+            time.sleep(pause)
+        else:
+            return
+    draft.replace(path)
+
+
+def sync_file(file: IO[Any]) -> None:
+    """Bring what was written to an open file to disk."""
+    file.flush()
+    _sync(file.fileno())
+
+
 def sync_directory(directory: Path) -> None:
     """Bring new names to disk. Windows lets nobody open a directory; its file system logs names itself."""
     if os.name == "nt":
         return
     descriptor = os.open(directory, os.O_RDONLY)
     try:
-        os.fsync(descriptor)
+        _sync(descriptor)
     finally:
         os.close(descriptor)
+
+
+def _sync(descriptor: int) -> None:
+    os.fsync(descriptor)
+    if sys.platform == "darwin":  # its fsync leaves the data in the drive's cache
+        import fcntl
+
+        try:
+            fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+        except OSError as error:
+            if error.errno not in _NO_FULL_SYNC:  # some file systems can do no more than fsync
+                raise

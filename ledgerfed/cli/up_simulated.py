@@ -184,8 +184,8 @@ def _member(
     try:
         yield
     finally:
-        if process.poll() is None:
-            process.send_signal(signal.SIGINT)
+        if process.poll() is None:  # Windows cannot send SIGINT, and takes SIGTERM for terminate()
+            process.send_signal(signal.SIGTERM if sys.platform == "win32" else signal.SIGINT)
         try:
             process.wait(END_SECONDS)
         except subprocess.TimeoutExpired:

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError, VerificationError
-from ledgerfed.files import disk_full
+from ledgerfed.files import disk_full, sync_file
 from ledgerfed.ledger.keystore import private_key_of
 from ledgerfed.ledger.libraries import imported
 from ledgerfed.ledger.raw_transaction import write_signed
@@ -152,8 +152,7 @@ def write_keystore(path: Path, private_key: bytes, password: str, work: int = SC
     try:
         with os.fdopen(descriptor, "w", encoding="utf-8") as file:
             file.write(document)
-            file.flush()
-            os.fsync(file.fileno())
+            sync_file(file)
     except OSError as error:
         path.unlink()  # half a key file would stand in the way of the next try
         raise _unwritten(path, error) from error

@@ -31,7 +31,7 @@ from ledgerfed.errors import (
     NewerVersionError,
     NotFoundError,
 )
-from ledgerfed.files import disk_full
+from ledgerfed.files import disk_full, replace_file, sync_file
 from ledgerfed.membership.modality_tables import Places, resolved_places
 from ledgerfed.network.peers_note import FILE as PEERS
 from ledgerfed.protocol.hashing import to_hex
@@ -100,9 +100,8 @@ def write_backup(
                             archive.write(path, HOME + name)  # a running node lets old shards go
                 if not (home / JOINED).exists() and decisions.exists():
                     archive.write(decisions, HOME + DECISIONS)
-            file.flush()
-            os.fsync(file.fileno())
-        draft.replace(output)
+            sync_file(file)
+        replace_file(draft, output)
     if os.access(home, os.W_OK):  # a directory may be backed up from a read-only mount
         note_backup(home)
     return [name.removeprefix(HOME) for name in archive.namelist()[1:]]

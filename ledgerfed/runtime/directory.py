@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 from zlib import crc32
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
-from ledgerfed.files import sync_directory, write_whole
+from ledgerfed.files import replace_file, sync_directory, write_whole
 from ledgerfed.network import Links
 from ledgerfed.network.peer import peer_url
 
@@ -164,7 +164,7 @@ def own_signer(home: Path) -> Signer:
             write_whole(draft, f"{fresh}\n".encode(), private=True)
             write_keystore(key, os.urandom(32), fresh)
         if not password.exists():  # only now: a password without its key tells that the key was lost
-            (home / f".{PASSWORD}").replace(password)
+            replace_file(home / f".{PASSWORD}", password)
             sync_directory(home)
     return read_keystore(key, password.read_text("utf-8", "replace").strip())
 

@@ -7,7 +7,7 @@ import zlib
 from pathlib import Path
 
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
-from ledgerfed.files import disk_full, sync_directory, write_whole
+from ledgerfed.files import disk_full, replace_file, sync_directory, write_whole
 from ledgerfed.protocol.hashing import keccak, require_hash
 
 MAX_BLOB_BYTES = 1 << 26
@@ -121,7 +121,7 @@ class BlobStore:
         try:
             if drafts.has(digest):
                 path.parent.mkdir(parents=True, exist_ok=True)
-                drafts._path(digest).replace(path)
+                replace_file(drafts._path(digest), path)
                 sync_directory(path.parent)
         except OSError as error:
             refused = StoreError(f"the blob {digest.hex()} cannot be written: {error.strerror}")

@@ -6,14 +6,13 @@ journal they are erased after their batch, and no backup holds them.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import StoreError
-from ledgerfed.files import disk_full, write_whole
+from ledgerfed.files import disk_full, replace_file, sync_file, write_whole
 
 SHARES: Final = "shares"
 
@@ -48,11 +47,11 @@ class ShareStore:
             for path in [*self._directory.glob(f"{kind}-*"), *self._directory.glob(f".{kind}-*")]:
                 batch = path.name.split("-")[1]
                 if batch.isdecimal() and int(batch) < before:
-                    gone = path.replace(path.with_name(f".{path.name.lstrip('.')}"))  # nobody reads it now
+                    gone = path.with_name(f".{path.name.lstrip('.')}")  # nobody reads it there
+                    replace_file(path, gone)
                     with gone.open("r+b") as file:
                         file.write(bytes(gone.stat().st_size))
-                        file.flush()
-                        os.fsync(file.fileno())
+                        sync_file(file)
                     gone.unlink()
 
     def _path(self, kind: str, batch: int, about: bytes) -> Path:
