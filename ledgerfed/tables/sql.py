@@ -54,8 +54,12 @@ def run_query(url: str, query: str | None) -> tuple[str, str, dict[str, list[Any
     try:
         engine = create_engine(parsed)
         try:
-            with engine.connect() as connection:
-                result = connection.execute(statement)
+            # Without a cursor at the server, a driver loads all rows before the limit can apply.
+            streamed = {"stream_results": True}
+            with (
+                engine.connect() as connection,
+                connection.execute(statement, execution_options=streamed) as result,
+            ):
                 names, rows = list(result.keys()), result.fetchmany(limits.MOST_ROWS + 1)
         finally:
             engine.dispose()
