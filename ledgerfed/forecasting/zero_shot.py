@@ -7,7 +7,6 @@ forecast is set in `forecasting.ensemble`.
 
 from __future__ import annotations
 
-import hashlib
 import os
 import shutil
 from collections.abc import Callable, Iterable
@@ -20,10 +19,10 @@ import numpy as np
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.design import forecast_in_unit, standardised_target
-from ledgerfed.files import is_same_file, require_spared
+from ledgerfed.files import is_same_file, replace_file, require_spared
 from ledgerfed.forecasting.candidates import Candidates
 from ledgerfed.forecasting.result import ModelForecast
-from ledgerfed.modalities.hub import download, user_cache
+from ledgerfed.modalities.hub import download, sha256_of, user_cache
 from ledgerfed.models.chronos import QUANTILES, Chronos
 from ledgerfed.series import Panel, Standardisation, align
 from ledgerfed.series.arrays import Floats
@@ -58,14 +57,13 @@ _read = cache(Chronos.read)
 
 
 def fetch(file: Path, on_progress: Callable[[int], None]) -> None:
-    """Download the weights to `file`; an interrupted download is resumed.
+    """Download the weights to `file`.
 
     `on_progress` is called with the number of bytes received.
     """
-    part = file.with_suffix(".part")
-    remedy = "Run the command again to go on, or download the file elsewhere and give it with --file"
-    download(NAME, REVISION, "model.safetensors", part, on_progress, remedy)
-    _accept(part, file)
+    remedy = "Run the command again, or download the file elsewhere and give it with --file"
+    download(NAME, REVISION, "model.safetensors", file, on_progress, remedy, _require_known)
+    file.with_suffix(".part").unlink(missing_ok=True)  # what an earlier release left of a broken download
 
 
 def take(given: Path, file: Path) -> None:
@@ -80,25 +78,19 @@ def take(given: Path, file: Path) -> None:
         shutil.copyfile(given, part)
     except OSError as error:
         raise ConfigurationError(f"cannot copy {given} to {part}: {error.strerror or error}") from error
-    _accept(part, file)
-
-
-def _accept(part: Path, file: Path) -> None:
     try:
         _require_known(part)
     except ConfigurationError:
         part.unlink()
         raise
-    part.replace(file)
+    replace_file(part, file)
 
 
 def _require_known(weights: Path) -> None:
-    with weights.open("rb") as data:
-        found = hashlib.file_digest(data, "sha256").hexdigest()
-    if found != SHA256:
+    if (found := sha256_of(weights)) != SHA256:
         raise ConfigurationError(
             f"this is not model.safetensors of {NAME}, revision {REVISION[:12]}: its SHA-256 is {found}, not "
-            f"{SHA256}. Download it again"
+            f"{SHA256}; download it again"
         )
 
 

@@ -16,7 +16,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedErr
 from ledgerfed.modalities import image_files, recording_files
 from ledgerfed.modalities.clocks import require_same_clock, time_text
 from ledgerfed.modalities.durations import duration_text
-from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Work
+from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, FetchingEncoder, ModalityTable, Work
 from ledgerfed.modalities.labels import counted, label, positions
 from ledgerfed.modalities.registry import load_encoder
 from ledgerfed.protocol.encoding import Encoding
@@ -54,12 +54,15 @@ def encode(encoding: Encoding, table: ModalityTable, cases: Cases, work: Work = 
     require_same_clock(table, table.origin, cases, "the cases")
     notes = (*table.notes, *_unmatched(table, cases))
     with _one_line(encoding.encoder, table):
-        if (weights := encoder.weights(encoding.settings)) != encoding.weights:
+        settings = encoding.settings
+        if isinstance(encoder, FetchingEncoder):
+            settings = encoder.with_weights(settings, encoding.weights)
+        if (weights := encoder.weights(settings)) != encoding.weights:
             raise ConfigurationError(
                 f"the encoder {encoding.encoder!r} of {encoding.name!r} has the weights {weights or 'none'} "
                 f"here, but the federation pinned {encoding.weights or 'none'}; install the same weights"
             )
-        found = _checked(encoding.encoder, encoder.encode(table, cases, encoding.settings, work), cases)
+        found = _checked(encoding.encoder, encoder.encode(table, cases, settings, work), cases)
     notes = (*notes, *found.notes, *_timing(table, cases, found))
     return Encoded(found.features, found.values, found.present, tuple(dict.fromkeys(notes)))
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from pathlib import Path
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Protocol, runtime_checkable
 
 import numpy as np
 import numpy.typing as npt
@@ -144,3 +144,11 @@ class Encoder(Protocol):
 
     def encode(self, table: ModalityTable, cases: Cases, settings: Settings, work: Work) -> Encoded:
         """Return the features of the cases; InvalidValueError: the table cannot be used."""
+
+
+@runtime_checkable
+class FetchingEncoder(Protocol):
+    """What an encoder may add if it can choose among weights, or download them."""
+
+    def with_weights(self, settings: Settings, weights: str) -> Settings:
+        """Return the settings by which this machine encodes with the weights that have this hash."""

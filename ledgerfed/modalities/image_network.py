@@ -6,25 +6,21 @@ downloaded once. Neither file holds code, so a founder's choice of a network run
 
 from __future__ import annotations
 
-import hashlib
 import json
-import os
 import re
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.modalities.file_table import optional
-from ledgerfed.modalities.hub import download, user_cache
+from ledgerfed.modalities.hub import sha256_of
+from ledgerfed.modalities.network_folders import CONFIG, WEIGHTS, keep
+from ledgerfed.modalities.network_folders import VARIABLE as VARIABLE
 from ledgerfed.models.resnet import BLOCKS, ResNet
-from ledgerfed.models.safetensors import Singles, read_tensors
-
-VARIABLE: Final = "LEDGERFED_NETWORKS"
-"""The environment variable with the folder that keeps networks by name; by default in the user's cache."""
-_NAME: Final = re.compile(r"\w[\w.-]*/\w[\w.-]*", re.ASCII)
+from ledgerfed.models.safetensors import Singles, TensorTypeError, read_tensors
 
 Network = Callable[[Singles], Singles]
 """From a normalised image [size, size, 3] to its embedding."""
@@ -32,7 +28,7 @@ Network = Callable[[Singles], Singles]
 
 def description(network: str) -> dict[str, Any]:
     """Return the `architecture` of a network, and `size`, `mean` and `std` of its training images."""
-    file = _file(network, "config.json")
+    file = _file(network, CONFIG)
     try:
         config = json.loads(file.read_bytes())
         trained = config.get("pretrained_cfg", config)
@@ -51,15 +47,14 @@ def description(network: str) -> dict[str, Any]:
 
 def weights_hash(network: str) -> str:
     """Return the SHA-256 of a network's model.safetensors, in hexadecimal."""
-    file = _file(network, "model.safetensors")
+    file = _file(network, WEIGHTS)
     _tensors(file)
-    with file.open("rb") as data:
-        return hashlib.file_digest(data, "sha256").hexdigest()
+    return sha256_of(file)
 
 
 def load(network: str, architecture: str, size: int) -> tuple[Network, int]:
     """Return a network for images of `size` by `size` pixels, and the length of its embeddings."""
-    file = _file(network, "model.safetensors")
+    file = _file(network, WEIGHTS)
     weights = _tensors(file)
     try:
         run = ResNet(architecture, weights) if architecture in BLOCKS else _of_timm(architecture, weights)
@@ -88,6 +83,8 @@ def _of_timm(architecture: str, weights: dict[str, Singles]) -> Network:
 def _tensors(file: Path) -> dict[str, Singles]:
     try:
         return read_tensors(file)
+    except TensorTypeError as error:
+        raise ConfigurationError(f"{file}: {error}") from error
     except InvalidValueError as error:
         raise ConfigurationError(
             f"{file} holds no weights that ledgerfed can read ({error}); delete it, and get it again"
@@ -96,28 +93,4 @@ def _tensors(file: Path) -> dict[str, Singles]:
 
 def _file(network: str, name: str) -> Path:
     """Return the path of a network's file, which is downloaded if need be."""
-    given = Path(os.path.expanduser(network), name)
-    if os.path.isfile(given):
-        return given
-    if not _NAME.fullmatch(network):
-        raise InvalidValueError(
-            f"the network {network!r} is no folder with a {name}; give one, or a name such as "
-            "timm/resnet18.a1_in1k"
-        )
-    from filelock import FileLock
-
-    file = Path(os.environ.get(VARIABLE) or user_cache() / "networks", network, name)
-    if file.is_file():
-        return file
-    try:
-        file.parent.mkdir(parents=True, exist_ok=True)
-        with FileLock(file.with_suffix(".lock")):  # the nodes of one machine share the folder
-            if not file.is_file():
-                remedy = f"Check the name and try again, or download the file elsewhere to {file}"
-                download(network, "main", name, file.with_suffix(".part"), lambda _: None, remedy)
-                file.with_suffix(".part").replace(file)
-    except OSError as error:
-        raise ConfigurationError(
-            f"cannot keep {network} in {file.parent}: {error.strerror}; set {VARIABLE} to another folder"
-        ) from error
-    return file
+    return keep(network, "", (name,)).folder / name

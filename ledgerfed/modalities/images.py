@@ -18,13 +18,15 @@ from ledgerfed.modalities.cache import Cache
 from ledgerfed.modalities.encoder import Cases, Encoded, Feature, ModalityTable, Scale, Work
 from ledgerfed.modalities.file_table import FileTable, file_table, mean_by_case, newest, require_file, unused
 from ledgerfed.modalities.image_files import SUFFIXES, read_image
+from ledgerfed.modalities.network_folders import CONFIG, WEIGHTS, folder_with, keep
+from ledgerfed.modalities.network_folders import DEFAULT_NETWORK as DEFAULT_NETWORK
 from ledgerfed.modalities.options import Options
 from ledgerfed.protocol.encoding import Settings
 from ledgerfed.series.arrays import Floats
 
-DEFAULT_NETWORK: Final = "timm/resnet18.a1_in1k"
 _OF_THE_NETWORK: Final = ("architecture", "size", "mean", "std")
-_SETTINGS: Final = ("column", "network", "width", "seed", *_OF_THE_NETWORK)
+_ALWAYS_SET: Final = ("column", "network", "width", "seed", *_OF_THE_NETWORK)
+_SETTINGS: Final = (*_ALWAYS_SET, "revision")
 _WIDTH, _MOST_WIDTH, _MOST_SIZE = 128, 512, 2048
 _RECIPE: Final = "image 1"
 """Changes whenever an image's embedding does, so that no cache holds old ones."""
@@ -52,22 +54,29 @@ class ImageEmbedding:
     def settle(self, table: ModalityTable, chosen: Settings) -> Settings:
         """Return all settings, with those of the network's config.json; the network is downloaded if need be.
 
+        `revision` becomes the commit that was downloaded, so that later members get the same weights.
+
         Raises:
             InvalidValueError: a setting is malformed, or the table names no images.
             ConfigurationError: the network cannot be had, or needs timm.
         """
         Options(self.name, _SETTINGS, chosen, table)
         file_table(table, str(chosen.get("column", "")), SUFFIXES, "images")
-        network = str(chosen.get("network", DEFAULT_NETWORK))
-        given = {"network": network, **image_network.description(network), **chosen}
+        kept = keep(*_named(chosen), (CONFIG, WEIGHTS))
+        given = {**image_network.description(str(kept.folder)), **chosen}
         plan = _plan(Options(self.name, _SETTINGS, given, table))
-        image_network.load(plan.network, plan.architecture, plan.size)
+        image_network.load(str(kept.folder), plan.architecture, plan.size)
         colours = {"mean": list(map(repr, plan.mean)), "std": list(map(repr, plan.std))}
-        return {key: getattr(plan, key) for key in _SETTINGS} | colours
+        revision = {"revision": kept.revision} if kept.revision else {}
+        return {key: getattr(plan, key) for key in _ALWAYS_SET} | colours | revision
 
     def weights(self, settings: Settings) -> str:
         """Return the SHA-256 of the network's model.safetensors, which is downloaded if need be."""
-        return image_network.weights_hash(str(settings.get("network", DEFAULT_NETWORK)))
+        return image_network.weights_hash(_folder(settings))
+
+    def with_weights(self, settings: Settings, weights: str) -> Settings:
+        """Return the settings with the folder of the pinned weights, which are downloaded if need be."""
+        return {**settings, "network": str(folder_with(*_named(settings), weights)), "revision": ""}
 
     def encode(self, table: ModalityTable, cases: Cases, settings: Settings, work: Work) -> Encoded:
         """Return the projected embeddings; InvalidValueError: an image cannot be read."""
@@ -77,7 +86,7 @@ class ImageEmbedding:
         for row in used:  # before the long work
             with files.blaming(row):
                 require_file(files.path(row))
-        network, length = image_network.load(plan.network, plan.architecture, plan.size)
+        network, length = image_network.load(_folder(settings), plan.architecture, plan.size)
         recipe = _RECIPE, self.weights(settings), plan.architecture, plan.size, plan.mean, plan.std
         cache, directions = Cache(work.cache, recipe, length + 1), projection(plan.seed, length, plan.width)
         parts, films = [], []
@@ -101,6 +110,15 @@ def projection(seed: int, length: int, width: int) -> Floats:
     stream = hashlib.shake_256(f"ledgerfed projection {seed}".encode()).digest(-(-length * width // 8))
     bits = np.unpackbits(np.frombuffer(stream, np.uint8), count=length * width).reshape(width, length)
     return np.asarray((2.0 * bits.T - 1) / math.sqrt(length))
+
+
+def _named(settings: Settings) -> tuple[str, str]:
+    """Return the network and its revision, which may be empty."""
+    return str(settings.get("network", DEFAULT_NETWORK)), str(settings.get("revision", ""))
+
+
+def _folder(settings: Settings) -> str:
+    return str(keep(*_named(settings), (WEIGHTS,)).folder)
 
 
 def _embedded(

@@ -24,6 +24,10 @@ _METADATA: Final = "__metadata__"
 _UNREADABLE: Final = (OSError, ValueError, LookupError, TypeError, AttributeError)
 
 
+class TensorTypeError(InvalidValueError):
+    """A file may be whole, but has a tensor of a type that is not read, such as floats of 8 bits."""
+
+
 def read_tensors(file: Path) -> dict[str, Singles]:
     """Return the tensors of a file by name, as float32; those stored so are loaded when they are needed.
 
@@ -34,18 +38,29 @@ def read_tensors(file: Path) -> dict[str, Singles]:
 
 
 def read_stored(file: Path) -> dict[str, np.ndarray[Any, Any]]:
-    """Return the tensors of a file in their own types, mapped read-only; it raises as `read_tensors` does."""
+    """Return the tensors of a file in their own types, mapped read-only; it raises as `read_tensors` does.
+
+    numpy has no BF16, so that becomes float32, which holds each of its values exactly.
+    """
     try:
         data, listed = _parts(file)
-        return {
-            name: data[at["data_offsets"][0] : at["data_offsets"][1]]
-            .view(_TYPES[at["dtype"]])
-            .reshape(at["shape"])
-            for name, at in listed.items()
-            if name != _METADATA
-        }
+        return {name: _tensor(name, at, data) for name, at in listed.items() if name != _METADATA}
+    except TensorTypeError:
+        raise
     except _UNREADABLE as error:
         raise InvalidValueError(str(error)) from error
+
+
+def _tensor(name: str, at: Any, data: np.ndarray[Any, Any]) -> np.ndarray[Any, Any]:
+    kind, values = at["dtype"], data[at["data_offsets"][0] : at["data_offsets"][1]]
+    if kind == "BF16":  # the upper half of a float32
+        return (values.view("<u2").astype(np.uint32) << 16).view(np.float32).reshape(at["shape"])
+    if kind not in _TYPES:
+        raise TensorTypeError(
+            f"the tensor {name!r:.80} has the type {kind!r:.20}, which ledgerfed does not read; save it as "
+            "F32, F16 or BF16"
+        )
+    return values.view(_TYPES[kind]).reshape(at["shape"])
 
 
 def read_metadata(file: Path) -> dict[str, str]:

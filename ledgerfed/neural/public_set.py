@@ -13,7 +13,7 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
-from ledgerfed.models.safetensors import read_stored
+from ledgerfed.models.safetensors import TensorTypeError, read_stored
 from ledgerfed.neural.client_calls import Array
 
 _NUMPY_MAGIC: Final = (b"\x93NUMPY", b"PK")
@@ -63,6 +63,8 @@ def _array_in(path: Path, data: bytes) -> Array:
         if len(chosen) != 1:
             raise ConfigurationError(f"{path} holds the arrays {names!r:.200}; name the examples x")
         return np.asarray(held[chosen[0]])
+    except TensorTypeError as error:
+        raise ConfigurationError(f"{path}: {error}") from error
     except (InvalidValueError, ValueError, EOFError, MemoryError, zipfile.BadZipFile, zlib.error) as error:
         raise ConfigurationError(
             f"{path} is no whole .npy, .npz or safetensors file of numbers; {_REMEDY}"

@@ -1,13 +1,13 @@
 """A member's machine may have a pretrained model: where its weights come from, and what it adds."""
 
 import hashlib
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from threading import Thread
 
 import numpy as np
 import pytest
+from huggingface_hub import constants
 from support.daily_series import NAMES, daily
+from support.model_hub import kept, model_hub
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.exchange.features import shared_columns
@@ -41,61 +41,38 @@ def test_half_of_a_forecast_and_of_its_band_is_the_pretrained_models(days) -> No
     assert (both.parts[0].name, both.parts[0].weight) == ("chronos-2", 0.5)
 
 
-class Hub(BaseHTTPRequestHandler):
-    """Sends a file, from the byte on that is asked for, and breaks off once."""
-
-    data, breaks_off = WEIGHTS.read_bytes(), True
-
-    def do_GET(self) -> None:
-        start = int(self.headers.get("Range", "bytes=0-").removeprefix("bytes=").removesuffix("-"))
-        self.send_response(206 if start else 200)
-        self.send_header("Content-Length", str(len(self.data) - start))
-        self.end_headers()
-        if type(self).breaks_off:
-            type(self).breaks_off = False
-            self.wfile.write(self.data[start : start + 50_000])
-        else:
-            self.wfile.write(self.data[start:])
-
-    def log_message(self, *_: object) -> None:
-        """Say nothing."""
-
-
 @pytest.fixture
-def hub(monkeypatch: pytest.MonkeyPatch):
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Hub)
-    Thread(target=server.serve_forever).start()
-    monkeypatch.setenv("HF_ENDPOINT", f"http://127.0.0.1:{server.server_port}")
-    monkeypatch.setattr(pretrained, "SHA256", hashlib.sha256(Hub.data).hexdigest())
-    monkeypatch.setattr(Hub, "breaks_off", True)
-    yield server
-    server.shutdown()
-    server.server_close()
+def hub(tmp_path_factory, monkeypatch):
+    monkeypatch.setattr(pretrained, "SHA256", hashlib.sha256(WEIGHTS.read_bytes()).hexdigest())
+    with model_hub(monkeypatch, tmp_path_factory.mktemp("hf")) as hub:
+        hub.publish(pretrained.NAME, {"model.safetensors": WEIGHTS.read_bytes()}, pretrained.REVISION)
+        yield hub
 
 
 @pytest.mark.integration
-def test_a_download_goes_on_where_it_was_interrupted(hub, tmp_path, monkeypatch) -> None:
-    file, seen = tmp_path / "cache/model", []
+def test_a_download_goes_on_where_its_connection_broke(hub, tmp_path, monkeypatch) -> None:
+    file, seen = tmp_path / "model", []
+    file.with_suffix(".part").write_bytes(b"what an earlier release left")
     monkeypatch.setenv(pretrained.VARIABLE, str(file))
-    with pytest.raises(ConfigurationError, match="Run the command again to go on"):
-        pretrained.fetch(file, seen.append)
-    assert pretrained.installed() is None, "half a model is none"
+    monkeypatch.setattr(constants, "DOWNLOAD_CHUNK_SIZE", 10_000)
+    hub.breaks_after = 50_000
     pretrained.fetch(file, seen.append)
+    assert hub.asked[-1].headers["Range"] == "bytes=50000-"
     assert seen == sorted(seen)
-    assert file.read_bytes() == Hub.data
-    assert [path.name for path in file.parent.iterdir()] == ["model"]
+    assert seen[-1] == WEIGHTS.stat().st_size
+    assert file.read_bytes() == WEIGHTS.read_bytes()
+    assert kept(tmp_path) == ["model"]
     assert pretrained.installed() is not None
 
 
 @pytest.mark.integration
-def test_other_weights_than_the_published_ones_are_refused(hub, tmp_path, monkeypatch) -> None:
-    monkeypatch.setattr(Hub, "breaks_off", False)
-    monkeypatch.setattr(Hub, "data", Hub.data[:-1] + b"x")
+def test_other_weights_than_the_published_ones_are_refused(hub, tmp_path) -> None:
+    hub.publish(pretrained.NAME, {"model.safetensors": WEIGHTS.read_bytes()[:-1] + b"x"}, pretrained.REVISION)
     with pytest.raises(ConfigurationError, match="its SHA-256 is"):
         pretrained.fetch(tmp_path / "model", lambda _: None)
     with pytest.raises(ConfigurationError, match="its SHA-256 is"):
         pretrained.take(Path(__file__), tmp_path / "model")
-    assert not list(tmp_path.iterdir())
+    assert not kept(tmp_path)
 
 
 def test_an_empty_variable_says_that_none_is_used(monkeypatch) -> None:

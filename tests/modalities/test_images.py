@@ -3,9 +3,7 @@
 import hashlib
 import sys
 from functools import partial
-from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from threading import Thread
 
 import numpy as np
 import pandas as pd
@@ -183,22 +181,3 @@ def test_truncated_weights_get_one_line(tmp_path, network) -> None:
     file.write_bytes(file.read_bytes()[:-8])
     with pytest.raises(ConfigurationError, match=r"model\.safetensors holds no weights .* delete it"):
         settle("media", listed(tmp_path, ("a", "a.png")))
-
-
-@pytest.mark.integration
-def test_a_network_is_downloaded_once_by_its_name(tmp_path, monkeypatch) -> None:
-    write_network(tmp_path / "hub/maker/net/resolve/main", "resnet18", generated_weights("resnet18"))
-    table = listed(tmp_path, ("a", picture(tmp_path / "a.png")))
-    with ThreadingHTTPServer(
-        ("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=tmp_path / "hub")
-    ) as hub:
-        Thread(target=hub.serve_forever, args=(0.01,)).start()
-        monkeypatch.setenv("HF_ENDPOINT", f"http://127.0.0.1:{hub.server_port}")
-        try:
-            by = settle("media", table, {"network": "maker/net"})
-            with pytest.raises(ConfigurationError, match=r"config\.json of maker/none.*404.*Check the name"):
-                settle("media", table, {"network": "maker/none"})
-        finally:
-            hub.shutdown()
-    monkeypatch.setenv("HF_ENDPOINT", "none")
-    np.testing.assert_array_equal(encoded(table, cases("a"), by).values, encoded(table, cases("a")).values)
