@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import json
 import os
+import re
+import shutil
 import subprocess
 import sys
 import venv
 import zipfile
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -15,6 +18,7 @@ import pytest
 pytestmark = pytest.mark.integration
 
 ROOT = Path(__file__).parents[1]
+DOCKERFILE = ROOT / "docs/deployment/Dockerfile"
 USED = """
 import sys
 wheel, directory, *packages = sys.argv[1:]
@@ -55,11 +59,41 @@ def run(*command: str | Path, cwd: Path) -> str:
     return done.stdout
 
 
+def build_context() -> Iterator[Path]:
+    """Yield the files that the Dockerfile's ignore file lets in; it may have only these three forms."""
+    first, *lines = DOCKERFILE.with_suffix(".dockerignore").read_text().split()
+    admitted = [line[2:] for line in lines if re.fullmatch(r"!/[\w.]+", line)]
+    barred = [line[3:] for line in lines if re.fullmatch(r"\*\*/[\w.]+", line)]
+    assert [first, *lines] == ["*", *(f"!/{name}" for name in admitted), *(f"**/{name}" for name in barred)]
+    for name in admitted:
+        files = (
+            path.relative_to(ROOT) for path in (ROOT / name, *(ROOT / name).rglob("*")) if path.is_file()
+        )
+        yield from (file for file in files if not {*barred} & {*file.parts})
+
+
+def copy_as_the_dockerfile_does(workdir: Path) -> None:
+    """Carry out the Dockerfile's COPY lines, with the defaults of its arguments."""
+    text, context = DOCKERFILE.read_text(), list(build_context())
+    for name, default in re.findall(r"^ARG (\w+)=(\S+)$", text, re.MULTILINE):
+        text = text.replace(f"${{{name}}}", default)
+    for line in re.findall(r"^COPY (.*)$", text, re.MULTILINE):
+        *sources, folder = map(Path, line.split())
+        for source in sources:
+            files = [file for file in context if file.is_relative_to(source)]
+            assert files, f"{source} is not in the context"
+            for file in files:
+                copy = workdir / folder / (file.name if file == source else file.relative_to(source))
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy(ROOT / file, copy)
+
+
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The wheel, built from this checkout."""
-    target = tmp_path_factory.mktemp("wheel")
-    run(sys.executable, "-m", "build", "--wheel", "--no-isolation", "--outdir", target, ROOT, cwd=target)
+    """The wheel, built from only those files of this checkout that the container image gets."""
+    target, source = tmp_path_factory.mktemp("wheel"), tmp_path_factory.mktemp("src")
+    copy_as_the_dockerfile_does(source)
+    run(sys.executable, "-m", "build", "--wheel", "--no-isolation", "--outdir", target, source, cwd=target)
     (built,) = target.glob("*.whl")
     return built
 

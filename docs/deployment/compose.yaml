@@ -5,6 +5,8 @@ services:
     build:
       context: ../..
       dockerfile: docs/deployment/Dockerfile
+      args:
+        LOCK: ${LOCK:-demo} # or extras, or torch
     command: ${COMMAND:?write into .env what this machine runs}
     network_mode: host # the ports are those of docs/deployment.md, and the machine's firewall guards them
     user: ${OWNER:-1000:1000} # who owns the folder below: id -u
