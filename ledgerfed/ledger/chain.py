@@ -94,7 +94,7 @@ def tagged_block(rpc: JsonRpc, tag: str) -> int:
     try:
         answer = read_block(rpc, tag)
     except RpcError as error:
-        if error.limited:
+        if error.limited or error.syncing:
             raise
         answer, why = None, error.message
     else:

@@ -101,7 +101,9 @@ def why_not_run(rpc: JsonRpc, sender: bytes) -> str | None:
     for code, block, cause in probes:
         try:
             rpc.call("eth_estimateGas", call_request(sender, None, code), block)
-        except RpcError:
+        except RpcError as error:
+            if error.syncing:
+                raise
             return cause
     return None
 

@@ -2,11 +2,13 @@
 
 Rules:
 - a finding `fails` if no federation could be founded or run there, and `warns` if something would be lost;
-- an endpoint's refusal is a finding; only an endpoint that does not answer raises an error.
+- an endpoint's refusal, or an answer of another form than Ethereum's, is a finding; only an endpoint
+  that does not answer raises an error.
 """
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -25,6 +27,9 @@ STILL_SECONDS: Final = 120
 _NOBODY: Final = bytes(20)
 _NUMBER: Final = "0x4360005260206000f3"
 """Creation code that returns NUMBER as one word."""
+_BESU: Final = re.compile(r"besu/(?:.*?/)?v(\d+)\.(\d+)\.(\d+)")
+_HOLDS_BACK: Final = ((26, 4, 0), (26, 7, 0))
+"""The first and the last Besu whose pool, by default, holds back senders with a balance of zero."""
 
 
 class Grade(StrEnum):
@@ -137,6 +142,23 @@ class _Trial:
             return Grade.WARNS, f"{told}, but the newest is {age:,} s old; rounds need blocks at all times"
         return Grade.OK, told
 
+    def client(self) -> Result:
+        try:
+            name = str(self.rpc.call("web3_clientVersion"))
+        except RpcError as error:
+            if not error.unavailable:
+                raise
+            return Grade.OK, "it does not tell which program it is"
+        besu = _BESU.match(name)
+        holds_back = besu is not None and _HOLDS_BACK[0] <= tuple(map(int, besu.groups())) <= _HOLDS_BACK[1]
+        if besu and holds_back and not quantity(self.head.get("baseFeePerGas") or "0x0"):
+            return Grade.WARNS, (
+                f"Besu {'.'.join(besu.groups())} mines no transaction of an account without money, even "
+                "where gas is free; every validator needs 26.7.1 or later, or the setting "
+                "`tx-pool-enable-balance-check = false`"
+            )
+        return Grade.OK, f"it is {name[:80]!r}"
+
     def accounts(self) -> Result:
         try:
             unlocked = self.rpc.call("eth_accounts")
@@ -164,6 +186,7 @@ _WANTED: Final[tuple[_Check, ...]] = (
     ("proofs", _Trial.proofs),
     ("blocks", _Trial.pace),
     ("accounts", _Trial.accounts),
+    ("client", _Trial.client),
 )
 
 
@@ -205,3 +228,7 @@ def _found(trial: _Trial, check: _Check, refused: Grade) -> Finding:
         return Finding(name, refused, f"it refuses {error}; ask who runs it, or use another endpoint")
     except (UnprovableError, NotFoundError) as error:
         return Finding(name, refused, f"audit bundles get no proofs of their blocks: {error}")
+    except (LookupError, TypeError, ValueError, AttributeError) as error:
+        return Finding(
+            name, refused, f"it does not answer as Ethereum does ({error!r}); use another endpoint"
+        )

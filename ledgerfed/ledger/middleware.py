@@ -211,6 +211,8 @@ class Checked(Web3Middleware):
             with discreet(self._url):
                 response = self._cleaned(self._answer(partial(make_request, method, params)))
                 self._require_served([response])
+                if method == "eth_sendRawTransaction":
+                    self._require_synced(response)
                 return response
 
         return checked
@@ -281,6 +283,11 @@ class Checked(Web3Middleware):
         errors = [error_in("", response) for response in responses]
         if errors and errors[0] and all(error and error.limited for error in errors):
             raise NoAnswerError(f"{self._shown} limits requests: {errors[0].message}", busy=True)
+
+    def _require_synced(self, response: dict[str, Any]) -> None:
+        """A node that catches up takes no transactions; another endpoint may."""
+        if (error := error_in("", response)) and error.syncing:
+            raise NoAnswerError(f"{self._shown} takes no transactions yet: {error.message}", busy=True)
 
     def _foreign(self) -> RequestRefusedError:
         return RequestRefusedError(

@@ -60,11 +60,15 @@ def prove_block(rpc: JsonRpc, block_hash: bytes, transactions: Iterable[bytes]) 
 def prove_storage(rpc: JsonRpc, contract: bytes, slot: int, number: int) -> dict[bytes, bytes]:
     """Return the trie nodes that prove a word of a contract's storage, and its code's hash, after a block.
 
+    For an account without code, Besu proves no storage.
     Raises:
-        UnprovableError: the endpoint lacks the method.
+        UnprovableError: the endpoint lacks the method, or leaves out a contract's storage.
     """
     (told,) = _ask(rpc, "eth_getProof", (to_hex(contract), [to_hex(word(slot))], hex(number)))
-    nodes = [data(node) for node in (*told["accountProof"], *told["storageProof"][0]["proof"])]
+    stored = told.get("storageProof") or ()
+    if not stored and told.get("codeHash") not in (None, to_hex(bytes(32)), to_hex(keccak(b""))):
+        raise UnprovableError(f"{rpc.shown} proves no storage in eth_getProof; another endpoint may (--rpc)")
+    nodes = [data(node) for node in (*told["accountProof"], *(n for one in stored for n in one["proof"]))]
     return {keccak(node): node for node in nodes}
 
 

@@ -15,16 +15,21 @@ _NO_METHOD = re.compile(
     r"|(unsupported|unknown) (rpc )?method",
     re.IGNORECASE,
 )
-_LIMITS = (-32005, -32007, -32016, 429)  # EIP-1474, QuickNode, Nethermind, Alchemy
+_LIMITS = (-32005, -32016, 429)  # EIP-1474, Nethermind, Alchemy
+"""Numbers of limits of any kind. QuickNode's -32007 is not among them: in Besu it refuses an account."""
 _RATE = re.compile(r"rate.?limit|request (rate|limit|count)|too many requests|per second", re.IGNORECASE)
 _SIZE = re.compile(
-    r"range|results|response size|too (large|big|many (logs|blocks))|batch|max(imum)? logs", re.IGNORECASE
+    r"range|results|response size|too (large|big|many (logs|blocks))|batch|max(imum)? logs|\bgas\b"
+    r"|number of active|more than \d+ logs",
+    re.IGNORECASE,
 )
 _INDEXING = re.compile(r"indexing is in progress", re.IGNORECASE)
 _NO_BLOCK = re.compile(
     r"unknown block|(header|block)\b.*\bnot found|beyond (the )?current head", re.IGNORECASE
 )
-_SLOW = re.compile(r"timeout|timed out|try again|syncing", re.IGNORECASE)
+_SYNCING = re.compile(r"syncing|not yet in sync|sync is still in progress", re.IGNORECASE)
+_NO_STATE = re.compile(r"world state unavailable", re.IGNORECASE)
+_SLOW = re.compile(r"timeout|timed out|try again", re.IGNORECASE)
 
 
 class RpcError(LedgerFedError):
@@ -60,9 +65,17 @@ class RpcError(LedgerFedError):
         return self._says(_NO_BLOCK)
 
     @property
+    def syncing(self) -> bool:
+        """Whether the node still catches up with the chain, as after its start.
+
+        Estimates are for the newest block; the state of an older one may be gone for good.
+        """
+        return self._says(_SYNCING) or (self.method == "eth_estimateGas" and self._says(_NO_STATE))
+
+    @property
     def passing(self) -> bool:
-        """Whether the same call may succeed later: a rate limit, an unfinished index, an unknown block."""
-        return self.limited or self.indexing or self.lagging or self._says(_SLOW)
+        """Whether the same call may succeed later: a rate limit, a node that catches up, an unknown block."""
+        return self.limited or self.indexing or self.lagging or self.syncing or self._says(_SLOW)
 
     def _says(self, words: re.Pattern[str]) -> bool:
         """A contract's reason may have any words."""

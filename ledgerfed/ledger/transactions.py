@@ -19,6 +19,19 @@ TRANSACTION_GAS_CAP = 1 << 24
 """The highest gas limit of a transaction since Osaka (EIP-7825)."""
 _FITS_ANY_BLOCK = 1_000_000
 _CANNOT_PAY = ("insufficient funds", "upfront cost exceeds", "insufficientfunds")  # geth, Besu, Nethermind
+_REMEDIES = {
+    "not authorized to send": (
+        "the chain's allowlist lacks this account: every member adds its line with `ledgerfed chain init "
+        "--later LINE`, and restarts its validator"
+    ),
+    "exceeds block gas limit": "ask who runs the chain to raise the gas limit of its blocks",
+    "gas limit cap exceeded": "one transaction may not use so much gas: found with fewer members at first",
+    "below configured minimum gas price": (
+        "fund the account, or ask who runs the chain for `min-gas-price = 0` and `tx-pool-min-gas-price = 0`"
+    ),
+    "fee cap exceeded": "ask who runs the endpoint to raise `rpc-tx-feecap`, or use another",
+}
+"""What helps against the refusals that last, by Besu's words for them."""
 
 
 class NotIndexedError(ChainAwayError):
@@ -104,7 +117,8 @@ def transmit(rpc: JsonRpc, what: str, sender: bytes, raw: bytes) -> None:
     """Send the raw bytes of a transaction; repeating this does no harm.
 
     Raises:
-        ConfigurationError: the sender cannot pay.
+        ChainAwayError: no endpoint takes transactions now.
+        ConfigurationError: the sender cannot pay, or the chain's settings forbid the transaction.
         ConflictError: the chain refuses it, because another transaction has the nonce.
     """
     try:
@@ -230,6 +244,10 @@ def _refusal(error: RpcError, what: str, sender: bytes) -> LedgerFedError:
         return ConfigurationError(
             f"0x{sender.hex()} cannot pay for {what}: {error.message}; fund the account"
         )
+    if error.method == "eth_sendRawTransaction" and "revert" not in message:
+        for words, remedy in _REMEDIES.items():
+            if words in message:
+                return ConfigurationError(f"{what} by 0x{sender.hex()}: {error.message}; {remedy}")
     if "revert" not in message and ("nonce" in message or "underpriced" in message):
         return ConflictError(
             f"{what} by 0x{sender.hex()}: {error.message}; does another program use the key?"
