@@ -21,8 +21,8 @@ from urllib.parse import urlsplit
 
 Address = tuple[str, int]
 _DESCRIPTORS: Final = Path("/dev/fd")
-_BYTES_ACKED: Final = slice(120, 128)
-"""`tcpi_bytes_acked` in Linux's `struct tcp_info`."""
+_BYTES_ACKED, _BYTES_RECEIVED = slice(120, 128), slice(128, 136)
+"""`tcpi_bytes_acked` and `tcpi_bytes_received` in Linux's `struct tcp_info`."""
 _AS_IT_IS: Final = socket.SOCK_STREAM | getattr(socket, "SOCK_NONBLOCK", 0)
 """With this type, Python does not apply its default time-out to a descriptor that it wraps."""
 
@@ -68,14 +68,32 @@ def descriptors(is_wanted: Callable[[Connection], bool]) -> dict[int, Connection
 
 def acknowledged(descriptor: int) -> int | None:
     """Return how many bytes the other end has acknowledged; None if Linux does not tell, or it has ended."""
+    return _counted(descriptor, _BYTES_ACKED)
+
+
+def first_unread(descriptor: int) -> int | None:
+    """Return how many bytes this process has read, if more have arrived; else None, or as `acknowledged`."""
+    if sys.platform != "linux" or (received := _counted(descriptor, _BYTES_RECEIVED)) is None:
+        return None
+    import fcntl
+    import termios
+
+    try:
+        unread = int.from_bytes(fcntl.ioctl(descriptor, termios.FIONREAD, bytes(4)), sys.byteorder)
+    except OSError:
+        return None
+    return received - unread if unread else None
+
+
+def _counted(descriptor: int, field: slice) -> int | None:
     if sys.platform != "linux":
         return None
     try:
         with _borrowed(descriptor) as own:
-            info = own.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _BYTES_ACKED.stop)
+            info = own.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, field.stop)
     except OSError:
         return None
-    return int.from_bytes(info[_BYTES_ACKED], sys.byteorder) if len(info) == _BYTES_ACKED.stop else None
+    return int.from_bytes(info[field], sys.byteorder) if len(info) == field.stop else None
 
 
 def _shut_down(descriptor: int, expected: Connection) -> None:

@@ -1,7 +1,12 @@
 """Tells a stuck link from a slow one, which zenoh cannot: it only knows how long a message has waited.
 
-A link is stuck if its send buffer stays full while the neighbour acknowledges not one byte. Only Linux tells
-that; elsewhere such a link ends with its lease, or when a message has waited too long (`wire`).
+Rules:
+- a link stalls while its send buffer stays full and the neighbour acknowledges not one byte. TCP does that
+  for a second or more after a few lost segments, and a shard fills the buffer. So a short stall is borne;
+- it is ended much sooner if anything else waits meanwhile: a call that `Waits` knows of, or data from another
+  neighbour that zenoh does not read, because it cannot pass on what came before;
+- only Linux tells all that. Elsewhere such a link ends with its lease, or when a message has waited too long
+  (`wire`).
 """
 
 from __future__ import annotations
@@ -11,20 +16,48 @@ import select
 import sys
 import threading
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager
 from typing import Final
 
-from ledgerfed.network.connections import Connection, acknowledged, descriptors, shut_down
+from ledgerfed.network.connections import Connection, acknowledged, descriptors, first_unread, shut_down
 
 LOOK_SECONDS: Final = 0.2
 _log = logging.getLogger(__name__)
+_Since = dict[tuple[int, int], float]
+
+
+class Waits:
+    """The calls under way that a stalled link must not hold up; for any number of threads."""
+
+    def __init__(self) -> None:
+        self._began: dict[object, float] = {}
+
+    @contextmanager
+    def noted(self) -> Iterator[None]:
+        """Count the time within as waiting."""
+        self._began[call := object()] = time.monotonic()
+        try:
+            yield
+        finally:
+            del self._began[call]
+
+    def longest(self, now: float) -> float:
+        """Return the seconds for which the oldest call has waited."""
+        return now - min(self._began.copy().values(), default=now)
 
 
 class StallWatch:
-    """A thread that ends those of the `linked` connections that are stuck for `seconds`."""
+    """A thread that ends `linked` connections that stall: for `seconds` if others wait, else for `pause`."""
 
-    def __init__(self, linked: Callable[[], Collection[Connection]], seconds: float) -> None:
-        self._linked, self._seconds = linked, seconds
+    def __init__(
+        self,
+        linked: Callable[[], Collection[Connection]],
+        seconds: float,
+        pause: float = 0.0,
+        waits: Waits | None = None,
+    ) -> None:
+        self._linked, self._seconds, self._pause, self._waits = linked, seconds, pause, waits or Waits()
         self._changed, self._closed = threading.Event(), threading.Event()
         self._thread = threading.Thread(target=self._watch, daemon=True)
         self._thread.start()
@@ -40,19 +73,31 @@ class StallWatch:
 
     def _watch(self) -> None:
         watched: dict[int, Connection] = {}
-        since: dict[tuple[int, int], float] = {}
+        stalled: _Since = {}
+        unread: _Since = {}
         while sys.platform == "linux" and not self._closed.wait(LOOK_SECONDS):
             if self._changed.is_set():
                 self._changed.clear()
                 watched = descriptors(self._linked().__contains__)
             now = time.monotonic()
-            full = [(one, sent) for one in _full(watched) if (sent := acknowledged(one)) is not None]
-            since = {state: since.get(state, now) for state in full}
-            for (descriptor, _), began in since.items():
-                if now - began >= self._seconds:
+            stalled = _unchanged(stalled, _full(watched), acknowledged, now)
+            unread = _unchanged(unread, watched, first_unread, now)
+            for (descriptor, _), began in stalled.items():
+                # Two looks suffice, or the neighbour whose data waits would take this node for the stuck one.
+                is_unread = any(since < now for (other, _), since in unread.items() if other != descriptor)
+                holds_up = is_unread or self._waits.longest(now) >= self._seconds
+                if now - began >= max(self._seconds, 0.0 if holds_up else self._pause):
                     stuck = watched.pop(descriptor)
                     _log.warning("the neighbour at %s takes no data; its link is ended", stuck.there[0])
                     shut_down(stuck.__eq__)
+
+
+def _unchanged(
+    before: _Since, among: Collection[int], count: Callable[[int], int | None], now: float
+) -> _Since:
+    """Return since when each descriptor that has a `count` has had its present one."""
+    states = [(one, counted) for one in among if (counted := count(one)) is not None]
+    return {state: before.get(state, now) for state in states}
 
 
 def _full(watched: Collection[int]) -> set[int]:

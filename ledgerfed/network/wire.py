@@ -1,8 +1,9 @@
 """One node's links, made by zenoh: it forwards messages, finds routes around absent nodes, and reconnects.
 
 Rules:
-- a neighbour that accepts no data for STUCK_SECONDS loses its link, so that it delays nobody else (`stalls`).
-  One that is only slow keeps it, unless a message waits for it for SLOW_SECONDS;
+- a neighbour that accepts no data for STUCK_SECONDS loses its link if that delays anybody else (`stalls`).
+  While only this node's answers to it wait, such as shards, it has PAUSE_SECONDS. One that is only slow keeps
+  its link, unless a message waits for it for SLOW_SECONDS;
 - changed links need another zenoh session, since zenoh reads its settings once: the old one is closed, a new
   one is opened, and messages on their way may be lost;
 - zenoh 1.10 can lose a node's subscriptions for good at some other nodes, if they arrive while it computes
@@ -24,7 +25,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import count
@@ -37,10 +38,12 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.network.connections import Connection, shut_down
 from ledgerfed.network.envelope import EVERYONE
 from ledgerfed.network.in_process import MAX_MESSAGE_BYTES
-from ledgerfed.network.stalls import StallWatch
+from ledgerfed.network.stalls import StallWatch, Waits
 
 _log = logging.getLogger(__name__)
 STUCK_SECONDS: Final = 0.5
+PAUSE_SECONDS: Final = 4.0
+"""TCP sends a lost segment again after 0.2 s at least, and doubles that: the fourth try comes after 3 s."""
 SLOW_SECONDS: Final = 5.0
 """zenoh's default; a link of 10 Mbit/s carries 6 MB in it."""
 LEASE_SECONDS: Final = 4.0
@@ -106,6 +109,7 @@ class Wire:
         self._declared: deque[tuple[Any, Any]] = deque()
         self._heard, self._patience = time.monotonic(), inf  # there may be nobody yet
         self._stalls: StallWatch | None = None
+        self._waits = Waits()
 
     def follow(self, plan: Plan) -> None:
         """Set up exactly these links; if they exist and work, repeat this node's subscriptions."""
@@ -125,7 +129,7 @@ class Wire:
 
     def put(self, data: bytes, credentials: bytes) -> None:
         """Publish data to all nodes; waits up to SLOW_SECONDS for a slow neighbour."""
-        with self._lock, self._surviving(self._session):
+        with self._waits.noted(), self._lock, self._surviving(self._session):
             if self._session is not None:
                 block = zenoh.CongestionControl.BLOCK
                 self._session.put(f"{self._gossip}/*", data, attachment=credentials, congestion_control=block)
@@ -144,7 +148,7 @@ class Wire:
 
         A reply has the priority of its question, which is low if it `is_bulk`.
         """
-        with self._surviving(session := self._session):
+        with nullcontext() if is_bulk else self._waits.noted(), self._surviving(session := self._session):
             if session is not None:
                 return session.get(
                     f"{self._nodes}/{'*' if receiver == EVERYONE else receiver}/*",
@@ -181,7 +185,8 @@ class Wire:
                 f"cannot listen on {plan.listen} ({str(error)[:200]}); give another address with --listen"
             ) from error
         self._plan, self._heard = plan, time.monotonic()
-        stalls = self._stalls = StallWatch(partial(self._connections, session), STUCK_SECONDS)
+        linked = partial(self._connections, session)
+        stalls = self._stalls = StallWatch(linked, STUCK_SECONDS, PAUSE_SECONDS, self._waits)
 
         def on_link(_: object) -> None:
             stalls.links_changed()
@@ -238,7 +243,8 @@ class Wire:
 
     def _take(self, message: zenoh.Sample | zenoh.Query) -> None:
         self._heard, self._patience = time.monotonic(), RECONNECT_SECONDS
-        self._hear(message)
+        with self._waits.noted():  # the next message waits for this one
+            self._hear(message)
 
     @contextmanager
     def _surviving(self, session: zenoh.Session | None) -> Iterator[None]:
