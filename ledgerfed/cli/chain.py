@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import asdict
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
@@ -12,6 +13,9 @@ from ledgerfed.cli import options
 from ledgerfed.cli.chain_move import move
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError
+
+if TYPE_CHECKING:
+    from ledgerfed.runtime.validator_files import Written
 
 chain_app = typer.Typer(no_args_is_help=True, help="Set up, test or move the federation's chain.")
 Folder = Annotated[Path, typer.Option("--output", "-o", help="The validator's folder.", file_okay=False)]
@@ -45,7 +49,10 @@ def key(
 def init(
     lines: Annotated[list[str], typer.Argument(help="Each validator's line, from `ledgerfed chain key`.")],
     later: Annotated[
-        list[str] | None, typer.Option(help="The line of a member that joins a running chain; once each.")
+        list[str] | None,
+        typer.Option(
+            help="A line for a running chain, the oldest first. It replaces one with its key or IP and port."
+        ),
     ] = None,
     folder: Folder = DEFAULT_FOLDER,
     chain_id: Annotated[
@@ -53,31 +60,69 @@ def init(
     ] = None,
     block_time: Annotated[int, typer.Option(min=1, max=60, help="Seconds between blocks.")] = 2,
     as_json: options.AsJson = False,
+    remove: Annotated[
+        list[str] | None, typer.Option(help="The account or line of a member to take off the allowlists.")
+    ] = None,
+    image: Annotated[
+        str | None, typer.Option(help="Besu's image. Default: that of compose.yaml, at first Besu 26.8.0.")
+    ] = None,
 ) -> None:
     """Write the files of a Besu QBFT chain.
 
     They are the genesis, the allowlists, Besu's settings and a compose file. The same lines give every member
-    the same files.
+    the same files. Run again, it keeps the chain's genesis and the settings that you have edited.
 
     Example: ledgerfed chain init $(cat lines)
     """
     from ledgerfed.membership import besu
-    from ledgerfed.protocol.hashing import keccak
-    from ledgerfed.runtime.validator_files import write_chain_files
+    from ledgerfed.protocol.hashing import keccak, to_hex
+    from ledgerfed.protocol.quorum import faults_among
+    from ledgerfed.runtime.validator_files import own_image, write_chain_files
 
     validators, others = ([*map(besu.Validator.from_text, texts)] for texts in (lines, later or ()))
-    chain_id = chain_id or besu.own_chain_id(validators)
-    files = besu.chain_files(validators, others, chain_id, block_time)
-    write_chain_files(folder, files)
-    spare, digest = (len(validators) - 1) // 3, keccak(files[besu.GENESIS].encode()).hex()[:16]
+    chain_id, image = chain_id or besu.own_chain_id(validators), own_image(folder) if image is None else image
+    files = besu.chain_files(validators, others, chain_id, block_time, removed=remove or (), image=image)
+    written = write_chain_files(folder, files)
+    allowed = {one.address for one in besu.allowed_members(validators, others, remove or ())}
+    absent = [to_hex(one.address) for one in validators if one.address not in allowed]
+    spare, digest = faults_among(len(validators)), keccak(written.genesis).hex()[:16]
     said = [
-        f"wrote {', '.join(files)} into {folder}",
+        f"wrote {', '.join(written.names)} into {folder}",
+        *_changes(written, is_usual_genesis=written.genesis == files[besu.GENESIS].encode()),
         f"chain id {chain_id}, {len(validators)} validators of which {spare} may fail",
+        *(
+            f"validator {address} is not allowed, and counts as failed until the others have voted it out "
+            "(qbft_proposeValidatorVote); do that before you restart"
+            for address in absent
+        ),
         f"every member must see this hash of the genesis file: {digest}",
-        f"start it with `docker compose up -d` in {folder}, then `ledgerfed chain check {besu.RPC_URL}`",
+        f"start it with `docker compose up -d --force-recreate` in {folder}, then "
+        f"`ledgerfed chain check {besu.RPC_URL}`",
     ]
-    about = {"chain_id": chain_id, "validators": len(validators), "genesis": digest}
-    emit(about | {"files": [str(folder / name) for name in files]}, as_json=as_json, lines=said)
+    about = {
+        "chain_id": chain_id,
+        "validators": len(validators),
+        "genesis": digest,
+        "files": [str(folder / name) for name in files],
+        "edited": [str(folder / name) for name in written.edited],
+        "genesis_replaced": written.has_replaced_genesis,
+        "no_longer_allowed": written.dropped,
+        "validators_not_allowed": absent,
+    }
+    emit(about, as_json=as_json, lines=said)
+
+
+def _changes(written: Written, *, is_usual_genesis: bool) -> Iterator[str]:
+    """Yield what became of the files that were there."""
+    from ledgerfed.runtime.validator_files import NEW
+
+    for name in written.edited:
+        yield f"kept {name}, which you have edited; nothing in {name}{NEW} applies until you copy it over"
+    if written.has_replaced_genesis:
+        yield "replaced genesis.json, which was that of another chain; no blocks are stored here"
+    elif not is_usual_genesis:
+        yield "kept genesis.json, which differs from a new one; a later member copies it before `chain init`"
+    yield from (f"no longer allowed: {entry}" for entry in written.dropped)
 
 
 @chain_app.command()

@@ -3,10 +3,11 @@
 Rules:
 - a member's validator key is made on its own machine; the others get only its `Validator` line;
 - the files follow from the lines alone, in any order, so each member can write them and compare the genesis;
+- later and removed members change the allowlists, and never the genesis;
 - only listed nodes may connect, and only listed accounts may send transactions; gas is free;
 - JSON-RPC listens on loopback, for the member's own node.
 
-Names of settings and the encoding of `extraData` are those of Besu 26.3.
+The formats of the files, and the encoding of `extraData`, are those of Besu 26.8.0.
 """
 
 from __future__ import annotations
@@ -21,54 +22,24 @@ from typing import Final
 import rlp
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.besu_settings import COMPOSE, CONFIG, CONFIG_TEXT, compose_text
+from ledgerfed.membership.besu_settings import IMAGE as IMAGE
 from ledgerfed.protocol.hashing import keccak, require_range, to_hex
 
-IMAGE: Final = "hyperledger/besu:26.3.0"
 P2P_PORT: Final = 30303
 RPC_URL: Final = "http://127.0.0.1:8545"
 FEWEST_VALIDATORS: Final = 4
 GAS_LIMIT: Final = 30_000_000
 GENESIS, KEY, DATA, OWN = "genesis.json", "validator.key", "data", ".env"
+PERMISSIONS: Final = "permissions.toml"
 _BFT_MIX_HASH: Final = "0x63746963616c2062797a616e74696e65206661756c7420746f6c6572616e6365"
 _LINE: Final = re.compile(r"(0x[0-9a-f]{40}):enode://([0-9a-f]{128})@(\S+)")
-_CONFIG: Final = """\
-data-path = "/chain/data"
-genesis-file = "/chain/genesis.json"
-node-private-key-file = "/chain/validator.key"
-sync-mode = "FULL"
-discovery-enabled = false
-nat-method = "NONE"
-static-nodes-file = "/chain/static-nodes.json"
-permissions-nodes-config-file-enabled = true
-permissions-nodes-config-file = "/chain/permissions.toml"
-permissions-accounts-config-file-enabled = true
-permissions-accounts-config-file = "/chain/permissions.toml"
-min-gas-price = 0
-tx-pool-min-gas-price = 0
-rpc-http-enabled = true
-rpc-http-port = 8545
-rpc-http-api = ["ETH", "NET", "WEB3"]
-host-allowlist = ["localhost", "127.0.0.1"]
-"""
-_COMPOSE: Final = f"""\
-# One validator. `ledgerfed chain key` writes this machine's values into .env.
-services:
-  validator:
-    image: {IMAGE}
-    restart: unless-stopped
-    user: "${{VALIDATOR_USER:?run ledgerfed chain key}}"
-    # The allowlist names each node by its IP address, which Docker's own network may hide.
-    network_mode: host
-    volumes:
-      - .:/chain
-    command:
-      - --config-file=/chain/config.toml
-      - --p2p-host=${{VALIDATOR_HOST:?run ledgerfed chain key}}
-      - --p2p-interface=${{VALIDATOR_INTERFACE:?run ledgerfed chain key}}
-      - --p2p-port=${{VALIDATOR_PORT:?run ledgerfed chain key}}
-      # The image's environment would override this in config.toml, with all interfaces.
-      - --rpc-http-host=127.0.0.1
-"""
+_BEACON_ROOTS: Final = "0x000F3df6D732807Ef1319fB7B8bB8522d0Beac02"
+_BEACON_ROOTS_CODE: Final = (
+    "0x3373fffffffffffffffffffffffffffffffffffffffe14604d57602036146024575f5ffd5b5f35801560495762001fff"
+    "810690815414603c575f5ffd5b62001fff01545f5260205ff35b5f5ffd5b62001fff42064281555f359062001fff015500"
+)
+"""The contract of EIP-4788, which Cancun calls in every block; Besu warns each time that it is missing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,16 +113,49 @@ def own_chain_id(validators: Sequence[Validator]) -> int:
     return 10**9 + int.from_bytes(digest, "big") % 10**9
 
 
+def allowed_members(
+    validators: Sequence[Validator], later: Sequence[Validator], removed: Sequence[str] = ()
+) -> list[Validator]:
+    """Return the members whose nodes and accounts are allowed.
+
+    A `later` line replaces an earlier one with its validator key or its place. `removed` are lines, or
+    accounts with all their lines.
+    Raises:
+        InvalidValueError: two founders share a key or a place, a later line would replace two, or a removal
+            names nobody, or leaves nobody.
+    """
+    _require_distinct(validators)
+    members = list(validators)
+    for one in later:
+        replaced = [other for other in members if _collide(one, other)]
+        if len(replaced) > 1:
+            raise InvalidValueError(
+                f"the later line for {one.place} has the key of one member and the address of another; "
+                "check the address that `ledgerfed chain key` was given"
+            )
+        members = [*(other for other in members if other not in replaced), one]
+    gone = {one for text in removed for one in _named(text, members)}
+    if members and gone == set(members):
+        raise InvalidValueError("no member would be left; name fewer with --remove")
+    return sorted(set(members) - gone, key=lambda one: one.address)
+
+
 def chain_files(
-    validators: Sequence[Validator], later: Sequence[Validator], chain_id: int, block_seconds: int
+    validators: Sequence[Validator],
+    later: Sequence[Validator],
+    chain_id: int,
+    block_seconds: int,
+    *,
+    removed: Sequence[str] = (),
+    image: str = IMAGE,
 ) -> dict[str, str]:
-    """Return the text of each file by its name; `later` members are allowed, but not in the genesis.
+    """Return the text of each file by its name; only the `validators` are in the genesis.
 
     Raises:
-        InvalidValueError: there are too few validators to lose one, or two lines share a key or a place.
+        InvalidValueError: there are too few validators to lose one, `image` is malformed, or as
+            `allowed_members`.
     """
-    nodes = sorted((*validators, *later), key=lambda one: one.address)
-    _require_distinct(nodes)
+    nodes = allowed_members(validators, later, removed)
     if len(validators) < FEWEST_VALIDATORS:
         raise InvalidValueError(
             f"QBFT stops when one of {len(validators)} validators fails; give the lines of "
@@ -162,10 +166,26 @@ def chain_files(
     return {
         GENESIS: _json(_genesis(sorted(one.address for one in validators), chain_id, block_seconds)),
         "static-nodes.json": _json(enodes),
-        "permissions.toml": allowed,
-        "config.toml": _CONFIG,
-        "compose.yaml": _COMPOSE,
+        PERMISSIONS: allowed,
+        CONFIG: CONFIG_TEXT,
+        COMPOSE: compose_text(image),
     }
+
+
+def is_same_chain(kept: bytes, genesis: str) -> bool:
+    """Return whether a `kept` genesis file has the validators, chain id and block time of `genesis`.
+
+    In all else it may be an earlier release's, or edited.
+    """
+
+    def identity(text: str | bytes) -> tuple[object, ...]:
+        found = json.loads(text)
+        return found["extraData"], found["config"]["chainId"], found["config"]["qbft"]["blockperiodseconds"]
+
+    try:
+        return identity(kept) == identity(genesis)
+    except (ValueError, LookupError, TypeError):
+        return False
 
 
 def own_values(place: Place, user: str) -> str:
@@ -175,11 +195,27 @@ def own_values(place: Place, user: str) -> str:
     return "".join(f"VALIDATOR_{name}={value}\n" for name, value in values.items())
 
 
+def _named(text: str, members: Sequence[Validator]) -> list[Validator]:
+    wanted = "".join(text.split()).lower()
+    found = [one for one in members if wanted in (one.to_text(), to_hex(one.account))]
+    if not found:
+        raise InvalidValueError(
+            f"{text[:42]!r} names no member; give --remove a member's account, or its newest line, and keep "
+            "that line among the others"
+        )
+    return found
+
+
+def _collide(one: Validator, other: Validator) -> bool:
+    return one.public == other.public or one.place == other.place
+
+
 def _require_distinct(nodes: Sequence[Validator]) -> None:
     for at, one in enumerate(nodes):
-        if any(one.public == other.public or one.place == other.place for other in nodes[:at]):
+        if any(_collide(one, other) for other in nodes[:at]):
             raise InvalidValueError(
-                f"two lines have the key or the address of {one.place}; give each member's line once"
+                f"two lines have the key or the address of {one.place}; give each member's line once, and a "
+                "newer one with --later"
             )
 
 
@@ -200,7 +236,7 @@ def _genesis(addresses: Sequence[bytes], chain_id: int, block_seconds: int) -> d
         "mixHash": _BFT_MIX_HASH,
         "coinbase": to_hex(bytes(20)),
         "extraData": to_hex(extra_data(addresses)),
-        "alloc": {},
+        "alloc": {_BEACON_ROOTS: {"balance": "0x0", "nonce": "0x1", "code": _BEACON_ROOTS_CODE}},
     }
 
 

@@ -1,17 +1,54 @@
-"""Writes the folder from which a member runs its Besu validator (`membership.besu`)."""
+"""Writes the folder from which a member runs its Besu validator (`membership.besu`).
+
+Rules:
+- a genesis file of the same chain is kept as it is; another is replaced only if no chain can have run on it;
+- settings and compose file are replaced only if they are unedited; else the new text is put beside them;
+- the allowlists follow from the lines alone, and the caller learns which entries they lose.
+"""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Final
 
 from eth_keys.datatypes import PrivateKey
 
 from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError
 from ledgerfed.files import write_whole
-from ledgerfed.membership.besu import DATA, GENESIS, KEY, OWN, Place, Validator, own_values
+from ledgerfed.membership.besu import (
+    DATA,
+    GENESIS,
+    KEY,
+    OWN,
+    PERMISSIONS,
+    Place,
+    Validator,
+    is_same_chain,
+    own_values,
+)
+from ledgerfed.membership.besu_settings import COMPOSE, CONFIG, image_in, is_unedited
 from ledgerfed.protocol.signature import address_of
+
+NEW: Final = ".new"
+"""Ends the name of a file's new text, beside the edited file."""
+
+
+@dataclass(frozen=True, slots=True)
+class Written:
+    """The `names` of the files written, the `edited` ones that were left, and the folder's `genesis` file.
+
+    `dropped` are the accounts and nodes that the allowlists had before, and have no longer.
+    """
+
+    names: tuple[str, ...]
+    edited: tuple[str, ...]
+    genesis: bytes
+    has_replaced_genesis: bool
+    dropped: tuple[str, ...]
 
 
 def own_validator(folder: Path, account: bytes, place: Place) -> Validator:
@@ -37,19 +74,60 @@ def own_validator(folder: Path, account: bytes, place: Place) -> Validator:
     return Validator(account, PrivateKey(secret).public_key.to_bytes(), place)
 
 
-def write_chain_files(folder: Path, files: Mapping[str, str]) -> None:
-    """Write the chain's files; the genesis is replaced only while the folder holds no blocks.
+def own_image(folder: Path) -> str:
+    """Return the image of the folder's compose file, or the default one."""
+    return image_in(_text(folder / COMPOSE))
+
+
+def write_chain_files(folder: Path, files: Mapping[str, str]) -> Written:
+    """Write the chain's files by the rules above.
 
     Raises:
-        ConflictError: the folder has run a chain with another genesis.
+        ConflictError: the folder has, or may have, run a chain with another genesis; nothing was written.
     """
-    genesis, data = folder / GENESIS, folder / DATA
-    has_run = genesis.exists() and data.is_dir() and any(data.iterdir())
-    if has_run and genesis.read_bytes() != files[GENESIS].encode():
-        raise ConflictError(
-            f"{folder} has run a chain with another genesis; repeat the first lines and options, and name "
-            "later members with --later"
-        )
+    present = [name for name in (CONFIG, COMPOSE) if (folder / name).exists()]
+    edited = tuple(name for name in present if not is_unedited(_text(folder / name)))
+    before = (folder / GENESIS).read_bytes() if (folder / GENESIS).exists() else None
+    is_kept = before is not None and is_same_chain(before, files[GENESIS])
+    if not is_kept:
+        _require_no_chain(folder, has_genesis=before is not None, edited=edited)
+    texts = {name + NEW * (name in edited): text for name, text in files.items()}
+    if is_kept:
+        del texts[GENESIS]
+    allowed_before = _allowed(_text(folder / PERMISSIONS))
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    for name, text in files.items():
+    for name, text in texts.items():
         write_whole(folder / name, text.encode())
+    return Written(
+        names=tuple(texts),
+        edited=edited,
+        genesis=(folder / GENESIS).read_bytes(),
+        has_replaced_genesis=before is not None and not is_kept,
+        dropped=tuple(sorted(allowed_before - _allowed(files[PERMISSIONS]))),
+    )
+
+
+def _require_no_chain(folder: Path, *, has_genesis: bool, edited: Sequence[str]) -> None:
+    data = folder / DATA
+    has_run = data.is_dir() and any(data.iterdir())
+    if has_run and not has_genesis:
+        raise ConflictError(f"{folder / GENESIS} is missing, and {data} holds a chain; copy another member's")
+    remedy = (
+        "repeat the first lines and options, and name later members with --later, former ones with --remove"
+    )
+    if has_run:
+        raise ConflictError(f"{folder} has run a chain with another genesis; {remedy}")
+    if has_genesis and edited:
+        raise ConflictError(
+            f"{folder} has another genesis, and its edited {edited[0]} may keep a chain elsewhere; {remedy}, "
+            f"or delete {GENESIS} if no validator has started"
+        )
+
+
+def _text(path: Path) -> str:
+    return path.read_text("utf-8", "replace") if path.exists() else ""
+
+
+def _allowed(permissions: str) -> set[str]:
+    """Return the accounts and nodes of an allowlist, even of one that is no valid TOML."""
+    return set(re.findall(r"0x[0-9a-f]{40}|enode://[^\s\"']+", permissions.lower()))

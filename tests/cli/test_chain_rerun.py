@@ -1,0 +1,160 @@
+"""`ledgerfed chain init`: what Besu needs in its files, and what a second run keeps."""
+
+import json
+import tomllib
+from pathlib import Path
+
+import pytest
+import rlp
+from eth_account import Account
+from support.node_processes import called
+
+from ledgerfed.protocol.hashing import keccak
+
+RELEASED = json.loads(Path(__file__).with_name("released_besu.json").read_text())
+LINES = RELEASED["lines"]
+
+
+def _line(account, key, host):
+    return f"0x{account * 20}:enode://{key * 64}@192.0.2.{host}:30303"
+
+
+def _init(folder, *options):
+    return called("chain", "init", *LINES, "-o", str(folder), *options)
+
+
+def _files(folder):
+    return {path.name: path.read_text() for path in folder.iterdir() if path.is_file()}
+
+
+def _allowed(folder):
+    lists = tomllib.loads((folder / "permissions.toml").read_text())
+    assert lists["nodes-allowlist"] == json.loads((folder / "static-nodes.json").read_text())
+    return {*lists["accounts-allowlist"], *lists["nodes-allowlist"]}
+
+
+def _entries(*lines):
+    return {entry for line in lines for entry in line.split(":", 1)}
+
+
+@pytest.fixture
+def running(tmp_path):
+    """The folder of a validator that an earlier release has set up, and that has stored blocks."""
+    for name, text in RELEASED["files"].items():
+        (tmp_path / name).write_text(text)
+    (tmp_path / "data").mkdir()
+    (tmp_path / "data" / "blocks").touch()
+    return tmp_path
+
+
+def test_a_new_chain_has_a_released_image_bounded_logs_and_no_check_of_balances(tmp_path):
+    _init(tmp_path)
+    files = _files(tmp_path)
+    assert "    image: hyperledger/besu:26.8.0\n" in files["compose.yaml"]
+    assert "max-size: 20m" in files["compose.yaml"]
+    assert tomllib.loads(files["config.toml"])["tx-pool-enable-balance-check"] is False
+
+
+def test_the_genesis_has_the_contract_of_eip_4788(tmp_path):
+    """The EIP's deploying transaction has no known key: only its exact code leads to the address."""
+    _init(tmp_path)
+    ((address, account),) = json.loads(_files(tmp_path)["genesis.json"])["alloc"].items()
+    creation = bytes.fromhex("60618060095f395ff3" + account["code"][2:])
+    sender = Account.recover_transaction(
+        rlp.encode([0, 10**12, 250_000, b"", 0, creation, 27, 0x539, 0x1B9B6EB1F0])
+    )
+    assert keccak(rlp.encode([bytes.fromhex(sender[2:]), 0]))[12:].hex() == address[2:].lower()
+    assert address == "0x000F3df6D732807Ef1319fB7B8bB8522d0Beac02"
+
+
+@pytest.mark.parametrize("has_started", [True, False])
+def test_an_earlier_chain_keeps_its_genesis_and_gets_the_new_settings(running, has_started):
+    if not has_started:
+        (running / "data" / "blocks").unlink()
+    ended, genesis = _init(running), RELEASED["files"]["genesis.json"]
+    _init(running / "new")
+    assert _files(running) == _files(running / "new") | {"genesis.json": genesis} != _files(running / "new")
+    assert keccak(genesis.encode()).hex()[:16] in ended.out
+    assert "a later member copies it" in ended.out
+
+
+def test_no_genesis_is_written_where_a_chain_may_have_run_on_another(running):
+    def refusal(*options):
+        before, ended = _files(running), _init(running, *options)
+        assert (ended.code, ended.err.count("\n"), _files(running)) == (5, 1, before)
+        return ended.err
+
+    assert "has run a chain" in refusal("--block-time", "5")
+    (running / "genesis.json").rename(running / "moved")
+    assert "copy another member's" in refusal()
+    (running / "moved").rename(running / "genesis.json")
+    (running / "data" / "blocks").unlink()
+    (running / "config.toml").write_text('data-path = "/elsewhere"\n')
+    assert "may keep a chain elsewhere" in refusal("--chain-id", "7")
+    (running / "config.toml").unlink()
+    assert "replaced genesis.json" in _init(running, "--chain-id", "7").out
+
+
+def test_an_image_that_was_chosen_stays_until_another_is(running):
+    compose = running / "compose.yaml"
+    compose.write_text(compose.read_text().replace("26.3.0", "26.7.1"))
+    mirrored = "mirror.example:5000/besu@sha256:" + "0" * 64
+    for options, image in (
+        ((), "hyperledger/besu:26.7.1"),
+        (("--image", mirrored), mirrored),
+        ((), mirrored),
+    ):
+        assert _init(running, *options).code == 0
+        assert f"    image: {image}\n" in compose.read_text()
+        assert "max-size" in compose.read_text()
+
+
+@pytest.mark.parametrize("name", ["compose.yaml", "config.toml"])
+def test_an_edited_file_is_kept_and_the_new_one_put_beside_it(running, name):
+    (running / name).write_text(edited := RELEASED["files"][name] + "# ours\n")
+    assert f"kept {name}, which you have edited" in _init(running).out
+    assert json.loads(_init(running, "--json").out)["edited"] == [str(running / name)]
+    _init(running / "new")
+    assert (_files(running)[name], _files(running)[f"{name}.new"]) == (edited, _files(running / "new")[name])
+
+
+@pytest.mark.parametrize(
+    "newer",
+    [_line("a1", "11", 1), "0x" + "b1" * 20 + LINES[0][42:], LINES[0].replace("192.0.2.1", "192.0.2.9")],
+    ids=["validator key", "account", "address"],
+)
+def test_a_later_line_replaces_the_members_earlier_one(running, newer):
+    ended = _init(running, "--later", newer)
+    assert _allowed(running) == _entries(newer, *LINES[1:])
+    (lost,) = _entries(LINES[0]) - _entries(newer)
+    assert f"no longer allowed: {lost}" in ended.out
+    assert ("counts as failed" in ended.out) == ("enode://1111" in newer)
+    assert _files(running)["genesis.json"] == RELEASED["files"]["genesis.json"]
+
+
+def test_founders_and_later_members_are_removed_without_another_genesis(running):
+    first, second, third = _line("b5", "55", 5), _line("b5", "66", 5), _line("b7", "77", 7)
+    later = ("--later", first, "--later", second, "--later", third)
+    told = json.loads(
+        _init(running, *later, "--remove", LINES[0][:42].upper(), "--remove", third, "--json").out
+    )
+    assert _allowed(running) == _entries(second, *LINES[1:])
+    assert set(told["no_longer_allowed"]) == _entries(LINES[0])
+    assert told["validators_not_allowed"] == ["0x" + keccak(bytes.fromhex(LINES[0][51:179]))[12:].hex()]
+    assert _files(running)["genesis.json"] == RELEASED["files"]["genesis.json"]
+
+
+@pytest.mark.parametrize(
+    ("options", "words"),
+    [
+        (["--remove", "0x" + "ff" * 20], "names no member"),
+        ([part for line in LINES for part in ("--remove", line)], "no member would be left"),
+        (["--later", LINES[0].replace("192.0.2.1", "192.0.2.2")], "the address of another"),
+        (["--image", "besu\n    privileged: true"], "no name of an image"),
+        (["--image", ""], "no name of an image"),
+    ],
+)
+def test_bad_input_gets_one_line_and_changes_nothing(running, options, words):
+    ended = _init(running, *options)
+    assert (ended.code, ended.err.count("\n"), _files(running)) == (2, 1, RELEASED["files"])
+    assert words in ended.err
