@@ -12,12 +12,14 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 
 import numpy as np
 import pandas as pd
 import pytest
 from support.command_line import MAIN
+from support.processes import started
 from support.waiting import until
 
 PAGE = Path(__file__).parents[1] / "docs" / "deployment.md"
@@ -54,7 +56,7 @@ SYSTEMCTL = """set -a; . ./default
 class Machines:
     """Runs commands on machines that reach each other by name, as a person at each of them would."""
 
-    def __init__(self, place: Path) -> None:
+    def __init__(self, place: Path, stack: ExitStack) -> None:
         self.place = place
         (start,) = re.findall(r"^ExecStart=(.*) \$COMMAND$", UNIT.read_text(), re.MULTILINE)
         assert start == "/opt/ledgerfed/bin/ledgerfed"
@@ -72,12 +74,9 @@ class Machines:
         hosts = [f"10.77.0.{number} {name}.example" for number, name in enumerate(MACHINES, 1)]
         (place / "hosts").write_text("\n".join(["127.0.0.1 localhost", *hosts, ""]))
         command = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child"]
-        self.process = subprocess.Popen(
-            [*command, "--mount-proc", "bash", "-euc", INTERNET, "internet", str(place), " ".join(MACHINES)],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            text=True,
-        )
+        command += ["--mount-proc", "bash", "-euc", INTERNET, "internet", str(place), " ".join(MACHINES)]
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+        self.process = stack.enter_context(started(command, **pipes))
         assert self._answer() == "ready", "this needs Linux with user namespaces, and the command `ip`"
 
     def run(self, name: str, script: str) -> str:
@@ -97,7 +96,11 @@ class Machines:
     def journal(self, name: str, pattern: str) -> str:
         """Wait until the service on a machine has said something, and return that."""
         journal = self.place / name / "journal"
-        return until(lambda: journal.exists() and re.search(pattern, journal.read_text(), re.DOTALL))[0]
+        return until(
+            lambda: journal.exists() and re.search(pattern, journal.read_text(), re.DOTALL),
+            f"{pattern!r} in {journal}",
+            needs=[self.process],
+        )[0]
 
     def members(self, name: str) -> list[str]:
         """Return the present members, as the federation file on a machine has them."""
@@ -112,14 +115,13 @@ class Machines:
 
 @pytest.fixture
 def machines(tmp_path: Path) -> Iterator[Machines]:
-    found = Machines(tmp_path)
-    for name in ("north", *PARTNERS):
-        shutil.copy(PAGE.parent / "tutorial" / f"{name}.csv", tmp_path / name)
-        (tmp_path / name / "backup.passphrase").write_text(f"the passphrase of {name}\n")
-    _write_table(tmp_path / "centre" / "centre.csv")
-    yield found
-    found.process.kill()
-    found.process.communicate()
+    with ExitStack() as stack:
+        found = Machines(tmp_path, stack)
+        for name in ("north", *PARTNERS):
+            shutil.copy(PAGE.parent / "tutorial" / f"{name}.csv", tmp_path / name)
+            (tmp_path / name / "backup.passphrase").write_text(f"the passphrase of {name}\n")
+        _write_table(tmp_path / "centre" / "centre.csv")
+        yield found
 
 
 def _write_table(path: Path) -> None:

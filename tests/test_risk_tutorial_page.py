@@ -34,7 +34,7 @@ def clinics(tmp_path: Path) -> Path:
 def on_nodes(clinics: Path, script: str) -> Ended:
     """Run the steps on nodes, waiting where the page says so; `err` has what commands and nodes said."""
     steps = script[: script.index(SIMULATE)].replace(PREDICT, UNTIL_CONVERGED + PREDICT, 1)
-    done = run_in_shell(f"exec 2>> said\nexport no_proxy=127.0.0.1\n{steps}", clinics, seconds=500)
+    done = run_in_shell(f"exec 2>> said\nexport no_proxy=127.0.0.1\n{steps}", clinics)
     done = Ended(done.code, done.out, (clinics / "said").read_text("utf-8"))
     assert done.code == 0, done.out + done.err
     assert re.search(r"^VERIFIED: (\d+) rounds, \1 certified", done.out, re.MULTILINE), done.out

@@ -35,9 +35,10 @@ for path in sys.argv[1:]:
 
 
 def until_all_have(rounds: int) -> str:
-    """Return a command that waits until each member has forecast after so many rounds."""
+    """Return a command that waits until each member has forecast after so many rounds, or a node ends."""
     kept = " ".join(f"{home}/forecasts" for home in MEMBERS)
-    return f"until [ $(find {kept} -name '*.csv' | wc -l) -ge {rounds * len(MEMBERS)} ]; do sleep 0.5; done\n"
+    have = f"[ $(find {kept} -name '*.csv' | wc -l) -ge {rounds * len(MEMBERS)} ]"
+    return f"until {have}; do [ $(jobs -pr | wc -l) -eq {len(MEMBERS)} ]; sleep 0.5; done\n"
 
 
 @pytest.mark.integration

@@ -18,14 +18,14 @@ from support.browser import Browser, browsing
 from support.forecasting_member import NAMES, forecasting_member, index_anew, note_peers
 from support.risk_walk import converged_walk, index
 from support.simulated_federation import SimulatedFederation
-from support.waiting import until
+from support.waiting import PATIENCE, until
 
 from ledgerfed.network.web_server import web_server
 from ledgerfed.runtime.chain_watch import ChainSight
 from ledgerfed.runtime.standing import Standing
 from ledgerfed.store import Store, open_store
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.slow
 PAGES = ("/", "/history", "/peers", "/members/1", "/search?q=th", "/search?q=zz", "/rounds/999", "/docs")
 
 
@@ -53,7 +53,7 @@ class Site:
     def stop(self) -> None:
         app, server, thread = self.running
         app.state.closing = server.should_exit = True
-        thread.join(30)
+        thread.join(PATIENCE)
         assert not thread.is_alive()
 
 

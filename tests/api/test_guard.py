@@ -14,6 +14,7 @@ from ledgerfed_api.guard import is_open
 from ledgerfed_api.readers import admit, dismiss
 from pydantic import ValidationError
 from support.api_server import online
+from support.waiting import PATIENCE
 
 from ledgerfed.store.privacy import keep_private
 
@@ -96,9 +97,13 @@ def test_a_directory_that_is_not_private_stays_open(served) -> None:
 def test_the_own_account_needs_no_key_and_another_one_does(private, monkeypatch: pytest.MonkeyPatch) -> None:
     with online(private.workspace) as url:
         asked = url + private.path + "/rounds/1/updates"
-        assert httpx.get(asked).status_code == httpx.get(asked, headers={"Origin": url}).status_code == 200
+        assert (
+            httpx.get(asked, timeout=PATIENCE).status_code
+            == httpx.get(asked, headers={"Origin": url}, timeout=PATIENCE).status_code
+            == 200
+        )
         for foreign in ({"Origin": "http://other.example"}, {"X-Forwarded-For": "127.0.0.1"}):
-            assert httpx.get(asked, headers=foreign).status_code == 401
+            assert httpx.get(asked, headers=foreign, timeout=PATIENCE).status_code == 401
         monkeypatch.setattr(accounts, "ROOT", -1)
         monkeypatch.setattr(os, "getuid", lambda: -2)
-        assert httpx.get(asked).status_code == 401
+        assert httpx.get(asked, timeout=PATIENCE).status_code == 401

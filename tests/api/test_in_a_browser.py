@@ -12,9 +12,9 @@ from selenium.webdriver.remote.webelement import WebElement
 from support.browser import Browser, browsing
 from support.node_processes import called
 from support.tutorial_federation import clinics, visits
-from support.waiting import until
+from support.waiting import PATIENCE, until
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.slow
 PAGES = ("/", "/forecasts", "/history", "/peers", "/rounds", "/rounds/1", "/members/1", "/trail", "/docs")
 PHONE = 375
 
@@ -88,7 +88,7 @@ def test_a_program_on_another_machine_reads_the_forecasts_with_a_key(running: tu
     url, table = running
     made = called("key", "reader", "dashboard", "--dir", str(table.parent / "members" / "North"), "--json")
     elsewhere = {"x-forwarded-for": "192.0.2.7"}
-    assert httpx.get(f"{url}/v1/forecasts", headers=elsewhere).status_code == 404
+    assert httpx.get(f"{url}/v1/forecasts", headers=elsewhere, timeout=PATIENCE).status_code == 404
     shown = elsewhere | {"authorization": f"Bearer {made.document['key']}"}
-    told = httpx.get(f"{url}/v1/forecasts", headers=shown).json()
+    told = httpx.get(f"{url}/v1/forecasts", headers=shown, timeout=PATIENCE).json()
     assert len(told["forecasts"]) >= 7

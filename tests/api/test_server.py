@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import httpx
 import pytest
 from support.api_server import online
+from support.waiting import PATIENCE
 
 pytestmark = pytest.mark.integration
 
@@ -20,7 +21,7 @@ def url(served) -> Iterator[str]:
 
 
 def test_the_walk_from_the_list_of_federations_to_a_verdict(url: str) -> None:
-    with httpx.Client(base_url=url) as client:
+    with httpx.Client(base_url=url, timeout=PATIENCE) as client:
         federation = client.get("/v1/federations").json()["items"][0]["id"]
         base = f"/v1/federations/{federation}"
         newest = client.get(f"{base}/rounds", params={"phase": "CERTIFIED", "limit": 1}).json()["items"][0]
@@ -38,7 +39,7 @@ def test_readers_and_the_indexer_do_not_disturb_one_another(serve) -> None:
     stop = threading.Event()
 
     def read(path: str) -> set[int]:
-        with httpx.Client(base_url=url) as client:
+        with httpx.Client(base_url=url, timeout=PATIENCE) as client:
             found = set()
             while not stop.is_set():
                 found.add(client.get(served.path + path).status_code)
@@ -46,17 +47,19 @@ def test_readers_and_the_indexer_do_not_disturb_one_another(serve) -> None:
 
     with online(served.workspace) as url, ThreadPoolExecutor(4) as pool:
         readers = [pool.submit(read, path) for path in ("/rounds", "/rounds/head", "/rounds/2/updates", "")]
-        served.chain.score()
-        served.chain.certify()
-        served.observer.advance()
-        for _ in range(5):
-            served.chain.run_round()
+        try:
+            served.chain.score()
+            served.chain.certify()
             served.observer.advance()
-        served.chain.mine(served.chain.config.windows.challenge)
-        served.observer.advance()
-        stop.set()
+            for _ in range(5):
+                served.chain.run_round()
+                served.observer.advance()
+            served.chain.mine(served.chain.config.windows.challenge)
+            served.observer.advance()
+        finally:
+            stop.set()
         assert [reader.result() for reader in readers] == [{200}] * 4
-        last = httpx.get(f"{url}{served.path}/rounds/finalized").json()
+        last = httpx.get(f"{url}{served.path}/rounds/finalized", timeout=PATIENCE).json()
     assert last["round"]["number"] == 10
 
 
@@ -67,4 +70,4 @@ def test_a_path_that_leaves_the_resources_is_refused(url: str) -> None:
         "//",
         "/v1/federations/",
     ):
-        assert httpx.get(url + path).status_code in (404, 422)
+        assert httpx.get(url + path, timeout=PATIENCE).status_code in (404, 422)

@@ -11,7 +11,7 @@ import pytest
 from support.api_server import online
 from support.forecasting_member import write_federation
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.slow
 INSTALLED = Path(sys.prefix) / "api-clients" / "bin"
 ASKS_WHO_WAS_REFUSED = """
 import sys

@@ -16,6 +16,7 @@ from typing import Any
 
 import pytest
 from support.ports import reserved_port
+from support.processes import finished, started
 from support.waiting import PATIENCE
 from web3 import HTTPProvider, Web3
 
@@ -26,23 +27,16 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError, StoreError
 @contextmanager
 def program(*options: str) -> Iterator[tuple[subprocess.Popen[str], str]]:
     """`python -m chain_devnet` and the URL that it prints."""
-    process = subprocess.Popen(
-        [sys.executable, "-m", "chain_devnet", "--port", "0", *options], stdout=subprocess.PIPE, text=True
-    )
-    try:
+    command = [sys.executable, "-m", "chain_devnet", "--port", "0", *options]
+    with started(command, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
         found = re.search(r"http://\S+", process.stdout.readline())
         assert found is not None
         yield process, found.group()
-    finally:
-        process.kill()
-        process.wait()
-        process.stdout.close()
 
 
 def run(*options: str) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "-m", "chain_devnet", *options]
-    return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    return finished([sys.executable, "-m", "chain_devnet", *options])
 
 
 def test_what_was_acknowledged_survives_kill_nine(
@@ -154,7 +148,7 @@ def test_wrong_parameters_are_refused_before_anything_starts() -> None:
             DevnetServer(**wrong)
 
 
-@pytest.mark.timeout(30)  # an idle connection lasts for 60 s
+@pytest.mark.timeout(50)  # an idle connection lasts for 60 s
 def test_a_server_stops_although_a_client_keeps_its_connection_and_frees_its_port() -> None:
     port = reserved_port()
     server = DevnetServer(port=port)

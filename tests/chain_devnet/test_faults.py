@@ -12,7 +12,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from threading import Thread
 from typing import Any
@@ -22,7 +22,8 @@ import rlp
 from eth_account import Account
 from eth_hash.auto import keccak
 from support.devnet_history import replay
-from support.waiting import until
+from support.processes import kill, started
+from support.waiting import PATIENCE, until
 from web3 import HTTPProvider, Web3
 from web3.exceptions import Web3RPCError
 
@@ -304,32 +305,37 @@ def test_a_branch_that_cannot_be_written_leaves_the_old_one(tmp_path: Path) -> N
 class Program:
     """`python -m chain_devnet` on one directory, killed and started again."""
 
-    def __init__(self, directory: Path) -> None:
-        self._directory = directory
+    def __init__(self, directory: Path, stack: ExitStack) -> None:
+        self._directory, self._stack = directory, stack
         self.start()
 
     def start(self) -> None:
         command = [sys.executable, "-m", "chain_devnet", "--dir", str(self._directory), "--port", "0"]
-        self._process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
+        self._process = self._stack.enter_context(started(command, stdout=subprocess.PIPE, text=True))
         assert self._process.stdout is not None
         found = re.search(r"http://\S+", self._process.stdout.readline())
         assert found is not None
         self.url = found.group()
 
     def kill(self) -> None:
-        os.kill(self._process.pid, signal.SIGKILL)
-        self._process.communicate()
+        kill(self._process)
+        assert self._process.returncode == -signal.SIGKILL
+
+
+@pytest.fixture
+def program(tmp_path: Path) -> Iterator[Program]:
+    with ExitStack() as stack:
+        yield Program(tmp_path, stack)
 
 
 @pytest.mark.slow
-def test_clients_under_load_lose_nothing_to_kill_nine(tmp_path: Path) -> None:
-    program = Program(tmp_path)
+def test_clients_under_load_lose_nothing_to_kill_nine(program: Program, tmp_path: Path) -> None:
     acknowledged: list[bytes] = []
     unsure: list[bytes] = []
     numbers = random.Random(11)
 
     def client(index: int) -> None:
-        web3 = Web3(HTTPProvider(program.url, request_kwargs={"timeout": 5}))
+        web3 = Web3(HTTPProvider(program.url, request_kwargs={"timeout": PATIENCE}))
         address = Web3.to_checksum_address(dev_accounts()[index].address)
         try:
             nonce = web3.eth.get_transaction_count(address, "pending")
@@ -346,8 +352,10 @@ def test_clients_under_load_lose_nothing_to_kill_nine(tmp_path: Path) -> None:
             return
 
     def kill_after(count: int) -> None:
-        until(lambda: len(acknowledged) >= count)
-        program.kill()
+        try:
+            until(lambda: len(acknowledged) >= count)
+        finally:
+            program.kill()
 
     for _ in range(3):
         end = Thread(target=kill_after, args=(len(acknowledged) + numbers.randint(30, 60),))

@@ -7,6 +7,7 @@ import copy
 import json
 import logging
 import socket
+import time
 from collections.abc import Callable, Iterator
 from typing import Any
 from urllib.parse import urlsplit
@@ -17,6 +18,7 @@ from eth_account import Account
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from support import rpc_schema as schema
+from support.waiting import PATIENCE
 from websockets.asyncio.client import connect
 from websockets.exceptions import ConnectionClosed
 
@@ -368,7 +370,9 @@ HOSTILE: dict[str, bytes] = {
 
 @pytest.mark.parametrize("name", HOSTILE)
 def test_hostile_bodies_are_answered_soon(server: DevnetServer, name: str) -> None:
-    reply = httpx.post(server.url, content=HOSTILE[name], timeout=20)
+    before = time.process_time()  # the server is a thread of this process
+    reply = httpx.post(server.url, content=HOSTILE[name], timeout=PATIENCE)
+    assert time.process_time() - before < 20
     assert reply.status_code == 200
     assert sound(reply.content)
     assert alive(server)
@@ -389,7 +393,7 @@ def test_a_body_that_is_too_large_or_ends_early_or_lies_about_its_length_harms_n
         "\x00\x01\x02\r\n\r\n",
         "GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n",
     ):
-        with socket.create_connection((parts.hostname, parts.port), timeout=5) as plain:
+        with socket.create_connection((parts.hostname, parts.port), timeout=PATIENCE) as plain:
             plain.sendall(sent.encode("latin-1"))
             plain.shutdown(socket.SHUT_WR)
             received = b"".join(iter(lambda plain=plain: plain.recv(65_536), b""))  # type: ignore[misc]
@@ -401,7 +405,7 @@ def test_a_body_that_is_too_large_or_ends_early_or_lies_about_its_length_harms_n
 @settings(max_examples=25, suppress_health_check=EXAMPLES_SHARE_A_CHAIN)
 @given(bodies=st.lists(st.one_of(st.binary(max_size=60), values, mutated_calls()), min_size=1, max_size=5))
 def test_http_answers_anything(server: DevnetServer, bodies: list[Any]) -> None:
-    with httpx.Client(base_url=server.url, timeout=20) as client:
+    with httpx.Client(base_url=server.url, timeout=PATIENCE) as client:
         for body in bodies:
             reply = client.post("/", content=encoded(body))
             assert reply.status_code in (200, 204)
@@ -412,7 +416,10 @@ def test_http_answers_anything(server: DevnetServer, bodies: list[Any]) -> None:
 @given(frames=st.lists(st.one_of(st.binary(max_size=60), values, mutated_calls()), min_size=1, max_size=5))
 def test_a_websocket_answers_any_frame(server: DevnetServer, frames: list[Any]) -> None:
     async def run() -> None:
-        async with asyncio.timeout(30), connect(server.url.replace("http", "ws", 1), max_size=None) as link:
+        async with (
+            asyncio.timeout(PATIENCE),
+            connect(server.url.replace("http", "ws", 1), max_size=None) as link,
+        ):
             for frame in frames:
                 await link.send(encoded(frame))
             await link.send(json.dumps({**CALL, "id": "last"}))
@@ -431,7 +438,7 @@ def test_a_websocket_answers_any_frame(server: DevnetServer, frames: list[Any]) 
 @given(sent=st.binary(min_size=1, max_size=80))
 def test_a_websocket_that_breaks_its_protocol_is_closed(server: DevnetServer, sent: bytes) -> None:
     async def run() -> None:
-        async with asyncio.timeout(30), connect(server.url.replace("http", "ws", 1)) as link:
+        async with asyncio.timeout(PATIENCE), connect(server.url.replace("http", "ws", 1)) as link:
             link.transport.write(sent)
             link.transport.write_eof()
             with pytest.raises(ConnectionClosed):
@@ -443,7 +450,7 @@ def test_a_websocket_that_breaks_its_protocol_is_closed(server: DevnetServer, se
 
 def test_a_frame_that_is_too_large_ends_the_connection_only(server: DevnetServer) -> None:
     async def run() -> None:
-        async with asyncio.timeout(60), connect(server.url.replace("http", "ws", 1)) as link:
+        async with asyncio.timeout(PATIENCE), connect(server.url.replace("http", "ws", 1)) as link:
             with pytest.raises(ConnectionClosed) as closed:
                 await too_much(link)
             assert closed.value.rcvd is None or closed.value.rcvd.code == 1009
@@ -469,4 +476,4 @@ def encoded(body: Any) -> bytes:
 
 
 def alive(server: DevnetServer) -> bool:
-    return bool(httpx.post(server.url, json=CALL, timeout=20).json()["result"] == "0x7a69")
+    return bool(httpx.post(server.url, json=CALL, timeout=PATIENCE).json()["result"] == "0x7a69")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 import pytest
-from support.waiting import until
+from support.waiting import PATIENCE, until
 from web3 import HTTPProvider, Web3
 
 from chain_devnet import DevnetServer, producer
@@ -22,7 +22,7 @@ def test_blocks_become_rare_when_many_were_empty_until_a_transaction_comes(
         for _ in range(2):
             before = server.chain.head.header.number
             sent = web3.eth.send_transaction({"from": web3.eth.accounts[0], "to": web3.eth.accounts[1]})
-            mined = web3.eth.wait_for_transaction_receipt(sent, timeout=30)["blockNumber"]
+            mined = web3.eth.wait_for_transaction_receipt(sent, timeout=PATIENCE)["blockNumber"]
             assert mined > before
             until(lambda mined=mined: server.chain.head.header.number >= mined + 5)
             time.sleep(0.2)  # twenty blocks at the usual pace

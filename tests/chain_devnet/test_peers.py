@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import os
 import re
-import signal
 import socket
-import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from threading import Event
 
@@ -18,7 +15,8 @@ import pytest
 import requests
 from eth_account import Account
 from support.ports import reserved_port
-from support.waiting import PATIENCE, until
+from support.processes import kill, started
+from support.waiting import PATIENCE, place_of, until
 from web3 import HTTPProvider, Web3
 from web3.exceptions import TransactionNotFound
 from web3.middleware import ExtraDataToPOAMiddleware
@@ -40,7 +38,8 @@ SIGNERS = sorted(KEYS)
 class Node:
     """One `python -m chain_devnet` that seals."""
 
-    def __init__(self, directory: Path, index: int, ports: list[int]) -> None:
+    def __init__(self, directory: Path, index: int, ports: list[int], stack: ExitStack) -> None:
+        self._stack = stack
         key = directory / "key"
         directory.mkdir()
         key.write_text(f"0x{KEYS[SIGNERS[index]].hex()}\n")
@@ -55,24 +54,17 @@ class Node:
         self.start()
 
     def start(self) -> None:
-        self._process = subprocess.Popen(
-            self._command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
-        )
+        self._process = self._stack.enter_context(started(self._command))
 
     def kill(self) -> None:
-        os.kill(self._process.pid, signal.SIGKILL)
-        self._process.communicate()
+        kill(self._process)
 
 
 @contextmanager
 def running(directory: Path) -> Iterator[list[Node]]:
     ports = [reserved_port() for _ in SIGNERS]
-    nodes = [Node(directory / str(index), index, ports) for index in range(len(SIGNERS))]
-    try:
-        yield nodes
-    finally:
-        for node in nodes:
-            node.kill()
+    with ExitStack() as stack:
+        yield [Node(directory / str(index), index, ports, stack) for index in range(len(SIGNERS))]
 
 
 def eventually(holds: Callable[[], bool]) -> None:
@@ -83,7 +75,7 @@ def eventually(holds: Callable[[], bool]) -> None:
             return holds()
         return False
 
-    until(said)
+    until(said, place_of(holds))
 
 
 def transfer(nonce: int) -> bytes:
@@ -214,17 +206,17 @@ def test_a_peer_with_another_genesis_or_none_is_refused() -> None:
 def test_the_program_guards_a_chain_with_signers_and_flushes_its_blocks(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    started, seen = [], []
+    servers, seen = [], []
 
     def server(*given: object, **named: object) -> DevnetServer:
-        started.append(DevnetServer(*given, **named))
-        return started[0]
+        servers.append(DevnetServer(*given, **named))
+        return servers[0]
 
     @contextmanager
     def asked_once() -> Iterator[Event]:
         call = {"jsonrpc": "2.0", "id": 1, "method": "evm_snapshot"}
-        answer = requests.post(started[0].url, json=call, headers={"via": "1.1 proxy"}, timeout=PATIENCE)
-        seen.extend((answer.json()["error"]["code"], started[0].chain.store._durable))
+        answer = requests.post(servers[0].url, json=call, headers={"via": "1.1 proxy"}, timeout=PATIENCE)
+        seen.extend((answer.json()["error"]["code"], servers[0].chain.store._durable))
         (ended := Event()).set()
         yield ended
 

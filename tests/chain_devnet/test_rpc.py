@@ -13,6 +13,7 @@ import rlp
 from eth_account import Account as Wallet
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from support.waiting import PATIENCE
 
 from chain_devnet import Chain, ChainConfig, DevnetServer, open_chain
 from chain_devnet.pyevm import PyEvmBackend
@@ -88,7 +89,7 @@ def test_a_batch_is_answered_in_order_and_notifications_are_not(chain: Chain) ->
 
 
 def test_http_takes_posts_answers_browsers_and_limits_the_body(server: DevnetServer) -> None:
-    with httpx.Client(base_url=server.url) as client:
+    with httpx.Client(base_url=server.url, timeout=PATIENCE) as client:
         answered = client.post("/", json=CALL, headers={"origin": "https://wallet.example"})
         assert answered.json()["result"] == "0x7a69"
         assert answered.headers["access-control-allow-origin"] == "*"
@@ -134,7 +135,7 @@ def test_a_contract_that_calls_itself_without_end_is_stopped(server: DevnetServe
     # CALL(gas, address, 0, 0, 0, 0, 0) to itself: 1024 frames deep or until the gas is gone.
     loop = bytes.fromhex("5f5f5f5f5f305af100")
     deployment = bytes.fromhex("69") + loop + b"\0" + bytes.fromhex("5f52600a6016f3")
-    with httpx.Client(base_url=server.url, timeout=60) as client:
+    with httpx.Client(base_url=server.url, timeout=PATIENCE) as client:
 
         def request(method: str, param: object) -> Any:
             answered = client.post("/", json={**CALL, "method": method, "params": [param]})

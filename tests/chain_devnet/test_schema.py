@@ -13,6 +13,7 @@ import pytest
 from eth_account import Account
 from eth_utils import to_checksum_address
 from support import rpc_schema as schema
+from support.waiting import PATIENCE
 from websockets.asyncio.client import connect
 
 from chain_devnet import DevnetServer
@@ -40,7 +41,7 @@ class Populated:
 
     def ask(self, method: str, *params: Any) -> Any:
         request = {"jsonrpc": "2.0", "id": 1, "method": method, "params": list(params)}
-        return httpx.post(self.server.url, json=request, timeout=60).json()
+        return httpx.post(self.server.url, json=request, timeout=PATIENCE).json()
 
     def result(self, method: str, *params: Any) -> Any:
         answer = self.ask(method, *params)
@@ -246,7 +247,7 @@ def test_errors_have_a_code_one_line_and_the_revert_data(populated: Populated) -
 def test_notifications_have_the_shape_of_what_they_tell(populated: Populated) -> None:
     async def run() -> None:
         url = populated.server.url.replace("http://", "ws://")
-        async with asyncio.timeout(30), connect(url) as socket:
+        async with asyncio.timeout(PATIENCE), connect(url) as socket:
             for params in (["newHeads"], ["logs", {}], ["newPendingTransactions"]):
                 await socket.send(
                     json.dumps({"jsonrpc": "2.0", "id": 1, "method": "eth_subscribe", "params": params})

@@ -6,6 +6,7 @@ import time
 from typing import Any
 
 import pytest
+from support.waiting import PATIENCE
 from web3 import Web3
 from web3.exceptions import ContractLogicError, TransactionNotFound, Web3RPCError
 
@@ -303,7 +304,9 @@ def test_a_block_time_mines_what_waits_without_being_asked() -> None:
         tx_hash = web3.eth.send_transaction(
             {"from": accounts[0], "to": accounts[1], "value": 1, "gas": 21_000}
         )
-        assert web3.eth.wait_for_transaction_receipt(tx_hash, timeout=10, poll_latency=0.02)["status"] == 1
+        assert (
+            web3.eth.wait_for_transaction_receipt(tx_hash, timeout=PATIENCE, poll_latency=0.02)["status"] == 1
+        )
 
 
 BAD = [

@@ -21,7 +21,7 @@ from chain_devnet.watches import MAX_ACCEPTED
 
 def talk(server: DevnetServer, conversation: Callable[[ClientConnection], Awaitable[None]]) -> None:
     async def run() -> None:
-        async with asyncio.timeout(30), connect(ws_url(server), max_size=None) as socket:
+        async with asyncio.timeout(PATIENCE), connect(ws_url(server), max_size=None) as socket:
             await conversation(socket)
 
     asyncio.run(run())
@@ -175,7 +175,7 @@ def test_no_more_connections_are_taken_than_can_be_served(
     asyncio.run(run())
 
 
-@pytest.mark.timeout(PATIENCE)
+@pytest.mark.timeout(60)
 def test_a_server_with_open_connections_stops() -> None:
     server = DevnetServer()
     server.start()

@@ -13,7 +13,9 @@ from typing import Any
 import pytest
 from support.command_line import PROGRAM, ledgerfed
 from support.node_processes import called
+from support.processes import started
 from support.rewriting_proxy import Forward, rewritten
+from support.waiting import PATIENCE
 
 from ledgerfed.audit.report import BY_HASHES
 from ledgerfed.cli.app import run
@@ -202,13 +204,11 @@ def test_wards_and_dryers_walk_the_whole_ledgered_round(scenario: str, tmp_path:
 
 def killed(command: tuple[str, ...], at: str) -> None:
     """Start a process, and kill it at a line of its progress."""
-    process = subprocess.Popen(
-        [*PROGRAM, *command], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
-    )
-    assert process.stderr is not None
-    assert any(line.startswith(at) for line in process.stderr)
-    process.kill()
-    process.communicate(timeout=120)
+    pipes = {"stdout": subprocess.DEVNULL, "stderr": subprocess.PIPE, "text": True}
+    with started([*PROGRAM, *command], **pipes) as process:
+        assert any(line.startswith(at) for line in process.stderr)
+        process.kill()
+        process.communicate(timeout=PATIENCE)  # its workers hold the pipe until they have ended too
 
 
 class CtrlC(io.StringIO):

@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 from support.command_line import PROGRAM, Ended
 from support.node_processes import called
-from support.waiting import until
+from support.processes import started
+from support.waiting import PATIENCE, until
 
 
 def quick(directory: Path, *arguments: str) -> Ended:
@@ -67,12 +68,11 @@ def test_unknown_data_name_the_known_ones(tmp_path: Path) -> None:
 @pytest.mark.integration
 def test_an_interrupt_ends_without_a_traceback_and_leaves_nothing_torn(tmp_path: Path) -> None:
     command = [*PROGRAM, "evaluate", "heart-rates", "--dir", str(tmp_path), "--workers", "2"]
-    process = subprocess.Popen(
-        command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
-    )
-    until((tmp_path / "parts").exists)
-    os.killpg(process.pid, signal.SIGINT)
-    _, err = process.communicate(timeout=60)
+    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+    with started(command, start_new_session=True, **pipes) as process:
+        until((tmp_path / "parts").exists, needs=[process])
+        os.killpg(process.pid, signal.SIGINT)
+        _, err = process.communicate(timeout=PATIENCE)
     assert process.returncode == 130
     assert "Traceback" not in err
     for path in (tmp_path / "parts").glob("*.json"):

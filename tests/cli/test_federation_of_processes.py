@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import threading
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -14,6 +13,7 @@ import pytest
 from support.anvil_process import running_anvil
 from support.command_line import PROGRAM
 from support.node_processes import Running, called, federation, running_devnet
+from support.waiting import PATIENCE, until
 
 from chain_devnet import DevnetServer
 from ledgerfed.ledger.chain import block_number, mine_towards
@@ -43,14 +43,14 @@ def test_a_federation_certifies_while_one_node_is_killed_and_its_history_is_veri
         for index in range(4):
             members.start(index)
         victim = members.nodes[2]
-        victim.expect(lambda line: line["event"] == "score", 120)
+        victim.expect(lambda line: line["event"] == "score")
         victim.kill()
         members.start(2)
         first = members.certified(0, 1)["round"]
         assert {members.certified(index, first)["round"] for index in range(4)} == {first}
         # what it lost by dying it has again: it takes part like anybody else
         second = members.nodes[2].expect(
-            lambda line: line.get("round", 0) > first and line["detail"] == "4 admitted", 120
+            lambda line: line.get("round", 0) > first and line["detail"] == "4 admitted"
         )["round"]
 
         codes = [members.nodes[index].end() for index in (0, 2, 3)]
@@ -92,7 +92,7 @@ def test_a_round_is_certified_although_all_nodes_were_killed_in_the_middle_of_it
         window = read_federation_file(members.file).config.windows.score
         for index in range(4):
             members.start(index)
-        under_way = members.nodes[0].expect(lambda line: line["event"] == "open", 120)["round"]
+        under_way = members.nodes[0].expect(lambda line: line["event"] == "open")["round"]
         going.clear()
         for node in members.nodes.values():
             node.process.kill()
@@ -102,7 +102,7 @@ def test_a_round_is_certified_although_all_nodes_were_killed_in_the_middle_of_it
             members.nodes[index].kill()
             members.start(index)
         for node in members.nodes.values():
-            node.expect(lambda line: line["event"] == "started", 120)
+            node.expect(lambda line: line["event"] == "started")
         going.set()
         for index in range(4):
             done = members.certified(index, under_way)
@@ -115,12 +115,13 @@ def _served_rounds(home: Path, url: str, contract: str, last: int) -> list[dict[
     server = Running(*PROGRAM, "serve", *arguments)
     try:
         base = f"{server.expect(lambda line: 'url' in line)['url']}/v1/federations/{contract}"
-        for _ in range(200):
-            answer = httpx.get(f"{base}/rounds/{last}")
-            if answer.status_code == 200 and answer.json()["round"].get("model"):
-                break
-            time.sleep(0.1)
-        found = httpx.get(f"{base}/rounds").json()["items"]
+
+        def has_model() -> bool:
+            answer = httpx.get(f"{base}/rounds/{last}", timeout=PATIENCE)
+            return answer.status_code == 200 and answer.json()["round"].get("model")
+
+        until(has_model, needs=[server.process], pause=0.1)
+        found = httpx.get(f"{base}/rounds", timeout=PATIENCE).json()["items"]
         return sorted(found, key=lambda r: r["number"])
     finally:
         assert server.end() in (0, 130)

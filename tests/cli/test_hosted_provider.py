@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
@@ -17,6 +16,7 @@ from support.daily_series import NAMES
 from support.node_processes import Federation, Running, called, federation, write_tables
 from support.provider_proxy import HOSTED, Provider, provider
 from support.second_verifier import refusal
+from support.waiting import PATIENCE, until
 
 from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.rpc import JsonRpc
@@ -42,28 +42,31 @@ def test_rounds_a_restart_and_an_export_succeed_and_idle_readers_ask_little(
             remember(home, replace(remembered(home), rpc=f"{proxy.url}/{name}", news_rows=1))
             remember_chain(home, f"{proxy.url}/{name}")
             members.start(index)
-        first = max(members.certified(index, 1, 300)["round"] for index in range(len(MEMBERS)))
+        first = max(members.certified(index, 1)["round"] for index in range(len(MEMBERS)))
 
         stopped_at = block_number(chain)
         members.nodes[1].kill()
         for _ in range(PAUSE_BLOCKS // 100):
             chain.call("anvil_mine", hex(100), "0x0")
         proxy.forget()
-        members.start(1).expect(lambda line: line["event"] == "started", 120)
+        members.start(1).expect(lambda line: line["event"] == "started")
         write_tables(tmp_path, MEMBERS, days=130)
-        second = members.certified(1, first + 1, 300)
+        second = members.certified(1, first + 1)
         ranges = [asked for (asked,) in proxy.asked("eth_getLogs", MEMBERS[1]) if "fromBlock" in asked]
         assert min(int(asked["fromBlock"], 16) for asked in ranges) > stopped_at - 20, "it read all again"
 
         server = _server(stack, members, f"{proxy.url}/serve")
-        page = f"{server.expect(lambda line: 'url' in line, 120)['url']}/v1/federations/{members.contract}"
-        _until(lambda: httpx.get(f"{page}/rounds/{second['round']}", timeout=30).status_code == 200)
+        page = f"{server.expect(lambda line: 'url' in line)['url']}/v1/federations/{members.contract}"
+        until(
+            lambda: httpx.get(f"{page}/rounds/{second['round']}", timeout=PATIENCE).status_code == 200,
+            pause=0.2,
+        )
         for caller, calls in _idle_calls(chain, proxy).items():
             record_property(f"calls of {caller} in {IDLE_BLOCKS} blocks", calls)
             assert 0 < calls <= 2 * IDLE_BLOCKS, (caller, proxy.calls(caller))
 
         remember_chain(members.home(2), f"{proxy.url}/moved")
-        _until(lambda: proxy.calls("moved")["eth_getBlockByNumber"] > 2)
+        until(lambda: proxy.calls("moved")["eth_getBlockByNumber"] > 2, pause=0.2)
         assert [node.process.poll() for node in members.nodes.values()] == [None] * len(MEMBERS)
         members.close()
 
@@ -89,14 +92,7 @@ def _server(stack: ExitStack, members: Federation, url: str) -> Running:
 def _idle_calls(chain: JsonRpc, proxy: Provider) -> dict[str, int]:
     """Return the calls of each node and of the server in IDLE_BLOCKS blocks, refused ones too."""
     start = block_number(chain) + 20  # the round's last messages have come
-    _until(lambda: block_number(chain) >= start)
+    until(lambda: block_number(chain) >= start, pause=0.2)
     proxy.forget()
-    _until(lambda: block_number(chain) >= start + IDLE_BLOCKS)
+    until(lambda: block_number(chain) >= start + IDLE_BLOCKS, pause=0.2)
     return {caller: proxy.calls(caller).total() for caller in (*MEMBERS, "serve")}
-
-
-def _until(holds: Callable[[], bool], seconds: float = 180) -> None:
-    deadline = time.monotonic() + seconds
-    while not holds():
-        assert time.monotonic() < deadline, f"waited {seconds} s in vain"
-        time.sleep(0.2)

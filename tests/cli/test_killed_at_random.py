@@ -26,6 +26,7 @@ from support.command_line import PROGRAM
 from support.daily_series import NAMES
 from support.node_processes import Federation, Running, called, federation
 from support.ports import reserved_port
+from support.waiting import PATIENCE
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.runtime.member import remembered
@@ -36,7 +37,6 @@ SEED = 13
 NODES, CHAIN = range(5), 5
 ROWS, KILLS_IN_A_ROW, ROWS_WITH_A_PAUSE = 10, 3, (3, 7)
 """After each row of kills a new round must be certified by all."""
-PATIENCE = 300.0
 """Seconds within which it must be. Two cores that do nothing else need about ten."""
 HASHES = {"model": "model_hash", "manifest": "manifest_hash", "transcript": "transcript"}
 """What the API says of a round, and what an audit calls it."""
@@ -98,7 +98,7 @@ class Processes:
         """Return when these nodes hold a round that no node has called certified before."""
         new = max(self.certified(), default=0) + 1
         for index in nodes:
-            self.members.certified(index, new, PATIENCE)
+            self.members.certified(index, new)
 
     def _remember(self, index: int) -> None:
         """Note the newest round and model that a node's directory names."""
@@ -126,7 +126,7 @@ def test_rounds_go_on_while_nodes_and_chain_are_killed_and_no_certified_round_is
         members = stack.enter_context(federation(url, tmp_path, NAMES[: len(NODES)]))
         processes = Processes(members, start_chain)
         stack.callback(processes.close)
-        processes.start(CHAIN).expect(lambda line: "url" in line, PATIENCE)
+        processes.start(CHAIN).expect(lambda line: "url" in line)
         members.found(block_seconds=0.4)
         for index in NODES:
             processes.start(index)
@@ -134,7 +134,7 @@ def test_rounds_go_on_while_nodes_and_chain_are_killed_and_no_certified_round_is
         place = ("--dir", str(members.home(0)), "--rpc", url, "--port", "0", "--json")
         api = Running(*PROGRAM, "serve", *place)
         stack.callback(api.end, signal.SIGKILL)
-        served = api.expect(lambda line: "url" in line, PATIENCE)["url"]
+        served = api.expect(lambda line: "url" in line)["url"]
 
         for row in range(ROWS):
             for _ in range(KILLS_IN_A_ROW):
@@ -171,7 +171,7 @@ def test_rounds_go_on_while_nodes_and_chain_are_killed_and_no_certified_round_is
 
 def _ask(rounds: str, acknowledged: Acknowledged) -> None:
     """Take note of what the API calls certified."""
-    answer = httpx.get(rounds, params={"limit": 100}, timeout=60)
+    answer = httpx.get(rounds, params={"limit": 100}, timeout=PATIENCE)
     assert answer.status_code == 200, answer.text
     for found in answer.json()["items"]:
         if found["phase"] == "CERTIFIED":
@@ -186,7 +186,7 @@ def _cpu_until_it_takes_part(processes: Processes, index: int) -> float:
     """
     processes.kill(index)
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    processes.start(index).expect(lambda line: line["event"] not in ("started", "wait"), PATIENCE)
+    processes.start(index).expect(lambda line: line["event"] not in ("started", "wait"))
     processes.kill(index)
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     processes.start(index)

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from support.founding_settings import DECISIONS
 from support.ports import reserved_port
-from support.waiting import until
+from support.waiting import PATIENCE, until
 
 from chain_devnet import ChainConfig, DevnetServer, open_chain
 from chain_devnet.pyevm import PyEvmBackend
@@ -123,7 +123,7 @@ def test_a_founder_whose_members_never_come_back_waits_until_it_is_told_otherwis
 ) -> None:
     chain, _, _ = lost
     before, said = _newest(chain), ""
-    founder = threading.Thread(target=_bring_back, args=(chain.parent,))
+    founder = threading.Thread(target=_bring_back, args=(chain.parent,), daemon=True)
     founder.start()
 
     def names_the_file() -> bool:
@@ -131,8 +131,11 @@ def test_a_founder_whose_members_never_come_back_waits_until_it_is_told_otherwis
         said += capsys.readouterr().out
         return f"delete {chain.parent / BEHIND}" in said
 
-    until(names_the_file)
-    assert founder.is_alive()
-    (chain.parent / BEHIND).unlink()
-    founder.join()
+    try:
+        until(names_the_file, needs=[founder])
+        assert founder.is_alive()
+    finally:
+        (chain.parent / BEHIND).unlink(missing_ok=True)
+        founder.join(PATIENCE)
+    assert not founder.is_alive()
     assert _newest(chain) == before

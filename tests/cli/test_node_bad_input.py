@@ -14,6 +14,7 @@ from support.command_line import PROGRAM, Ended
 from support.node_processes import Federation, Running, called, federation
 from support.ports import reserved_port
 from support.rewriting_proxy import Forward, rewritten
+from support.waiting import PATIENCE
 
 from chain_devnet import DevnetServer
 from chain_devnet.accounts import dev_accounts
@@ -186,10 +187,10 @@ def test_a_chain_that_is_away_is_waited_for(tmp_path: Path) -> None:
 @pytest.mark.parametrize("seconds", [0.0, 0.12, 0.18])
 def test_ctrl_c_while_links_are_opened_leaves_none_half_open(home: Path, seconds: float) -> None:
     nowhere = f"http://127.0.0.1:{reserved_port()}"
-    node = Running(*PROGRAM, "up", "--dir", str(home), "--rpc", nowhere, "--json")
-    node.expect(lambda line: line["event"] == "waiting")
-    time.sleep(seconds)
-    assert node.end() == 130
+    with Running(*PROGRAM, "up", "--dir", str(home), "--rpc", nowhere, "--json") as node:
+        node.expect(lambda line: line["event"] == "waiting")
+        time.sleep(seconds)
+        assert node.end() == 130
     assert node.errors == ["ledgerfed: interrupted; the same command goes on where it stopped\n"]
 
 
@@ -259,4 +260,4 @@ def _rpc(url: str, method: str, *params: object):
     import httpx
 
     request = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
-    return httpx.post(url, json=request).json()["result"]
+    return httpx.post(url, json=request, timeout=PATIENCE).json()["result"]

@@ -19,7 +19,6 @@ from ledgerfed.forecasting.accuracy import newest_forecasts
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(900)]
 
 FOUNDER, *PARTNERS = NAMES
-PATIENCE = 240
 
 
 @pytest.fixture
@@ -38,7 +37,7 @@ def run(*arguments: str) -> str:
 
 
 def await_event(node: Running, event: str, number: int = 0, after: int = 0) -> None:
-    node.expect(lambda line: line["event"] == event and (line.get("round") or 0) >= number, PATIENCE, after)
+    node.expect(lambda line: line["event"] == event and (line.get("round") or 0) >= number, after=after)
 
 
 def found(plants: Plants, nodes: dict[str, Running]) -> None:

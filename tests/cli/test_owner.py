@@ -107,14 +107,14 @@ def test_a_member_gets_a_new_key_between_rounds(members: Federation, tmp_path: P
     members.certified(0, 1)
     proposed = called("config", "propose", str(following), "--dir", str(members.home(0)), "--json")
     assert (proposed.code, proposed.document["indices"]) == (0, [3]), proposed.err
-    members.nodes[0].expect(lambda line: line["event"] == "open epoch" or line.get("round", 0) > 4, 120)
+    members.nodes[0].expect(lambda line: line["event"] == "open epoch" or line.get("round", 0) > 4)
     members.nodes[3].end()
     shutil.copy(following, new / FOUNDED)
     grant(JsonRpc(members.url), [own_signer(new).address])
     shutil.rmtree(members.home(3))
     shutil.move(new, members.home(3))
     four = {"event": "certified", "detail": "4 admitted"}
-    members.start(3, "--next", str(following)).expect(lambda line: line.items() >= four.items(), 120)
+    members.start(3, "--next", str(following)).expect(lambda line: line.items() >= four.items())
     assert _ledger(members).state().epoch == 1
 
 
@@ -133,14 +133,14 @@ def test_a_partner_joins_after_the_founding_and_leaves_again(members: Federation
     home = ("--data", str(tmp_path / "west.csv"), "--dir", str(tmp_path / "west"))
     late = Running(*PROGRAM, *line, *home, "--poll", "0.3", "--json")
     members.nodes[4] = late
-    late.expect(lambda line: line["event"] == "key", 120)
+    late.expect(lambda line: line["event"] == "key")
     assert called("approve", "west", "--yes", "--dir", str(members.home(0))).code == 0
-    late.expect(lambda line: line["event"] == "started", 120)
+    late.expect(lambda line: line["event"] == "started")
     for days in range(121, 160):  # new rows, since the newcomer and the founder take part only with some
         write_tables(tmp_path, NAMES, days)
         if any(line["event"] == "certified" and line["detail"] == "5 admitted" for line in late.said):
             break
-        late.expect(lambda line: line["event"] == "certified", 120, len(late.said))
+        late.expect(lambda line: line["event"] == "certified", after=len(late.said))
     assert _ledger(members).state().epoch == 1
     late.expect(lambda line: line["event"] == "certified" and line["detail"] == "5 admitted")
     after = tmp_path / "next.json"
@@ -148,6 +148,6 @@ def test_a_partner_joins_after_the_founding_and_leaves_again(members: Federation
     assert (left.code, left.document["epoch"], left.document["indices"]) == (0, 2, [4]), left.err
     assert read_federation_file(after).members[4].address == VACANT
     for index in range(4):
-        members.nodes[index].expect(lambda line: line["event"] == "members" and line["epoch"] == 2, 120)
+        members.nodes[index].expect(lambda line: line["event"] == "members" and line["epoch"] == 2)
         assert read_federation_file(members.home(index) / FOUNDED).names[4] == "west"
     members.certified(1, _ledger(members).state().round)

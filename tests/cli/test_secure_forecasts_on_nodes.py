@@ -18,7 +18,6 @@ from ledgerfed.forecasting.accuracy import newest_forecasts
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(900)]
 
 FOUNDER, *PARTNERS = NAMES
-PATIENCE = 240
 YOUNG = 60
 
 
@@ -43,7 +42,7 @@ def await_event(node: Running, event: str, number: int = 0, saying: str = "") ->
             line["event"] == event and (line.get("round") or 0) >= number and saying in line.get("detail", "")
         )
 
-    node.expect(fits, PATIENCE)
+    node.expect(fits)
 
 
 def test_members_forecast_after_each_sum_and_new_rows_make_a_further_one(

@@ -14,7 +14,7 @@ def test_a_quorum_admits_a_holder_and_the_sums_go_on(tmp_path):
         members.found(founders, ("--privacy", "secure-sum"))
         members.invite(FOUNDER, NEWCOMER, listens=True)
         members.command(FOUNDER, "approve", NEWCOMER, "--yes")
-        members.nodes[FOUNDER].expect(lambda line: line["event"] == "motion", 60)
+        members.nodes[FOUNDER].expect(lambda line: line["event"] == "motion")
         assert "1 of 3 votes" in members.command(FOUNDER, "motions").out
         for name in founders[1:3]:
             members.command(name, "approve", NEWCOMER, "--yes")

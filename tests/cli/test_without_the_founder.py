@@ -21,8 +21,6 @@ from ledgerfed.runtime.directory import own_signer
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(900)]
 
-PATIENCE = 300
-
 
 @pytest.fixture
 def members(tmp_path: Path) -> Iterator[Federation]:
@@ -40,7 +38,7 @@ def _run(members: Federation, index: int, *arguments: str) -> dict[str, Any]:
 
 
 def _knows(node: Running, names: list[str]) -> None:
-    node.expect(lambda line: line["event"] == "members" and line["members"] == names, PATIENCE)
+    node.expect(lambda line: line["event"] == "members" and line["members"] == names)
 
 
 def _joins(members: Federation, index: int, *options: str, approved_by: Sequence[int]) -> Running:
@@ -50,7 +48,7 @@ def _joins(members: Federation, index: int, *options: str, approved_by: Sequence
     write_tables(members.directory, [name])
     home = ("--data", str(members.table(index)), "--dir", str(members.home(index)))
     node = members.nodes[index] = Running(*PROGRAM, *line, *home, "--poll", "0.3", "--json")
-    key = node.expect(lambda line: line["event"] == "key", PATIENCE)["key"]
+    key = node.expect(lambda line: line["event"] == "key")["key"]
     for voter in approved_by:
         _run(members, voter, "approve", name, "--key", key)
     return node
@@ -59,7 +57,7 @@ def _joins(members: Federation, index: int, *options: str, approved_by: Sequence
 def test_the_others_remove_a_lost_founder_admit_another_and_replace_a_lost_key(members: Federation) -> None:
     rest, place = range(1, 5), read_federation_file(members.file).federation
     for index in range(5):
-        members.certified(index, 1, PATIENCE)
+        members.certified(index, 1)
     members.nodes[0].kill()
     shutil.rmtree(members.home(0))
 
@@ -75,12 +73,12 @@ def test_the_others_remove_a_lost_founder_admit_another_and_replace_a_lost_key(m
     names = ["far", "high", "low", "mid", "west"]
     for index in rest:
         _knows(members.nodes[index], names)
-    west.expect(lambda line: line["event"] == "started", PATIENCE)
+    west.expect(lambda line: line["event"] == "started")
     members.nodes[4].kill()  # now no quorum is without the newcomer
     ledger = LedgerGateway.connect(members.url, place.contract, chain_id=place.chain_id)
     later = ledger.state().round + 1
     for index in (1, 2, 3, 5):
-        members.certified(index, later, PATIENCE)
+        members.certified(index, later)
 
     assert (ledger.committee(), ledger.members()[0], ledger.owner()) == (
         (1, 2, 3, 4, 5),
@@ -95,6 +93,6 @@ def test_the_others_remove_a_lost_founder_admit_another_and_replace_a_lost_key(m
 
     shutil.rmtree(members.home(4))
     renewed = _joins(members, 4, "--new-key", approved_by=(2, 1, 3, 5))
-    assert renewed.expect(lambda line: line["event"] == "started", PATIENCE)["node"] == 4
-    members.certified(4, ledger.state().round, PATIENCE)
+    assert renewed.expect(lambda line: line["event"] == "started")["node"] == 4
+    members.certified(4, ledger.state().round)
     assert ledger.members()[4] == own_signer(members.home(4)).address

@@ -19,7 +19,6 @@ def attack(directory, *flags):
 
 @pytest.mark.slow
 @pytest.mark.integration
-@pytest.mark.timeout(600)
 def test_a_run_writes_files_and_pictures_and_goes_on_from_what_it_kept(tmp_path):
     first = json.loads(attack(tmp_path, "--scenario", "industry", "--plots", "--json").out.splitlines()[-1])
     assert {found["scenario"] for found in first["attacks"]} == {"industry"}

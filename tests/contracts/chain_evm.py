@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from contract_values import Receipt, RevertedError, decode_log, revert_reason
 from eth_account import Account
 from support.chains import CHAIN_ID, KEY_OF, Chain
+from support.waiting import until
 
 from ledgerfed.protocol.hashing import EMPTY
 
 GAS = 1 << 24  # the most that a transaction may take (EIP-7825)
 GAS_PRICE = 10**11
-RECEIPT_SECONDS = 20.0
 
 
 class ChainEvm:
@@ -97,10 +97,8 @@ class ChainEvm:
         return receipts
 
     def _receipt(self, tx_hash: str) -> Receipt:
-        deadline = time.monotonic() + RECEIPT_SECONDS
-        while (found := self._chain.rpc("eth_getTransactionReceipt", tx_hash)) is None:
-            assert time.monotonic() < deadline, f"{tx_hash} is not mined"
-            time.sleep(0.001)
+        receipt = partial(self._chain.rpc, "eth_getTransactionReceipt", tx_hash)
+        found = until(receipt, f"{tx_hash} to be mined", pause=0.001)
         assert found["status"] == "0x1", f"{tx_hash} failed, and did not when it was called"
         logs = tuple(
             decode_log([bytes.fromhex(topic[2:]) for topic in log["topics"]], bytes.fromhex(log["data"][2:]))

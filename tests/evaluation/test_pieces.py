@@ -99,7 +99,7 @@ def test_a_killed_worker_is_reported_and_what_is_done_stays(tmp_path: Path) -> N
         for child in active_children():
             os.kill(child.pid or 0, signal.SIGKILL)
 
-    slow = Piece("slow", "__import__('time').sleep(60)", eval)
+    slow = Piece("slow", "__import__('time').sleep(600)", eval)
     with pytest.raises(ConfigurationError, match=r"a worker process was killed.*fewer --workers"):
         compute((PIECES[0], slow), tmp_path, 1, kill)
     assert [path.name.rpartition("-")[0] for path in tmp_path.iterdir()] == [PIECES[0].name]

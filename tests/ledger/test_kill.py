@@ -6,6 +6,7 @@ import sys
 import textwrap
 
 import pytest
+from support.waiting import PATIENCE
 
 from ledgerfed.outbox import OutboxState
 from ledgerfed.protocol.hashing import keccak
@@ -44,7 +45,9 @@ def test_a_killed_process_leaves_one_transaction_after_the_restart(scene, state)
     relayer = scene.relayer(gateway)
     contract = scene.deployment.federation.contract
     arguments = [scene.url, contract.hex(), scene.store_directory, scene.nodes.index(relayer), state]
-    killed = subprocess.run([sys.executable, "-c", PROGRAM, *map(str, arguments)], check=False, timeout=60)
+    killed = subprocess.run(
+        [sys.executable, "-c", PROGRAM, *map(str, arguments)], check=False, timeout=PATIENCE
+    )
     assert killed.returncode == -signal.SIGKILL
     row = scene.row(relayer, "seal")
     assert row.state == OutboxState.SIGNED

@@ -43,9 +43,9 @@ def server(request: pytest.FixtureRequest) -> Iterator[uvicorn.Server]:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         server = web_server.web_server(app, tls, log_config=None)
         server.port = listener.getsockname()[1]
-        thread = threading.Thread(target=server.run, args=([listener],))
+        thread = threading.Thread(target=server.run, args=([listener],), daemon=True)
         thread.start()
-        until(lambda: server.started)
+        until(lambda: server.started, needs=[thread])
         yield server
         server.should_exit = True
         thread.join(PATIENCE)
@@ -66,12 +66,15 @@ def test_a_request_that_does_not_become_whole_is_hung_up_on(server, monkeypatch,
 @pytest.mark.threat("B6")
 def test_half_requests_take_a_bounded_number_of_connections_and_silence_nobody(server, monkeypatch) -> None:
     monkeypatch.setattr(web_server, "MAX_CONNECTIONS", 8)
-    with ExitStack() as held, httpx.Client(base_url=f"http://127.0.0.1:{server.port}") as honest:
+    with (
+        ExitStack() as held,
+        httpx.Client(base_url=f"http://127.0.0.1:{server.port}", timeout=PATIENCE) as honest,
+    ):
         assert honest.post("/", content=b"first").text == "5"
         for number in range(40):
             half = held.enter_context(socket.create_connection(("127.0.0.1", server.port)))
             half.sendall(HALVES[number % 3])
-        assert httpx.get(honest.base_url).text == "0"
+        assert httpx.get(honest.base_url, timeout=PATIENCE).text == "0"
         assert len(server.server_state.connections) <= 8
 
 

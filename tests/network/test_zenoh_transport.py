@@ -120,10 +120,13 @@ def new_town() -> Iterator[Callable[..., Town]]:
 def heard(node: ZenohTransport, count: int, topic: str = "leaves") -> list[Message]:
     """Return what a node hears until it has `count` messages."""
     found: list[Message] = []
-    deadline = time.monotonic() + PATIENCE
-    while len(found) < count and time.monotonic() < deadline:
+
+    def has_all() -> bool:
         node.wait(0.05)
-        found += node.receive(topic, node._index)
+        found.extend(node.receive(topic, node._index))
+        return len(found) >= count
+
+    until(has_all, lambda: f"{count} messages on {topic!r}, of which {len(found)} came", pause=0)
     return found
 
 

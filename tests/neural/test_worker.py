@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-import subprocess
 import sys
-import time
 import venv
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -14,6 +12,8 @@ from pathlib import Path
 import numpy as np
 import psutil
 import pytest
+from support.processes import started
+from support.waiting import until
 
 from ledgerfed.errors import FitError
 from ledgerfed.neural.clients import ClientLearner, found
@@ -66,11 +66,6 @@ def fit(client, **config):
 
 def pid_of(client):
     return int(client.evaluate([], {})[2]["pid"])
-
-
-def until(condition):
-    while not condition():
-        time.sleep(0.02)
 
 
 def has_ended(pid):
@@ -168,10 +163,9 @@ def test_a_client_that_hangs_is_killed_and_the_log_says_where(folder):
 
 
 def test_closing_ends_a_call_in_another_thread_for_good(folder):
-    client = worker(folder)
-    with ThreadPoolExecutor(1) as pool:
+    with ThreadPoolExecutor(1) as pool, worker(folder) as client:
         call = pool.submit(fit, client, run=HOLDS_THE_GIL)
-        until((folder / "busy").exists)
+        until((folder / "busy").exists, needs=[call])
         client.close()
         assert "stopped with its worker" in str(call.exception())
     with pytest.raises(FitError, match="has been stopped"):
@@ -183,8 +177,8 @@ def test_a_worker_dies_with_its_parent(folder):
         "from ledgerfed.neural.worker import WorkerClient\n"
         f"WorkerClient('client.py:Client').fit([], {{'run': {HOLDS_THE_GIL!r}}})"
     )
-    with subprocess.Popen([sys.executable, "-c", program], cwd=folder) as parent:
-        until((folder / "busy").exists)
+    with started([sys.executable, "-c", program], cwd=folder) as parent:
+        until((folder / "busy").exists, needs=[parent])
         (child,) = psutil.Process(parent.pid).children()
         parent.kill()
     until(lambda: has_ended(child.pid))

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 from support.networks import tiny_federation
-from support.waiting import until
+from support.waiting import PATIENCE, until
 
 from ledgerfed.consensus import shard_limit
 from ledgerfed.errors import NotFoundError, WaitTimeoutError
@@ -100,7 +100,9 @@ def test_a_damaged_shard_is_replaced(peers, tmp_path) -> None:
 def test_a_stalled_transfer_shows_progress_and_holds_up_neither_the_agent_nor_another_one(peers) -> None:
     goes_on, work = threading.Event(), Threads()
     work.clock = peers.clock
-    peers.answers[1] = lambda digest: PIECES[digest] if digest == DIGESTS[0] or goes_on.wait(60) else b""
+    peers.answers[1] = lambda digest: (
+        PIECES[digest] if digest == DIGESTS[0] or goes_on.wait(PATIENCE) else b""
+    )
     shards = peers.shards(work)
     assert not shards.has_all(DIGESTS[:3], "the update of node 1", author=1)
     until(lambda: (1, DIGESTS[1]) in peers.asked)
@@ -115,7 +117,7 @@ def test_a_stalled_transfer_shows_progress_and_holds_up_neither_the_agent_nor_an
 def test_a_learner_gets_one_call_at_a_time_and_a_dismissed_job_stops_waiting() -> None:
     goes_on, calls = threading.Event(), []
     learner = SimpleNamespace(
-        train=lambda *_: goes_on.wait(60), evaluate=lambda *_: calls.append(goes_on.is_set())
+        train=lambda *_: goes_on.wait(PATIENCE), evaluate=lambda *_: calls.append(goes_on.is_set())
     )
     shared = SharedLearner(learner)
     training = Threads().start(lambda: Use(shared).train(None, 1))
@@ -124,8 +126,8 @@ def test_a_learner_gets_one_call_at_a_time_and_a_dismissed_job_stops_waiting() -
     waiting = [Threads().start(partial(use.evaluate, None, 1)) for use in (late, patient)]
     until(lambda: len(shared.queue) == 3)
     late.dismiss()
-    assert isinstance(waiting[0].exception(60), DismissedError)
+    assert isinstance(waiting[0].exception(PATIENCE), DismissedError)
     goes_on.set()
-    assert training.result(60)
-    waiting[1].result(60)
+    assert training.result(PATIENCE)
+    waiting[1].result(PATIENCE)
     assert calls == [True]

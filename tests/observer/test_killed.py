@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from support.processes import started
 from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
 from ledgerfed.observer import Finality, check_index, observe
@@ -55,11 +56,12 @@ def test_an_index_that_is_killed_again_and_again_has_no_gap_and_nothing_twice(
     here = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
     while True:
         command = [sys.executable, "-c", PROGRAM, str(store.directory), str(file), str(FIRST_BLOCK)]
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=here) as process:
+        with started(command, stdout=subprocess.PIPE, text=True, env=here) as process:
             assert process.stdout is not None
             assert process.stdout.readline() == "begun\n"
             time.sleep(0.02 * 2**kills)
             process.send_signal(signal.SIGKILL)
+            process.wait()
         with store.database.read() as connection:
             trail = read_trail(connection, 1, after=None, limit=10_000)
         reached.append(len(trail))

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
+from support.waiting import PATIENCE
 
 import ledgerfed as lf
 from ledgerfed.errors import VerificationError, WaitTimeoutError
@@ -19,7 +20,6 @@ pytestmark = pytest.mark.integration
 
 TABLES = Path(__file__).parents[2] / "docs" / "tutorial"
 PARTNERS = ("south", "east", "west")
-PATIENCE = 120
 
 
 @pytest.fixture(autouse=True)
@@ -32,7 +32,6 @@ def tutorial(tmp_path, monkeypatch):
 
 
 @pytest.mark.integration
-@pytest.mark.timeout(2 * PATIENCE)
 def test_four_threads_found_a_federation_and_each_gets_forecasts(start, stop, capfd):
     assert any("'north'" in note for note in lf.init("north.csv", target="visits"))
     founder = start(lf.up, directory="north", poll=0.2)

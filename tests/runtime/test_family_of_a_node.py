@@ -11,7 +11,7 @@ import pytest
 from released.clinics import TODAY
 from released.stored_clinics import unpack
 from support.node_processes import called
-from support.waiting import until
+from support.waiting import PATIENCE, until
 
 import ledgerfed as lf
 from ledgerfed.membership.settings_file import read_founder
@@ -74,8 +74,8 @@ def test_kept_models_are_outdated_by_another_family_or_by_damage(tmp_path):
 def dashboard(home):
     server = TODAY.start("serve", "--dir", home, "--port", "0", "--finality", "0")
     try:
-        url = server.expect(lambda line: "url" in line, 120)["url"]
-        with httpx.Client(base_url=url, timeout=60, trust_env=False) as client:
+        url = server.expect(lambda line: "url" in line)["url"]
+        with httpx.Client(base_url=url, timeout=PATIENCE, trust_env=False) as client:
             yield client
     finally:
         server.end()
@@ -86,7 +86,6 @@ def chosen(rows):
 
 
 @pytest.mark.integration
-@pytest.mark.timeout(300)
 def test_each_node_updates_and_forecasts_by_its_family_and_shows_it(start):
     lf.init("north.csv", target="visits")
     nodes, families = {"north": start(lf.up, directory="north", poll=0.2)}, {}
@@ -115,7 +114,7 @@ def test_each_node_updates_and_forecasts_by_its_family_and_shows_it(start):
             at_home.get("/v1/forecasts/models", headers={"x-forwarded-for": "127.0.0.1"}).status_code == 401
         )
 
-    nodes["west"].end.result(120)
+    nodes["west"].end.result(PATIENCE)
     before = lf.open("west").forecast()["ledgerfed"].tolist()
     start(lf.up, directory="west", family="local_level", poll=0.2).until("forecast")
     assert remembered(Path("west")).family == kept_models(Path("west")).family == "local_level"

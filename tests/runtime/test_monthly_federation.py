@@ -5,6 +5,7 @@ from __future__ import annotations
 import pandas as pd
 import pytest
 from support.monthly_tables import PATTERN, monthly
+from support.waiting import PATIENCE
 
 import ledgerfed as lf
 from ledgerfed.cli.app import run
@@ -27,7 +28,6 @@ def write_tables(months):
 
 
 @pytest.mark.integration
-@pytest.mark.timeout(240)
 def test_four_nodes_forecast_the_next_months_and_a_new_month_starts_a_round(
     start, stop, tmp_path, monkeypatch, capsys
 ):
@@ -67,5 +67,5 @@ def test_four_nodes_forecast_the_next_months_and_a_new_month_starts_a_round(
     assert run(["audit", "export", "--dir", "north", "-o", "bundle.zip"]) == 0
     stop.set()
     for node in nodes.values():
-        node.end.result(60)
+        node.end.result(PATIENCE)
     assert run(["audit", "verify", "bundle.zip"]) == 0

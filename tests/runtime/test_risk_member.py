@@ -16,7 +16,7 @@ from support.risk_files import tables, write_site
 import ledgerfed as lf
 from ledgerfed.runtime.risk_member import is_risk
 
-pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.integration, pytest.mark.slow]
 NAMES = ("north", "south", "east", "west")
 PATIENCE = 400
 

@@ -5,13 +5,14 @@ from __future__ import annotations
 import signal
 import subprocess
 import sys
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from sqlalchemy import event, text
 from support.index_contents import digests
+from support.processes import started
 
 from ledgerfed.errors import StoreError
 from ledgerfed.outbox import OutboxEntry
@@ -49,13 +50,13 @@ for number in itertools.count(1):
 
 @pytest.mark.integration
 def test_six_writers_at_once_lose_nothing(tmp_path: Path) -> None:
-    with open_store(tmp_path) as store:
+    with open_store(tmp_path) as store, ExitStack() as stack:
         with store.database.write() as connection:
             insert = "INSERT INTO federations (chain_id, contract, first_block) VALUES (1, :c, 0)"
             connection.execute(text(insert), {"c": b"\x11" * 20})
         command = [sys.executable, "-c", _COUNT, str(tmp_path), "40"]
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-        writers = [subprocess.Popen(command, **pipes) for _ in range(6)]
+        writers = [stack.enter_context(started(command, **pipes)) for _ in range(6)]
         assert [writer.stdout.readline() for writer in writers] == ["ready\n"] * 6
         for writer in writers:
             writer.stdin.close()
@@ -66,14 +67,11 @@ def test_six_writers_at_once_lose_nothing(tmp_path: Path) -> None:
 
 @pytest.mark.integration
 def test_what_was_recorded_before_a_kill_is_there_after_it(tmp_path: Path) -> None:
-    child = subprocess.Popen(
-        [sys.executable, "-c", _WRITE_FOR_EVER, str(tmp_path)], stdout=subprocess.PIPE, text=True
-    )
-    assert child.stdout is not None
-    recorded = [int(child.stdout.readline()) for _ in range(20)]
-    child.send_signal(signal.SIGKILL)
-    recorded += [int(line) for line in child.stdout.read().split()]
-    child.wait()
+    command = [sys.executable, "-c", _WRITE_FOR_EVER, str(tmp_path)]
+    with started(command, stdout=subprocess.PIPE, text=True) as child:
+        recorded = [int(child.stdout.readline()) for _ in range(20)]
+        child.send_signal(signal.SIGKILL)
+        recorded += [int(line) for line in child.stdout.read().split()]
     with open_store(tmp_path) as store:
         for number in recorded:
             expected = number.to_bytes(4, "big") * 64

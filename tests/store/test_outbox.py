@@ -8,6 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from support.processes import started
+from support.waiting import PATIENCE, until
 
 from ledgerfed.errors import ConflictError
 from ledgerfed.outbox import OutboxEntry, OutboxState, OutboxStore
@@ -99,7 +101,7 @@ def test_one_writer_of_a_sender_at_a_time_and_it_may_use_the_outbox(store: Store
         thread.start()
     with store.outbox.exclusive(31337, b"\x33" * 20):  # another sender is not held off
         for thread in threads:
-            thread.join(timeout=20)
+            thread.join(timeout=PATIENCE)
     assert most == 1
     assert all(store.outbox.latest(31337, CONTRACT, n, "seal", SENDER) for n in range(1, 6))
 
@@ -111,29 +113,27 @@ from ledgerfed.store import open_store
 store = open_store(Path(sys.argv[1]), sys.argv[2])
 with store.outbox.exclusive(31337, b"\\x22" * 20):
     print("held", flush=True)
-    time.sleep(60)
+    time.sleep(1000)
 """
 
 
 @pytest.mark.integration
 def test_another_process_is_held_off_until_it_dies(database_url: str, tmp_path: Path) -> None:
     command = [sys.executable, "-c", _CHILD, str(tmp_path / "store"), database_url]
-    child = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
     entered = threading.Event()
-    with open_store(tmp_path / "store", database_url) as store:
+    with (
+        started(command, stdout=subprocess.PIPE, text=True) as child,
+        open_store(tmp_path / "store", database_url) as store,
+    ):
 
         def enter() -> None:
             with store.outbox.exclusive(31337, SENDER):
                 entered.set()
 
-        try:
-            assert child.stdout is not None
-            assert child.stdout.readline() == "held\n"
-            waiting = threading.Thread(target=enter)
-            waiting.start()
-            assert not entered.wait(0.3)
-        finally:
-            child.kill()
-            child.wait()
-        assert entered.wait(10)
+        assert child.stdout.readline() == "held\n"
+        waiting = threading.Thread(target=enter)
+        waiting.start()
+        assert not entered.wait(0.3)
+        child.kill()
+        until(entered.is_set, "the lock of the killed process", needs=[waiting])
         waiting.join()

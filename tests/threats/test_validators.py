@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import json
 import os
-import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from itertools import combinations
 from pathlib import Path
@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 from faults import scored_outcome, two_certificates, wrong_median
 from played_rounds import ANYBODY, OUTCOME
+from support.processes import finished
 from support.sampling import sweep
 
 from ledgerfed.consensus import authenticate
@@ -205,17 +206,17 @@ def test_v6_threads_order_and_hash_seeds_do_not_change_one_bit_of_an_outcome():
     """Nor of a matrix product, which it rests on."""
     path = os.pathsep.join([str(TESTS), *sys.path])
 
-    def started(threads: int, order: str, seed: int) -> subprocess.Popen[str]:
+    def hashes(threads: int, order: str, seed: int) -> dict[str, str]:
         limits = {f"{name}_NUM_THREADS": str(threads) for name in ("OPENBLAS", "OMP", "MKL")}
-        return subprocess.Popen(
+        done = finished(
             [sys.executable, str(TESTS / "threats" / "outcome_hashes.py"), order],
             env={**os.environ, **limits, "PYTHONHASHSEED": str(seed), "PYTHONPATH": path},
-            stdout=subprocess.PIPE,
-            text=True,
         )
+        assert done.returncode == 0, done.stderr
+        return json.loads(done.stdout)
 
-    runs = [started(1, "forward", 0), started(2, "reverse", 1), started(2, "shuffled", 2)]
-    first, *others = (json.loads(run.communicate(timeout=120)[0]) for run in runs)
+    with ThreadPoolExecutor() as pool:
+        first, *others = pool.map(hashes, (1, 2, 2), ("forward", "reverse", "shuffled"), (0, 1, 2))
     assert first.keys() == {"outcome", "product"}
     assert all(other == first for other in others)
 
