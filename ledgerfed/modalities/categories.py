@@ -14,6 +14,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.encoder import Feature, Scale
 from ledgerfed.modalities.labels import counted, listed
 from ledgerfed.modalities.options import Options
+from ledgerfed.modalities.same_ids import plain
 from ledgerfed.modalities.variables import Variable, Variables
 from ledgerfed.series.arrays import Floats
 
@@ -89,7 +90,9 @@ def _common_levels(variable: Variable, *, asked: bool) -> list[str]:
     codes, names = variable.levels()
     spelling = {name.casefold(): name for name in sorted(names, reverse=True)}
     names = np.array([spelling[name.casefold()] for name in names], dtype=object)
-    pairs = pd.DataFrame({"level": names[codes], "unit": variable.table.units[variable.rows]}, dtype=object)
+    of_row, ids = pd.factorize(variable.table.units[variable.rows])
+    patients = np.array([*map(plain, ids)], dtype=object)[of_row]
+    pairs = pd.DataFrame({"level": names[codes], "unit": patients}, dtype=object)
     units = pairs.drop_duplicates()["level"].value_counts().drop("", errors="ignore").to_dict()
     ranked = sorted(units, key=lambda level: (-units[level], level))[:MOST_LEVELS]
     common = [level for level in ranked if units[level] >= LEAST_UNITS]

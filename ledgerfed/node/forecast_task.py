@@ -15,6 +15,7 @@ import numpy as np
 
 from ledgerfed.consensus import RoundInput
 from ledgerfed.exchange import model_to_theta
+from ledgerfed.modalities.same_ids import count_different
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.fetching import Fetcher
@@ -68,7 +69,8 @@ class NodeForecasting:
         return self._behind.are_enough()
 
     def may_score(self) -> bool:
-        return len(self._rows.series) >= self._chain.config.min_series
+        names = (prepared.name for prepared in self._rows.series)
+        return count_different(names) >= self._chain.config.min_series
 
     def is_finished(self) -> bool:
         return False

@@ -81,10 +81,14 @@ def _move_last(distinct: dict[bytes, Behind], record: bytes) -> None:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class _Offer:
-    """The task on the cases that may be sent, and their record; an empty one if none may."""
+    """The task on the cases that may be sent, and their record; an empty one if none may.
+
+    `as_written` is the record that an earlier release kept of the same cases.
+    """
 
     task: RiskTask
     record: bytes
+    as_written: bytes
 
 
 class NodeRisk:
@@ -148,7 +152,8 @@ class NodeRisk:
             if note is not None:
                 self._reporter.note("no update" if cases is None else "note", note, EVER)
             record = b"" if cases is None else Behind.of(cases).to_bytes()
-            self._offered = _Offer(RiskTask(cases, self._basis), record)
+            as_written = b"" if cases is None else Behind.as_written(cases).to_bytes()
+            self._offered = _Offer(RiskTask(cases, self._basis), record, as_written)
         return self._offered
 
     def _is_due(self) -> bool:
@@ -167,10 +172,12 @@ class NodeRisk:
 
     def _has_new_cases(self) -> bool:
         """Return whether the last model lacks cases that this member may send."""
-        certified, stands, record = self._chain.view.certified, self._standing(), self._offer().record
-        if stands is None or not record:
+        certified, stands, offer = self._chain.view.certified, self._standing(), self._offer()
+        if stands is None or not offer.record:
             return False
-        return self._chain.index not in stands.present or record != self._behind.of_round(certified[-1].round)
+        if self._chain.index not in stands.present:
+            return True
+        return self._behind.of_round(certified[-1].round) not in (offer.record, offer.as_written)
 
     def _tell_waiting(self) -> None:
         """Say that one member's new outcomes start no round by themselves (`node.round_trigger`)."""

@@ -94,6 +94,7 @@ class NodeSums:
     def _upcoming(self, spent: Spent) -> tuple[Span, ...]:
         start = self._batches.start(spent)
         try:
-            return () if self._task.lacks(start) else self._task.summand(start).spends
+            summand = None if self._task.lacks(start) else self._task.summand(start)
         except (FitError, InvalidValueError):  # it would have sent nothing; its next turn says why
             return ()
+        return () if summand is None else (*summand.spends, *summand.doubtful)

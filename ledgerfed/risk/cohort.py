@@ -10,8 +10,9 @@ from typing import Final
 import numpy as np
 import numpy.typing as npt
 
-from ledgerfed.modalities.encoder import Cases, Encoded, Flags, Work
+from ledgerfed.modalities.encoder import Cases, Encoded, Flags, Texts, Work
 from ledgerfed.modalities.outcomes import Outcomes
+from ledgerfed.modalities.same_ids import merged_note, spellings
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.checks import Variable, in_other_units, leaks, outside_ranges, without
 from ledgerfed.risk.data import RiskData, encode_all, labelled, notes_of, read_tables
@@ -67,6 +68,12 @@ class Cohort:
         return int(self.unit.max(initial=-1)) + 1
 
     @cached_property
+    def patients(self) -> Texts:
+        """Each case's patient or machine for the privacy rules: the first spelling of its id, ascending."""
+        first = {unit: group[0] for group in spellings(self.cases.units).values() for unit in group}
+        return np.array([first[unit] for unit in self.cases.units], dtype=object)
+
+    @cached_property
     def fold(self) -> npt.NDArray[np.intp]:
         """Each case's fold: a unit's cases stay together, and units with events are spread evenly."""
         order = np.argsort(np.bincount(self.unit, self.y) == 0, kind="stable")
@@ -112,6 +119,8 @@ def cohort_of(
         for doubt in off.values()
     ]
     notes += outside_ranges(basis, encoded, origins)
+    if merged := merged_note(outcomes.cases.units, "patient or machine"):
+        notes.append(f"{outcomes.origin}: {merged}")
     recorded = design_of(basis, encoded, len(outcomes.y)) if off else None
     return Cohort(
         outcomes.cases, design, outcomes.y, outcomes.followed, frozenset(off), tuple(notes), recorded

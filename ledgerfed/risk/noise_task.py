@@ -1,7 +1,10 @@
 """A member's side of the sums with differential privacy; `consensus.noisy_risk` is the exact side.
 
 Rules:
-- a keyed hash of its id puts a patient in one of SLICES slices, and a slice goes into one sum, ever;
+- a keyed hash of its plain id puts a patient in one of SLICES slices, and a slice goes into one sum, ever.
+  A patient is spent as well, so it stays out of later sums if another key or release slices otherwise;
+- ids with one plain spelling add the mean of their clipped vectors. So the sensitivity holds whether they are
+  one patient, or several of whom one is removed;
 - what a patient adds follows from its own cases and the certified rounds alone;
 - nothing else depends on the data. A member takes part with any number of patients or events, even none,
   declares a constant as its cases, casts no vote, and leaves out no variable that seems to have other units.
@@ -22,15 +25,16 @@ from ledgerfed.consensus.sum_rules import Before
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.measures.metrics import expit
 from ledgerfed.modalities.durations import parse_duration
+from ledgerfed.modalities.same_ids import plain
 from ledgerfed.protocol.noise import CLIP
 from ledgerfed.protocol.noise_budget import honest_members
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.noise import clipped, member_noise, shortened
 from ledgerfed.risk.units import modality_of_columns
-from ledgerfed.series.arrays import Floats
+from ledgerfed.series.arrays import Floats, Integers
 from ledgerfed.training.spent import Span
-from ledgerfed.training.sum_task import Summand, SumStart
+from ledgerfed.training.sum_task import Awaited, Summand, SumStart
 
 SLICES: Final = 16
 SHARES: Final = {2: (13, 3), 3: (8, 6, 2)}
@@ -53,7 +57,7 @@ class NoisySums:
         if batches not in SHARES:
             return f"the terms ask for {batches} sums with noise, and this program makes 2 or 3; upgrade it"
         if start.before.sums.opened >= batches:
-            return (
+            return Awaited(
                 f"the {batches} sums of the privacy budget are made, and the model is final; later patients "
                 "need a new federation"
             )
@@ -66,33 +70,37 @@ class NoisySums:
         values, spends = self.without_noise(start)
         before = start.before
         noise = member_noise(terms_of(before)[1], honest_members(before.config), len(values))
-        return Summand(tuple(map(sum, zip(values, noise, strict=True))), before.privacy.min_cases, spends)
+        noisy = tuple(map(sum, zip(values, noise, strict=True)))
+        return Summand(noisy, before.privacy.min_cases, spends, doubtful=self._sliced_as_written(start))
 
     def without_noise(self, start: SumStart) -> tuple[list[int], tuple[Span, ...]]:
         """Return the sum of the next batch's patients, and what it spends; InvalidValueError: as `lacks`."""
         if why := self.lacks(start):
             raise InvalidValueError(why)
-        before, left = start.before, _unspent(start)
-        shares = SHARES[before.privacy.batches][before.sums.opened :]
-        slices = left[: max(1, len(left) * shares[0] // sum(shares))]
-        cohort = self.read()
-        chosen = (unit for unit in {*cohort.cases.units} if self._slice_of(unit) in slices)
+        before, slices, cohort = start.before, _next_slices(start), self.read()
+        chosen = (unit for unit in {*cohort.patients} if self._slice_of(plain(unit)) in slices)
         patients = {unit for unit in chosen if not start.spent.touches(_patient(unit))}
-        batch = cohort[np.array([unit in patients for unit in cohort.cases.units], np.bool_)]
+        batch = cohort[np.array([unit in patients for unit in cohort.patients], np.bool_)]
         vectors = quantities(batch, before) * np.array(weights_of(before)) / UNIT
-        total = shortened(clipped(vectors).sum(0).tolist(), before.privacy.rows * CLIP)
+        total = shortened(_by_patient(batch, clipped(vectors)).sum(0).tolist(), before.privacy.rows * CLIP)
         return total, (*map(_slice, slices), *map(_patient, sorted(patients)))
 
     def everything(self) -> tuple[Span, ...]:
         """Return all slices and patients."""
-        return (*map(_slice, range(SLICES)), *map(_patient, sorted({*self.read().cases.units})))
+        return (*map(_slice, range(SLICES)), *map(_patient, sorted({*self.read().patients})))
+
+    def _sliced_as_written(self, start: SumStart) -> tuple[Span, ...]:
+        """Return the further patients that release 55f9e6c puts into the next batch."""
+        slices, units = _next_slices(start), sorted({*self.read().cases.units})
+        moved = (unit for unit in units if self._slice_of(plain(unit)) not in slices)
+        return tuple(_patient(unit) for unit in moved if self._slice_of(unit) in slices)
 
     def _slice_of(self, unit: str) -> int:
         return hmac.digest(self.secret, b"slice " + unit.encode(), "sha256")[0] % SLICES
 
 
 def quantities(cohort: Cohort, before: Before) -> Floats:
-    """Return what each patient adds to the next sum, [patients, numbers], as `noisy_risk.Stage` lists it."""
+    """Return what each id adds to the next sum, [ids as written, numbers], as `noisy_risk.Stage` lists it."""
     basis, stage = terms_of(before)[0], stage_of(before)
     design, rows = cohort.recorded or cohort.design, cohort.rows(basis)
     events, at_risk = rows.events.sum(1), rows.at_risk.sum(1)
@@ -128,6 +136,21 @@ def _share_of_cases(cohort: Cohort, basis: RiskBasis) -> Floats:
         return np.asarray(1 / np.bincount(cohort.unit)[cohort.unit])
     horizon, every = (parse_duration(text, cohort.cases.clock) for text in (basis.horizon, basis.every))
     return np.full(len(cohort), min(1.0, every / horizon))
+
+
+def _by_patient(cohort: Cohort, vectors: Integers) -> Integers:
+    """Return the mean of each patient's vectors, rounded towards zero, from those of the ids as written."""
+    first_case = np.unique(cohort.unit, return_index=True)[1]
+    _, owner, ids = np.unique(cohort.patients[first_case], return_inverse=True, return_counts=True)
+    summed = np.zeros((len(ids), vectors.shape[1]), np.int64)
+    np.add.at(summed, owner, vectors)
+    return np.asarray(np.sign(summed) * (np.abs(summed) // ids[:, None]))
+
+
+def _next_slices(start: SumStart) -> list[int]:
+    before, left = start.before, _unspent(start)
+    shares = SHARES[before.privacy.batches][before.sums.opened :]
+    return left[: max(1, len(left) * shares[0] // sum(shares))]
 
 
 def _unspent(start: SumStart) -> list[int]:

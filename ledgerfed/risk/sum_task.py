@@ -1,7 +1,8 @@
 """The risk task on a member's side when only sums are opened; `consensus.sum_risk` is the exact side.
 
 Rules:
-- a patient or machine, with all its cases, enters one batch, ever, and nothing else enters that batch;
+- a patient or machine, with all its cases, enters one batch, ever, and nothing else enters that batch. All
+  spellings of an id are one unit (`Cohort.patients`);
 - units take their turns in the order of a hash of their ids, keyed with the member's secret. So nobody else
   knows a unit's batch, and its outcome has no part in the choice;
 - the batches that are still to come get equal numbers of units, `min_cases` at least: a small member sends
@@ -36,7 +37,7 @@ from ledgerfed.risk.totals import in_units, totals_lacks, totals_summand
 from ledgerfed.risk.validation import design_effect_in
 from ledgerfed.training.bounded_update import Whitening, integers
 from ledgerfed.training.spent import Span
-from ledgerfed.training.sum_task import Summand, SumStart
+from ledgerfed.training.sum_task import Awaited, Summand, SumStart
 
 SLACK: Final = 1.5
 """A batch has its full weight up to so many times the usual size."""
@@ -79,7 +80,7 @@ class RiskSums:
             short = f"fewer than the {_later_cases(start.before)} new cases that a further batch needs"
         else:
             return None
-        return f"{short}: this member receives the model, and sends when it has more"
+        return Awaited(f"{short}: this member receives the model, and sends when it has more")
 
     def summand(self, start: SumStart) -> Summand:
         """Return the next batch's update; InvalidValueError: there is no batch."""
@@ -139,7 +140,7 @@ def _fresh(cohort: Cohort, start: SumStart) -> list[str]:
 
 def _cases_of(cohort: Cohort, units: Iterable[str]) -> Flags:
     chosen = {*units}
-    return np.array([unit in chosen for unit in cohort.cases.units], np.bool_)
+    return np.array([unit in chosen for unit in cohort.patients], np.bool_)
 
 
 def _to_come(cohort: Cohort, fresh: Iterable[str], before: Before) -> int:
@@ -158,4 +159,4 @@ def _whitening(plan: Plan) -> Whitening:
 
 
 def _spans(cohort: Cohort) -> tuple[Span, ...]:
-    return tuple(Span(unit) for unit in sorted({*map(str, cohort.cases.units)}))
+    return tuple(Span(unit) for unit in sorted({*map(str, cohort.patients)}))

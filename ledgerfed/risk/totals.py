@@ -77,11 +77,11 @@ def totals_summand(cohort: Cohort, start: SumStart, secret: bytes) -> Summand:
 
 
 def _unspent(cohort: Cohort, start: SumStart) -> Sequence[str]:
-    return [unit for unit in {*cohort.cases.units} if not start.spent.touches(Span(unit))]
+    return [unit for unit in {*cohort.patients} if not start.spent.touches(Span(unit))]
 
 
 def _one_case(cohort: Cohort, unit: str, secret: bytes) -> int:
-    cases = np.flatnonzero(cohort.cases.units == unit)
+    cases = np.flatnonzero(cohort.patients == unit)
     return int(cases[int.from_bytes(_lot(secret, "case", unit)) % len(cases)])
 
 

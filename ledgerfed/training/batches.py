@@ -24,6 +24,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis, Design
 from ledgerfed.modalities.durations import parse_duration
 from ledgerfed.modalities.encoder import Clock
+from ledgerfed.modalities.same_ids import count_different
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.series import Panel, Window, align, standardisation
@@ -50,11 +51,15 @@ _LOOKS_BACK: Final = {
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Batch:
-    """The regression rows of each series in a `span`; `cases` of them have a value of their own."""
+    """The regression rows of each series in a `span`; `cases` of them have a value of their own.
+
+    `names` are those of the series.
+    """
 
     span: Span
     series: tuple[Design, ...]
     cases: int
+    names: tuple[str, ...] = ()
 
 
 def rows_before(basis: Basis) -> int:
@@ -80,7 +85,7 @@ def next_batch(
     for count in range(parts, 0, -1):  # a part with many gaps grows
         last = starts[(len(starts) + margin) // count - margin - 1]
         batch = _batch(panels, basis, int(starts[0]), int(last), privacy.rows)
-        series, cases = len(batch.series), batch.cases
+        series, cases = count_different(batch.names), batch.cases
         if series >= min_series and cases >= privacy.min_cases:
             return batch
     raise InvalidValueError(
@@ -110,7 +115,7 @@ def _when(panels: Sequence[Panel], border: int, have: int, needed: int) -> str:
 
 def _batch(panels: Sequence[Panel], basis: Basis, first: int, last: int, rows: int) -> Batch:
     """Return the batch of the periods that begin from second `first` to second `last`."""
-    series, end, cases = list[Design](), last, 0
+    series, names, end, cases = list[Design](), list[str](), last, 0
     for panel in panels:
         known, starts = _with_values(panel), _starts_of_values(panel)
         inside = known[(starts >= first) & (starts <= last)]
@@ -120,8 +125,9 @@ def _batch(panels: Sequence[Panel], basis: Basis, first: int, last: int, rows: i
         for design, own in _regression_rows(_cut(panel, basis, int(inside[0]), int(inside[-1])), basis):
             if 2 * own >= rows:
                 series.append(design)
+                names.append(panel.name)
                 cases += own
-    return Batch(Span(EVERY_SERIES, first, end), tuple(series), cases)
+    return Batch(Span(EVERY_SERIES, first, end), tuple(series), cases, tuple(names))
 
 
 def _regression_rows(piece: Panel, basis: Basis) -> Iterator[tuple[Design, int]]:
