@@ -2,6 +2,12 @@
 
 from __future__ import annotations
 
+import json
+import re
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+
 import pytest
 from support.signatures import signed_again
 from support.sum_recorder import Watched
@@ -14,6 +20,7 @@ from ledgerfed.protocol.score import GATED
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Fault
 from ledgerfed.protocol.typed_data import leaf_digest
+from ledgerfed.store.workspace import DATABASE_FILE
 
 FAULTY, VICTIM, LATE = (0, 6), 3, 5
 
@@ -62,6 +69,13 @@ def prove_own_fault(world, index):
     world.gateway(world.store(index)).challenge(world.key(index), proof)
 
 
+def rosters_in_journal(world, index):
+    """Return what the query that SECURITY.md gives to holders finds."""
+    (query,) = re.findall(r'"(SELECT .*)"', (Path(__file__).parents[2] / "SECURITY.md").read_text("utf-8"))
+    with closing(sqlite3.connect(world.directory / str(index) / DATABASE_FILE)) as database:
+        return [json.loads(members) for _, _, members in database.execute(query)]
+
+
 def with_parts(watched):
     return {message.sender for message in watched.network.said if message.topic == PART}
 
@@ -79,3 +93,7 @@ def test_two_faulty_holders_that_sign_twice_get_no_parts_of_two_rosters(new_worl
     watched.world.agents[1].step(1)
     assert with_parts(watched) == {4}, "the fifth holder completes a quorum, for one of the rosters"
     assert len(watched.sums()) == 1
+    assert [rosters_in_journal(watched.world, index) for index in (1, 2)] == [
+        [[0, 1, 2, 3, 4, 5, 6]],
+        [[0, 1, 2, 4, 5, 6]],
+    ]
