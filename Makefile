@@ -34,7 +34,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo check test test-all test-timm test-torch test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
-.PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds test-locks
+.PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds test-locks lowest-imports
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -68,6 +68,13 @@ bench-network: $(TORCH)/installed-torch $(FLOWER)/installed
 test-lowest:
 	$(MAKE) test-locks LOCKS=$(VENV)/lowest/requirements RESOLUTION=lowest-direct SYSTEMS=
 	$(MAKE) test-installed LOCKS=$(VENV)/lowest/requirements VENV=$(VENV)/lowest
+
+# Which modules the oldest versions have, for tests/test_dependencies.py.
+lowest-imports:
+	$(MAKE) test-locks LOCKS=$(VENV)/lowest/requirements RESOLUTION=lowest-direct SYSTEMS=
+	$(MAKE) $(VENV)/lowest/installed LOCKS=$(VENV)/lowest/requirements VENV=$(VENV)/lowest
+	$(VENV)/lowest/bin/python scripts/lowest_imports.py > $(VENV)/lowest/imports.txt
+	mv $(VENV)/lowest/imports.txt requirements/lowest-imports.txt
 
 test-newest:
 	$(MAKE) test-locks LOCKS=$(VENV)/newest/requirements
