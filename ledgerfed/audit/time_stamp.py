@@ -7,20 +7,23 @@ The time stamp is a file beside the archive, with its name and `.tsr`. Other pro
 from __future__ import annotations
 
 import hashlib
+from collections.abc import Sequence
 from datetime import UTC
 from pathlib import Path
 from typing import Final
 
-import httpx
-from cryptography.x509 import load_pem_x509_certificate
+from cryptography.x509 import Certificate, load_pem_x509_certificates
 
-from ledgerfed.errors import ConfigurationError, NotFoundError, VerificationError
+from ledgerfed.audit.stamp_order import in_der_order
+from ledgerfed.errors import ConfigurationError, NotFoundError, VerificationError, without_secrets
 from ledgerfed.files import write_whole
+from ledgerfed.web_client import WEB_ERRORS, web_client
 
 try:
     from rfc3161_client import (
         HashAlgorithm,
         TimestampRequestBuilder,
+        TimeStampResponse,
         VerifierBuilder,
         decode_timestamp_response,
     )
@@ -55,12 +58,14 @@ def obtain_stamp(archive: Path, authority: str) -> Path:
     asked = request.as_bytes().replace(request.message_imprint.message, digest)
     kind = {"Content-Type": "application/timestamp-query"}
     try:
-        told = httpx.post(authority, content=asked, headers=kind, timeout=30, follow_redirects=True)
-        answer = told.raise_for_status().content
-    except (httpx.HTTPError, httpx.InvalidURL) as error:
-        raise ConfigurationError(f"no time stamp from {authority} ({error}); {archive} is written") from error
+        with web_client(timeout=30) as client:
+            answer = client.post(authority, content=asked, headers=kind).raise_for_status().content
+    except WEB_ERRORS as error:
+        reason = str(error).partition("\n")[0]
+        said = without_secrets(f"no time stamp from {authority} ({reason}); {archive} is written", authority)
+        raise ConfigurationError(said) from None  # the library's exception quotes the URL with its secrets
     try:
-        stamp = decode_timestamp_response(answer).tst_info
+        stamp = decode_timestamp_response(in_der_order(answer)).tst_info
     except ValueError as error:
         raise VerificationError(f"the authority has refused, or answers no time stamp: {error}") from error
     if (stamp.message_imprint.message, stamp.nonce) != (digest, request.nonce):
@@ -72,7 +77,7 @@ def obtain_stamp(archive: Path, authority: str) -> Path:
 def check_stamp(archive: Path, authority: Path) -> str:
     """Verify the time stamp beside an archive, offline, and return a sentence on when the archive existed.
 
-    `authority` is the root certificate (PEM) of an authority that the reader trusts.
+    `authority` has the root certificates (PEM) that the reader trusts, and any others that the stamp lacks.
     Raises:
         NotFoundError: one of the files is missing.
         VerificationError: the stamp is of another archive, or by another authority.
@@ -81,15 +86,36 @@ def check_stamp(archive: Path, authority: Path) -> str:
     if missing := [path for path in (stamp, authority) if not path.is_file()]:
         raise NotFoundError(f"there is no {missing[0]}; a time stamp lies beside its archive")
     try:
-        root = load_pem_x509_certificate(authority.read_bytes())
-        answer = decode_timestamp_response(stamp.read_bytes())
+        known = [*dict.fromkeys(load_pem_x509_certificates(authority.read_bytes()))]
+    except ValueError as error:
+        raise VerificationError(
+            f"{authority} holds no certificates in PEM; convert one in DER with `openssl x509 -inform der`"
+        ) from error
+    try:
+        answer = decode_timestamp_response(in_der_order(stamp.read_bytes()))
         if (used := answer.tst_info.message_imprint.hash_algorithm.dotted_string) not in _HASHES:
             raise RefusedError(f"its hash function {used} is none of {', '.join(_HASHES.values())}")
-        VerifierBuilder().add_root_certificate(root).build().verify(answer, _digest(archive, _HASHES[used]))
+        root = _vouching(known, answer, _digest(archive, _HASHES[used]))
     except (RefusedError, ValueError) as error:
         raise VerificationError(f"{stamp} does not hold for {archive} and {authority}: {error}") from error
     time = answer.tst_info.gen_time.astimezone(UTC)
     return f"this archive existed at {time:%Y-%m-%d %H:%M:%S} UTC, as {root.subject.rfc4514_string()} vouches"
+
+
+def _vouching(known: Sequence[Certificate], answer: TimeStampResponse, digest: bytes) -> Certificate:
+    """Return the root to which a stamp of this digest leads; RefusedError: there is none, and why."""
+    roots, reasons = [one for one in known if one.subject == one.issuer], list[str]()
+    between = [one for one in known if one not in roots]
+    if not roots:
+        raise RefusedError("none of the certificates is a root; add the authority's root certificate")
+    for root in roots:
+        try:
+            VerifierBuilder(roots=[root], intermediates=between).build().verify(answer, digest)
+        except RefusedError as error:
+            reasons.append(str(error))
+        else:
+            return root
+    raise RefusedError("; ".join(dict.fromkeys(reasons)))
 
 
 def _digest(archive: Path, function: str) -> bytes:

@@ -15,7 +15,7 @@ from support.installed_programs import program
 from support.node_processes import called
 
 from ledgerfed.audit.time_stamp import check_stamp, obtain_stamp, stamp_of
-from ledgerfed.errors import NotFoundError, VerificationError
+from ledgerfed.errors import ConfigurationError, NotFoundError, VerificationError
 
 pytestmark = pytest.mark.integration
 RULES = """
@@ -36,39 +36,28 @@ distinguished_name = name
 
 
 class Authority:
-    """A time-stamping authority with a root certificate of its own, in a directory."""
+    """A time-stamping authority in a directory: a root, an intermediate certificate, and its own.
+
+    With its own, it `sends` the certificates of these names, in this order.
+    """
 
     def __init__(self, home: Path) -> None:
-        self.home, self.root = home, home / "root.pem"
+        self.home, self.root, self.sends = home, home / "root.pem", ("middle", "root")
         home.mkdir()
         (home / "rules.cnf").write_text(RULES)
         (home / "serial").write_text("01")
-        new = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-config", "rules.cnf")
+        new = "req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -config rules.cnf"
         self.openssl(
-            "req",
-            "-x509",
-            "-extensions",
-            "root",
-            *new,
-            "-subj",
-            f"/CN={home.name}",
-            "-keyout",
-            "root.key",
-            "-out",
-            "root.pem",
+            *f"{new} -x509 -extensions root -subj /CN={home.name} -keyout root.key -out root.pem".split()
         )
-        self.openssl("req", *new, "-subj", "/CN=stamps", "-keyout", "own.key", "-out", "own.csr")
-        issued = (
-            "-CA",
-            "root.pem",
-            "-CAkey",
-            "root.key",
-            "-extfile",
-            "rules.cnf",
-            "-extensions",
-            "certificate",
-        )
-        self.openssl("x509", "-req", "-in", "own.csr", *issued, "-out", "own.pem")
+        for name, issuer, kind in (("middle", "root", "root"), ("own", "middle", "certificate")):
+            long = f"/CN={name}" + "/O=a longer name, which DER sorts last" * (name == "own")
+            self.openssl(*f"{new} -keyout {name}.key -out {name}.csr -subj".split(), long)
+            issued = f"-CA {issuer}.pem -CAkey {issuer}.key -extfile rules.cnf -extensions {kind}"
+            self.openssl(*f"x509 -req -in {name}.csr {issued} -out {name}.pem".split())
+
+    def joined(self, *names: str) -> bytes:
+        return b"".join((self.home / f"{name}.pem").read_bytes() for name in names)
 
     def openssl(self, *arguments: str) -> None:
         subprocess.run([program("openssl"), *arguments], cwd=self.home, check=True, capture_output=True)
@@ -76,7 +65,9 @@ class Authority:
     def stamp(self, request: bytes) -> bytes:
         (self.home / "request.tsq").write_bytes(request)
         signs = ("-config", "rules.cnf", "-section", "stamping", "-signer", "own.pem", "-inkey", "own.key")
-        self.openssl("ts", "-reply", "-queryfile", "request.tsq", *signs, "-out", "answer.tsr")
+        (self.home / "chain.pem").write_bytes(self.joined(*self.sends))
+        chain = ("-chain", "chain.pem") if self.sends else ()
+        self.openssl("ts", "-reply", "-queryfile", "request.tsq", *signs, *chain, "-out", "answer.tsr")
         return (self.home / "answer.tsr").read_bytes()
 
 
@@ -93,7 +84,7 @@ def url(authority: Authority) -> Iterator[str]:
             answer = authority.stamp(asked) if self.path == "/stamp" else b"no stamp"
             if self.path == "/earlier":
                 answer = (authority.home / "answer.tsr").read_bytes()
-            self.send_response(200)
+            self.send_response(503 if self.path.startswith("/down") else 200)
             self.send_header("Content-Length", str(len(answer)))
             self.end_headers()
             self.wfile.write(answer)
@@ -144,3 +135,53 @@ def test_a_time_stamp_holds_for_one_archive_and_one_authority(
         check_stamp(first, Authority(tmp_path / "Pretender").root)
     with pytest.raises(VerificationError, match="has stamped something else"):
         obtain_stamp(first, f"{url}/earlier")
+
+
+@pytest.mark.parametrize(
+    ("sends", "trusted", "holds"),
+    [
+        (("middle",), ("root",), True),
+        (("middle", "root"), ("root",), True),
+        (("middle",), ("../Stranger/root", "root", "root"), True),
+        ((), ("middle", "root"), True),
+        ((), ("own", "middle", "root"), True),
+        ((), ("root",), False),
+        (("middle",), ("middle",), False),
+        (("middle", "root"), ("middle", "../Stranger/root"), False),
+    ],
+)
+def test_a_chain_of_certificates_holds_exactly_where_it_does_for_openssl(
+    authority: Authority, url: str, tmp_path: Path, monkeypatch, sends, trusted, holds
+) -> None:
+    archive, known = tmp_path / "bundle.zip", tmp_path / "known.pem"
+    if not (stranger := authority.home.with_name("Stranger")).exists():
+        Authority(stranger)
+    monkeypatch.setattr(authority, "sends", sends)
+    archive.write_bytes(b"an archive")
+    known.write_bytes(authority.joined(*trusted))
+    stamp = obtain_stamp(archive, f"{url}/stamp")
+    assert stamp.read_bytes() == (authority.home / "answer.tsr").read_bytes()
+    by_openssl = ("ts", "-verify", "-in", str(stamp), "-data", str(archive), "-CAfile", str(known))
+    if holds:
+        authority.openssl(*by_openssl)
+        assert check_stamp(archive, known).endswith("as CN=Observatory vouches")
+    else:
+        with pytest.raises(subprocess.CalledProcessError):
+            authority.openssl(*by_openssl)
+        with pytest.raises(VerificationError, match="does not hold for"):
+            check_stamp(archive, known)
+
+
+def test_broken_stamps_and_certificates_get_one_line(authority: Authority, url: str, tmp_path: Path) -> None:
+    (archive := tmp_path / "bundle.zip").write_bytes(b"an archive")
+    whole = obtain_stamp(archive, f"{url}/stamp").read_bytes()
+    with pytest.raises(VerificationError, match="holds no certificates in PEM"):
+        check_stamp(archive, archive)
+    for broken in (b"", whole[:300], b"\x30\xff" + whole):
+        stamp_of(archive).write_bytes(broken)
+        with pytest.raises(VerificationError, match="does not hold for"):
+            check_stamp(archive, authority.root)
+    with pytest.raises(ConfigurationError, match="503") as refused:
+        obtain_stamp(archive, f"{url}/down?key=MADEUP456".replace("//", "//name:MADEUP123@"))
+    assert "MADEUP" not in str(refused.value)
+    assert "\n" not in str(refused.value)
