@@ -247,5 +247,5 @@ def _listed(found: Sequence[StatementSummary], names: Sequence[str], *, waiting:
 def _told(answers: Mapping[str, str]) -> Iterator[str]:
     for key, title in ANSWERS.items():
         if answers.get(key):
-            yield f"  {title}:"
+            yield f"  {title.replace('forecasts', 'predictions')}:"  # a statement does not name its task
             yield from textwrap.wrap(answers[key], 96, initial_indent="    ", subsequent_indent="    ")
