@@ -4,12 +4,14 @@
     python verify_bundle.py bundle.zip --genesis 0x… --block 0x… --code runtime.txt
 
 Give what you know from somebody else than the author of the bundle:
---genesis  the transcript with which the federation began, from any member;
---block    the hash of the block at which the bundle was made, from any explorer of the chain;
---code     what `vyper -f bytecode_runtime contracts/RoundLedger.vy` printed when you compiled the contract,
-           in the release that deployed it.
+--genesis     the transcript with which the federation began, from any member;
+--block       the hash of the block at which the bundle was made, from any explorer of the chain;
+--transcript  what the contract held at that block; it takes the place of --block if the bundle has no proofs;
+--code        what `vyper -f bytecode_runtime contracts/RoundLedger.vy` printed when you compiled the
+              contract, in the release that deployed it.
 
-Each line says PASS, FAIL or SKIPPED, and what was found or why not. Exit 0 if nothing failed, otherwise 3.
+Each line says PASS, NOTE, FAIL or SKIPPED, and what was found or why not. Exit 0 if nothing failed,
+otherwise 3. What you give and the bundle cannot be held to fails: --block and --code need its proofs.
 This is a second opinion: it shares no line with `ledgerfed audit verify`.
 """
 
@@ -23,11 +25,13 @@ import sys
 import tempfile
 import zipfile
 from fractions import Fraction
-from functools import cache
+from functools import cache, lru_cache
 from itertools import accumulate, count, groupby, pairwise
-from math import isqrt, prod, sqrt
+from math import isqrt, log, prod, sqrt
 from operator import mul
 from pathlib import Path
+from random import Random
+from statistics import median, median_high
 
 from btclib_secp256k1 import keys, recovery
 from Crypto.Hash import keccak
@@ -81,7 +85,9 @@ LEFT_OPEN = (
     "who signed the statements of members: `ledgerfed audit verify` tells",
 )
 LEFT_OPEN_OF_SUMS = "the proofs of members outside a roster, and so whether they deserved their verdicts"
-LEFT_OPEN_OF_NETWORKS = "how members trained, gossiped and scored: no bundle shows it, and no verifier tells"
+LEFT_OPEN_OF_NETWORKS = "how members trained and gossiped, and whether scores are true: these are only signed"
+LEFT_OPEN_OF_FORECASTS = "whether scores are true: they come from private rows, so they are only signed"
+LEFT_OPEN_OF_NOISE = "whether members added their noise: no bundle shows it, and no verifier tells"
 # What Python raises where bytes have another form than they should; `need` raises a ValueError, too.
 BROKEN = (ArithmeticError, AttributeError, LookupError, OSError, RuntimeError, TypeError, ValueError)
 BROKEN += (EOFError, struct.error, zipfile.BadZipFile)
@@ -287,7 +293,7 @@ def check_blocks(chain, proofs):
             told, key = list(group), keys[tx_hash]
             earlier, place = place, number(rlp(bytes.fromhex(key)))
             need(earlier < place, f"block {block} has its transactions in another order")
-            logs = [log[1:] for log in fields_of(receipts[key])[0][3] if log[0] == chain["contract"]]
+            logs = [item[1:] for item in fields_of(receipts[key])[0][3] if item[0] == chain["contract"]]
             same(f"what the contract wrote in block {block}", logs, [log_of(event) for event in told])
             for event in told:
                 same("a block", [event["block_number"], event["timestamp"]], [block, time])
@@ -315,10 +321,20 @@ def step(event):
     return words(TRANSITIONS.index(event["name"]) + 1, event["round"], *values)
 
 
+def faults_of(committee):
+    return (len(committee) - 1) // 3
+
+
+def enough(who, entitled, needed):
+    """Whether so many different members are among those who are entitled. Every count is made here."""
+    return len({*who} & {*entitled}) >= needed
+
+
 def quorum(who, committee, removed, what):
     """Check that these indices are a quorum, in ascending order."""
-    need(who == sorted({*who} & {*committee} - removed), f"{who} signed for {what}")
-    need(len(who) >= 2 * len(committee) // 3 + 1, f"only {who} signed for {what}")
+    entitled = {*committee} - removed
+    need(who == sorted({*who} & entitled), f"{who} signed for {what}")
+    need(enough(who, entitled, 2 * len(committee) // 3 + 1), f"only {who} signed for {what}")
 
 
 def follow(events, home):
@@ -408,8 +424,7 @@ def check_evidence(turn, evidence, depth, home, blobs):
     commitments = {item["index"]: item["commitment"] for item in evidence["commitments"]}
     anchored = next(event["root"] for event in turn["steps"] if event["name"] == "Scored")
     same("the score commitments", root(commitments, depth), anchored)
-    need({*commitments} <= {*committee}, "somebody else than the committee committed to scores")
-    need(len(commitments) >= 2 * len(committee) // 3 + 1, "too few validators committed to scores")
+    quorum([*commitments], committee, set(), f"the scores of round {turn['number']}")
     for item in evidence["commitments"]:
         signed = at + words(item["index"], item["commitment"], (forced or [turn["seal"]])[-1]["transcript"])
         who = signer(home, SCORES, signed, item["signature"])
@@ -422,12 +437,14 @@ def check_evidence(turn, evidence, depth, home, blobs):
         parts = (item[name] for name in ("index", "base_model", "update_hash", "n_samples", "schema", "salt"))
         leaf = H(b"\x00LF1C" + home + at + words(*parts))
         same(f"the opened leaf of member {item['index']}", leaf, leaves[item["index"]])
-    faults, heard = (len(committee) - 1) // 3, {item["index"] for item in evidence["reveals"]}
-    need(len(heard) > 2 * faults, "too few validators revealed their scores")
+    faults, heard = faults_of(committee), {item["index"] for item in evidence["reveals"]}
+    need(enough(heard, committee, 2 * faults + 1), "too few validators revealed their scores")
     need(not heard & turn["silenced"], "scores of somebody with a proven fault are heard")
-    holders = {i: sum(item["scores"][i] != min(NOT_SCORED) for item in evidence["reveals"]) for i in leaves}
-    openings = {item["index"]: item for item in evidence["openings"] if holders[item["index"]] > faults}
-    held = {index for index, holding in holders.items() if holding > faults}
+    holders = {
+        i: [r["index"] for r in evidence["reveals"] if r["scores"][i] != min(NOT_SCORED)] for i in leaves
+    }
+    held = {index for index, who in holders.items() if enough(who, committee, faults + 1)}
+    openings = {item["index"]: item for item in evidence["openings"] if item["index"] in held}
     need(held == {*openings}, "an update that f + 1 validators hold is left out")
     need(all(item["update_hash"] in blobs for item in openings.values()), "a payload is missing")
     return openings
@@ -462,6 +479,7 @@ def read_update(payload):
     return products, [dot(a, z) for a in columns], drift
 
 
+@lru_cache(maxsize=256)
 def read_step(payload):
     """Return the summary of a Newton step, and its information as `read_update` does."""
     magic, size = struct.unpack_from("<4sH", payload)
@@ -564,10 +582,14 @@ def aggregate(config, weights, updates):
     _, theta, precision = pool(config, weights, updates)
     lags, bound = config["basis"]["target"]["lags"], config["gates"]["model_root_bound"]
     theta, rho = contract_roots(theta, config["theta_scale"], lags, bound)
-    flagged, least = sum(drift for _, _, drift in updates), max(1, (len(config["committee"]) - 1) // 3)
+    flagged, least = sum(drift for _, _, drift in updates), max(1, faults_of(config["committee"]))
     declared = flagged > least and flagged << 16 >= config["gates"]["drift_share"] * len(updates)
     drift = {"flagged": flagged, "of": len(updates), "declared": declared}
     return model_hash(config, len(updates), theta, precision), rho, drift
+
+
+def has_ridge(basis):
+    return basis["ridge"].partition("e")[0].strip("0.") != ""  # "auto", or above 0
 
 
 def newton_step(config, manifest, openings, blobs):
@@ -578,12 +600,12 @@ def newton_step(config, manifest, openings, blobs):
     votes = [[*summary["ridge"], summary["design_effect"]] for summary, _ in steps.values()]
     medians = zip([*fit["ridge"], fit["design_effect"]], zip(*votes, strict=True), strict=True)
     need(
-        all(median in said for median, said in medians), "the fit has a ridge or design effect without a vote"
+        all(chosen in said for chosen, said in medians), "the fit has a ridge or design effect without a vote"
     )
     ridge = [fit["ridge"][column["group"]] for column in config["basis"]["columns"]]
     matrix, theta, precision = pool(config, weights.values(), [steps[index][1] for index in weights], ridge)
     contributors, *before = struct.unpack_from(f"<I4x{len(theta)}q", blobs[manifest["base_model"]], 40)
-    is_penalised = config["basis"]["ridge"].partition("e")[0].strip("0.") != ""  # "auto", or above 0
+    is_penalised = has_ridge(config["basis"])
     move = [new - old for new, old in zip(theta, before, strict=True)]
     size = dot(move, [dot(row, move) for row in matrix]) // (len(move) << 80 + 2 * config["theta_scale"])
     return model_hash(config, len(weights), theta, precision), fit | {
@@ -592,6 +614,283 @@ def newton_step(config, manifest, openings, blobs):
         "cases": sum(openings[index]["n_samples"] for index in weights),
         "events": sum(steps[index][0]["events"] for index in weights),
     }
+
+
+# --- the scores of Newton steps, in floats; a step is its information and its moment ---------------------
+
+TOLERANCE, GROWTH = 16, 4  # of a Q16 score; the rounds of good evidence that give full influence
+NO_FLOATS = (ArithmeticError, LookupError, ValueError, struct.error)
+
+
+def cholesky(matrix):
+    """Return what solves systems with a positive definite matrix."""
+    lower = []
+    for row in matrix:
+        own = []
+        for above in lower:
+            own.append((row[len(own)] - dot(own, above)) / above[-1])
+        lower.append([*own, sqrt(row[len(own)] - dot(own, own))])
+    upper = [[row[k] for row in lower[k:]][::-1] for k in reversed(range(len(lower)))]
+
+    def solution(right):
+        for triangle in (lower, upper):
+            found = []
+            for row, b in zip(triangle, right, strict=True):
+                found.append((b - dot(row, found)) / row[-1])
+            right = found[::-1]
+        return right
+
+    return solution
+
+
+def applied(matrix, vector):
+    return [dot(row, vector) for row in matrix]
+
+
+def summed(steps, weights, penalty):
+    """Return the weighted sum of steps, with the penalty on its diagonal."""
+    matrix = each(lambda *values: dot(weights, values), *(information for information, _ in steps))
+    matrix = with_diagonal(matrix, [a + b for a, b in zip(diagonal_of(matrix), penalty, strict=True)])
+    return matrix, applied(turned(moment for _, moment in steps), weights)
+
+
+def gradient_of(one, theta):
+    return [b - dot(row, theta) for row, b in zip(*one, strict=True)]
+
+
+def top_direction(matrix):
+    """Return the largest eigenvalue of a matrix without negative ones, and its vector, by squaring."""
+    power = matrix
+    for _ in range(60):
+        if (trace := sum(diagonal_of(power))) <= 0:
+            return 0, []
+        power = each(lambda value, trace=trace: value / trace, power)
+        power = product(power, power)
+        if sum(diagonal_of(power)) > 1 - 1e-13:
+            break
+    row = max(power, key=lambda row: dot(row, row))
+    vector = [value / sqrt(dot(row, row)) for value in row]
+    return dot(vector, applied(matrix, vector)), vector
+
+
+def below_edge(gram, edge):
+    """Return the shares under which no direction of the steps' Gram matrix exceeds the edge."""
+    kept = [1.0] * len(gram)
+    for _ in range(100 * len(gram)):
+        top, vector = top_direction(
+            [[a * g * b for g, b in zip(row, kept, strict=True)] for row, a in zip(gram, kept, strict=True)]
+        )
+        if top <= 1.001 * edge or edge <= 0:
+            break
+        pulls = [p * p * k for p, k in zip(applied(gram, [*map(mul, kept, vector)]), kept, strict=True)]
+        cut = min(0.5, 1 - sqrt(edge / top)) / max(pulls)
+        kept = [k * (1 - cut * p) for k, p in zip(kept, pulls, strict=True)]
+    return kept
+
+
+def spectral_shares(steps, weights, penalty):
+    kept, voters = [1.0] * len(steps), [i for i, weight in enumerate(weights) if weight > 0]
+    for _ in range(4):
+        precision, moment = summed(steps, [*map(mul, weights, kept)], penalty)
+        information = summed(steps, [*map(mul, weights, kept)], [0] * len(penalty))[0]
+        solution = cholesky(precision)
+        theta = solution(moment)
+        moves = [
+            solution([w * g for g in gradient_of(one, theta)]) for one, w in zip(steps, weights, strict=True)
+        ]
+        heard = [kept[i] / sum(kept[j] for j in voters) for i in voters]
+        mean = applied(turned(moves[i] for i in voters), heard)
+        for i in voters:
+            moves[i] = [value - usual for value, usual in zip(moves[i], mean, strict=True)]
+        gram = evenly(product(product(moves, information), turned(moves)))
+        hat = [*map(solution, information)]
+        square = product(hat, hat)
+        dimensions = sum(diagonal_of(square)) ** 2 / sum(map(dot, square, turned(square)))
+        edge = median(gram[i][i] for i in voters) * (1 + sqrt(len(voters) / dimensions)) ** 2
+        before, kept = kept, below_edge(gram, edge)
+        if all(abs(a - b) <= 0.01 + 1e-5 * b for a, b in zip(before, kept, strict=True)):
+            break
+    return kept
+
+
+def evenly(matrix):
+    return each(lambda a, b: (a + b) / 2, matrix, turned(matrix))
+
+
+def calibration(one, theta, intervals):
+    """Return slope and level of a model on a step's rows, each with its precision."""
+    (information, moment), slopes = one, theta[:-intervals]
+    level = gradient_of(one, theta)[-1] / information[-1][-1], information[-1][-1]
+    if not any(slopes):
+        return (1.0, 0.0), level
+    along = applied(information, slopes)
+    explained = cholesky([row[-intervals:] for row in information[-intervals:]])(along[-intervals:])
+    precision = dot(slopes, along) - dot(explained, along[-intervals:])
+    need(precision > 1e-13 * max(dot(slopes, along), *diagonal_of(information)[-intervals:]), "no slope")
+    return ((dot(slopes, moment) - dot(explained, moment[-intervals:])) / precision, precision), level
+
+
+def spreads_off(figures, voters, effect):
+    centre = median_high(figures[i][0] for i in voters)
+    off = [(value - centre) * sqrt(precision) for value, precision in figures]
+    return [value / max(sqrt(effect), 1.48 * median(abs(off[i]) for i in voters)) for value in off]
+
+
+def calibrated_shares(steps, weights, penalty, intervals, effect, excused):
+    """Return the places of the steps that contradict the others, and the shares that calibration allows."""
+    refused, at_first = set(), [i for i, weight in enumerate(weights) if weight > 0]
+    while True:
+        used, found = [0 if i in refused else weight for i, weight in enumerate(weights)], []
+        voters, whole = [i for i in at_first if i not in refused], summed(steps, used, penalty)
+        for one, weight in zip(steps, used, strict=True):
+            others, moment = summed([whole, one], [1, -weight], [0] * len(penalty))
+            found.append(calibration(one, cholesky(others)(moment), intervals))
+        slopes, levels = turned(found)
+        off = spreads_off(slopes, voters, effect)
+        judged = (
+            i for i in range(len(steps)) if i not in refused and not (excused[i] and abs(levels[i][0]) > 1)
+        )
+        worst = min(
+            (i for i in judged if slopes[i][0] < 0 and off[i] < -4), key=off.__getitem__, default=None
+        )
+        if worst is None or 2 * len({*voters} - {worst}) <= len(at_first):
+            break
+        refused.add(worst)
+    if len(voters) < 8:
+        return refused, [1.0] * len(steps)
+    pairs = zip(off, spreads_off(levels, voters, effect), strict=True)
+    return refused, [(2 / max(abs(a), abs(b), 2)) ** 3 for a, b in pairs]
+
+
+def step_scores(steps, prior, basis, base, penalty, effect, trusted):
+    """Return the Q16 score of each step; `prior` are the weights that they have earned."""
+    clipped, is_penalised = [1.0] * len(steps), has_ridge(basis)
+    claimed = [sqrt(sum(dot(row, row) for row in information)) for information, _ in steps]
+    pulls = [sqrt(dot(g, g)) for g in (gradient_of(one, base) for one in steps)]
+    for sizes, factor in ((claimed, 3), (pulls, 6)):
+        weighted = [max(value, 1e-100) for value in map(mul, prior, sizes)]
+        most = factor * median(value for value, weight in zip(weighted, prior, strict=True) if weight > 0)
+        clipped = [min(share, most / value) for share, value in zip(clipped, weighted, strict=True)]
+
+    def filtered(shares):
+        return [*map(mul, shares, spectral_shares(steps, [*map(mul, prior, shares)], penalty))]
+
+    first, excused = filtered(clipped), [is_trusted and not is_penalised for is_trusted in trusted]
+    refused, agreed = calibrated_shares(
+        steps, [*map(mul, prior, first)], penalty, basis["intervals"], effect, excused
+    )
+    kept = [0 if i in refused else share for i, share in enumerate(map(mul, clipped, agreed))]
+    kept = [1] * len(steps) if not is_penalised else first if kept == clipped else filtered(kept)
+    return [-ONE if i in refused else round(ONE * share) for i, share in enumerate(kept)]
+
+
+def weighted_median(values, weights):
+    pairs = sorted(zip(values, weights, strict=True))
+    below = accumulate(weight for _, weight in pairs)
+    return next(value for (value, _), part in zip(pairs, below, strict=True) if 2 * part >= sum(weights))
+
+
+def trainer_reputation(row):
+    return (row[0] + ONE << 16) // (row[0] + row[1] + 4 * ONE)
+
+
+def scores_among(authors, config, turn, openings, blobs):
+    """Return what computes the scores of these members' steps, shaken by a relative size."""
+    rows = [turn["reputations"][i] if i < len(turn["reputations"]) else [0, 0] for i in authors]
+    good = [max(0, min(ONE, (20 * trainer_reputation(row) - 5 * ONE) // 3)) for row in rows]
+    heard = [share * min(ONE, row[0] // GROWTH) >> 16 for share, row in zip(good, rows, strict=True)]
+    if not enough(
+        (i for i, vote in zip(authors, heard, strict=True) if vote), authors, config["min_updates"]
+    ):
+        heard = [max(vote, ONE // 4) for vote in heard]
+    cases = [openings[i]["n_samples"] for i in authors]
+    cap = config["gates"]["sample_cap"] * weighted_median(cases, heard)
+    prior = [(min(ONE, cap // n) * vote >> 16) / ONE for n, vote in zip(cases, heard, strict=True)]
+    summaries, updates = turned(read_step(blobs[openings[i]["update_hash"]]) for i in authors)
+    votes = turned([*summary["ridge"], summary["design_effect"]] for summary in summaries)
+    *ridge, effect = (weighted_median(said, heard) / ONE for said in votes)
+    basis, least = config["basis"], trainer_reputation(config["genesis_reputation"])
+    penalty = [ridge[column["group"]] + 1e-3 for column in basis["columns"]] + [1e-3] * basis["intervals"]
+    base = [
+        v / 2 ** config["theta_scale"]
+        for v in struct.unpack_from(f"<{len(penalty)}q", blobs[turn["base"]], 48)
+    ]
+    trusted = [trainer_reputation(row) > least for row in rows]
+
+    @cache
+    def scores(seed=0, size=0.0):
+        def shaken(value):
+            return value / 2**80 * (1 + size * random.uniform(-1, 1))
+
+        random = Random(seed)
+        steps = [(evenly(each(shaken, matrix)), [*map(shaken, moment)]) for matrix, moment, _ in updates]
+        return step_scores(steps, prior, basis, base, penalty, effect, trusted)
+
+    return scores
+
+
+def are_near(ours, theirs, tolerance):
+    return all(abs(a - b) <= tolerance for a, b in zip(ours, theirs, strict=True))
+
+
+def check_scores(turn, config, evidence, manifest, openings, blobs):
+    """Return for each validator whether its scores "follow" from the steps, are "false" or only "signed"."""
+    among = cache(lambda authors: scores_among(authors, config, turn, openings, blobs))
+    sealed = {item["index"] for item in evidence["leaves"]}
+    sealed |= {event["index"] for event in turn["steps"] if event["name"] == "Forced"}
+    found, true = {}, {}
+    for item in evidence["reveals"]:
+        who, told = item["index"], {i: s for i, s in enumerate(item["scores"]) if s not in NOT_SCORED}
+        found[who], true[who] = "signed", told
+        try:
+            ours = among((*told,))() if told else []
+        except NO_FLOATS:  # a payload is missing, or floats cannot solve with it
+            continue
+        if are_near(ours, told.values(), TOLERANCE):
+            found[who] = "follow"
+        elif all(item["scores"][i] == min(NOT_SCORED) for i in sealed - {*openings}) and is_stable_in_floats(
+            among((*told,))
+        ):
+            found[who], true[who] = "false", dict(zip(told, ours, strict=True))
+    liars = [who for who, kind in found.items() if kind == "false"]
+    if enough(liars, turn["committee"], faults_of(turn["committee"]) + 1):
+        for i, verdict in enumerate(manifest["verdicts"]):
+            said, score = [own[i] for who, own in true.items() if who != i and i in own], verdict["score"]
+            need(
+                score is None or min(said) - TOLERANCE <= score <= max(said) + TOLERANCE,
+                f"validators {liars} signed false scores in round {turn['number']}: member {i} got {score}, "
+                f"and the updates give {said}; do not use the models from this round on",
+            )
+    return found
+
+
+def is_stable_in_floats(scores):
+    """Whether scores stay when their steps are shaken, both ways and by far more than rounding does."""
+    try:
+        shaken = (scores(seed, size) for seed in range(4) for size in (2**-36, -(2**-36)))
+        return all(are_near(found, scores(), TOLERANCE // 2) for found in shaken)
+    except NO_FLOATS:
+        return False
+
+
+def told_of_scores(found):
+    """Yield the lines on the results of `check_scores` by round."""
+    by_kind = {"follow": [], "false": [], "signed": []}
+    for at, kinds in found.items():
+        for who, kind in kinds.items():
+            by_kind[kind].append(f"member {who} in round {at}")
+    if following := len(by_kind["follow"]):
+        yield (
+            "PASS",
+            f"{following} score vectors follow from the updates they score, within {TOLERANCE} of {ONE}",
+        )
+    if liars := ", ".join(by_kind["false"]):
+        yield "NOTE", f"false scores of {liars}; `ledgerfed audit verify` tells whether they changed a weight"
+    if unknown := ", ".join(by_kind["signed"]):
+        yield (
+            "SKIPPED",
+            f"the scores of {unknown} are only signed: they rest on a missing update, or on rounding",
+        )
 
 
 # --- networks: from shards of differences to shards of a model -------------------------------------------
@@ -779,12 +1078,18 @@ def all_hold(equations):
 def check_roster(turn, evidence, roster, terms, home):
     """Check the receipts and signatures behind a roster with this hash, and those of a second one."""
     opened, committee, what = evidence["opened"], turn["committee"], f"the roster of round {turn['number']}"
-    faults = (len(committee) - 1) // 3
+    faults, registered = faults_of(committee), range(len(turn["members"]))
     same(f"the order of {what}", opened["roster"], sorted({*opened["roster"]}))
-    need(len(opened["roster"]) >= max(turn["least"], 2 * faults + 1), f"{what} has too few members")
+    need(
+        enough(opened["roster"], registered, max(turn["least"], 2 * faults + 1)),
+        f"{what} has too few members",
+    )
     for member in opened["roster"]:
-        receipts = sum(item["scores"][member] == ONE for item in evidence["reveals"])
-        need(receipts > faults, f"member {member} is on {what} with {receipts} receipts")
+        receipts = [item["index"] for item in evidence["reveals"] if item["scores"][member] == ONE]
+        need(
+            enough(receipts, committee, faults + 1),
+            f"member {member} is on {what} with {len(receipts)} receipts",
+        )
     signers = [vote["index"] for vote in opened["votes"]]
     quorum(signers, committee, set(), what)
     need(all(vote["roster"] == roster for vote in opened["votes"]), f"somebody signed another than {what}")
@@ -801,7 +1106,7 @@ def check_roster(turn, evidence, roster, terms, home):
 def check_sum(turn, config, blocks, evidence, openings, blobs, home):
     """Check that a total is the sum of bounded updates over a signed roster; return their declared cases."""
     opened, committee, at = evidence["opened"], turn["committee"], f"round {turn['number']}"
-    holders, faults = [turn["members"][index] for index in committee], (len(committee) - 1) // 3
+    holders, faults = [turn["members"][index] for index in committee], faults_of(committee)
     standing = words(turn["batch"]) + turn["rules"] + turn["base"] + turn["last"] + b"".join(holders)
     shape = words(len(holders), *(value for block in blocks for value in block))
     terms = shake(32, "terms", H(b"\x02LF1B" + home + standing), shape)
@@ -1199,7 +1504,7 @@ def noisy_task(config, base):
     weights = [2 * weight for weight in weights] if is_last else weights + [14 * feature] * p
     if not done:
         weights = [4 * tenth, *[14 * feature] * p, 3 * tenth, *[7 * feature] * p, *[5 * feature] * p]
-    honest = config["min_updates"] - (len(config["committee"]) - 1) // 3
+    honest = config["min_updates"] - faults_of(config["committee"])
     sigma = isqrt(privacy["noise"]["scale"] ** 2 // honest) + 1
 
     def advance(total, cases):
@@ -1230,6 +1535,29 @@ def noisy_task(config, base):
         return model_hash(config, len(cases), theta, upper), fit, {"state": found}
 
     return [(len(weights), privacy["rows"] * CLIP + sigma * (isqrt(len(weights)) + 15))], advance
+
+
+def check_epsilon(noise):
+    """Check the stated epsilon at the best Renyi order (Canonne, Kamath and Steinke 2020)."""
+    rho, delta = ((CLIP + 512) / noise["scale"]) ** 2 / 2, float(noise["delta"])
+
+    def epsilon(order):
+        return order * rho - log(delta * order) / (order - 1) + log(1 - 1 / order)
+
+    low, high = 1.0, 1e6
+    for _ in range(200):
+        third = (high - low) / 3
+        low, high = (
+            (low, high - third) if epsilon(low + third) < epsilon(high - third) else (low + third, high)
+        )
+        if high - low < 1e-9:
+            break
+    said = f"noise of scale {noise['scale']} gives epsilon {epsilon(high):.6g} at delta {noise['delta']}"
+    need(
+        epsilon(high) <= float(noise["epsilon"]),
+        f"{said}, not the stated {noise['epsilon']}; do not rely on that",
+    )
+    return f"{said}; {noise['epsilon']} is stated"
 
 
 def task_of(config, sums):
@@ -1279,8 +1607,41 @@ def check_outcome(turn, config, evidence, manifest, openings, blobs, home):
     same(f"the fit of round {turn['number']}", fit, manifest.get("fit"))
 
 
-def verify(path, genesis="", block="", code=""):
-    """Yield PASS or SKIPPED and a sentence for each part of a bundle; raise one of BROKEN where it fails."""
+def check_trust(known, found, has_proofs):
+    """Hold a bundle to what the reader knows, by option, and say what that settles."""
+    for option in ("block", "code"):
+        instead = "give --transcript in its place" if option == "block" else "leave it out"
+        need(
+            has_proofs or not known[option],
+            f"what you know (--{option}) cannot be checked: the bundle has no proofs, so it only asserts "
+            f"that value; {instead}, or have the bundle exported from an endpoint that gives proofs",
+        )
+    end = "block" if has_proofs and not known["transcript"] else "transcript"
+    questions = {
+        "genesis": "this is the federation that you mean",
+        "block": "the chain has the newest block, so nothing was cut off",
+        "transcript": "the contract held the last transcript, so nothing was invented or cut off",
+        "code": "the contract is the one that you know, and kept its rules",
+    }
+    for option, what in questions.items():
+        if known[option]:
+            same(f"what you know (--{option})", found[option], known[option])
+            yield "PASS", what
+        elif option in ("genesis", end) or (option == "code" and has_proofs):
+            yield "SKIPPED", f"whether {what}: give --{option}"
+
+
+def from_hex(option, text):
+    value = text.strip().removeprefix("0x")
+    need(
+        not text or re.fullmatch("([0-9a-fA-F]{2})+", value),
+        f"--{option} is not in hexadecimal: {text[:70]!r}",
+    )
+    return bytes.fromhex(value)
+
+
+def verify(path, genesis="", block="", code="", transcript=""):
+    """Yield a status and a sentence for each part of a bundle; raise one of BROKEN where it fails."""
     told, files, blobs, shards = read_archive(path)
     yield "PASS", f"{len(files) + len(shards)} files are whole"
     chain, config = document(files["chain.json"]), document(files["config.json"])
@@ -1321,20 +1682,19 @@ def verify(path, genesis="", block="", code=""):
     same("the first model", model, first["model"])
     found = reputation_root(rows, [EMPTY] * founders, config["depth"])
     same("the first reputations", found, first["reputations"])
-    genesis, block, code = (bytes.fromhex(text.strip().removeprefix("0x")) for text in (genesis, block, code))
-    is_first = H(code) == FIRST_CONTRACT if code else "proofs.rlp" not in files
-    code = code and H(code + words(*fixed))
-    questions = {
-        "genesis": (genesis, first["transcript"], "this is the federation that you mean"),
-        "block": (block, head["hash"], "the chain has the newest block, so nothing was cut off"),
-        "code": (code, chain["code_hash"], "the contract is the one that you know, and kept its rules"),
-    }
-    for option, (trusted, found, what) in questions.items():
-        same(f"what you know (--{option})", found, trusted or found)
-        if proofs.nodes or option == "genesis":
-            yield ("PASS", what) if trusted else ("SKIPPED", f"whether {what}: give --{option}")
+    given = {"genesis": genesis, "block": block, "code": code, "transcript": transcript}
+    trusted = {option: from_hex(option, text) for option, text in given.items()}
+    is_first = H(trusted["code"]) == FIRST_CONTRACT if code else "proofs.rlp" not in files
+    trusted["code"] = trusted["code"] and H(trusted["code"] + words(*fixed))
     rounds, epochs, t = follow(events, home)
     same("the last transcript", t, head["transcript"])
+    found = {
+        "genesis": first["transcript"],
+        "block": head["hash"],
+        "code": chain["code_hash"],
+        "transcript": t,
+    }
+    yield from check_trust(trusted, found, bool(proofs.nodes))
     yield "PASS", f"a quorum signed the outcome of {len(rounds)} rounds"
     if decided := sum(event["name"] == "QuorumSigned" for event in events):
         yield "PASS", f"a quorum, not the owner, signed {decided} changes of epoch or owner"
@@ -1345,7 +1705,10 @@ def verify(path, genesis="", block="", code=""):
             configs[name] = now = document(documents[name])
             same("what no epoch changes", *([one.get(key) for key in FIXED] for one in (now, config)))
             same("the committee of an epoch", [now["committee"], now["min_updates"]], seats)
-    known, last = {base, *(name for name, *_ in epochs)}, EMPTY
+    if "noise" in config.get("privacy", {}):
+        yield "PASS", check_epsilon(config["privacy"]["noise"])
+        yield "SKIPPED", LEFT_OPEN_OF_NOISE
+    known, last, scored = {base, *(name for name, *_ in epochs)}, EMPTY, {}
     for turn in rounds:
         end, now = turn["end"], configs[turn["rules"]]
         manifest = document(blobs[end["manifest"]])
@@ -1354,9 +1717,11 @@ def verify(path, genesis="", block="", code=""):
         same("what a manifest is about", words(*about), home + words(turn["number"], base, end["model"]))
         turn["silenced"] = turn["removed"] | (set() if is_first else turn["faulted"])
         openings = check_evidence(turn, evidence, config["depth"], home, blobs)
-        turn |= {"base": base, "last": last, "network": network}
+        turn |= {"base": base, "last": last, "network": network, "reputations": rows}
         check_outcome(turn, now, evidence, manifest, openings, blobs, home)
-        last = end["manifest"]
+        if rules == 4:
+            scored[turn["number"]] = check_scores(turn, now, evidence, manifest, openings, blobs)
+        last, rows = end["manifest"], manifest["reputations"]
         base, salts = end["model"], {item["salt"] for item in evidence["openings"]} & {*blobs}
         known |= {end["manifest"], manifest["evidence"], base, *salts, *(blobs[salt][:32] for salt in salts)}
         known |= {item["update_hash"] for item in evidence["openings"]}
@@ -1368,10 +1733,13 @@ def verify(path, genesis="", block="", code=""):
         yield "PASS", "each model is what the totals make of the one before, bit for bit"
         yield "SKIPPED", LEFT_OPEN_OF_SUMS
     else:
-        yield "PASS", "signatures, openings, scores and medians hold"
+        yield "PASS", "signatures and openings hold, and each median is that of signed scores"
         yield "PASS", "each model is what the certified weights make of the updates, bit for bit"
     if rules == 4:
         yield "PASS", "each fit has members' votes as its ridge, and its counts, step and convergence hold"
+        yield from told_of_scores(scored)
+    if rules < 4:
+        yield "SKIPPED", LEFT_OPEN_OF_FORECASTS
     if rules == 6:
         yield "SKIPPED", LEFT_OPEN_OF_NETWORKS
     yield from (("SKIPPED", question) for question in LEFT_OPEN)
@@ -1380,12 +1748,16 @@ def verify(path, genesis="", block="", code=""):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("bundle")
-    for name in ("genesis", "block", "code"):
-        parser.add_argument(f"--{name}", default="")
-    given = parser.parse_args()
+    for name in ("genesis", "block", "transcript", "code"):
+        parser.add_argument(f"--{name}")
+    options = vars(parser.parse_args())
+    bundle, given = options.pop("bundle"), {name: text for name, text in options.items() if text is not None}
     try:
-        code = given.code and Path(given.code).read_text()
-        for status, found in verify(given.bundle, given.genesis, given.block, code):
+        if given.get("code"):
+            given["code"] = Path(given["code"]).read_text()
+        for name, text in given.items():
+            need(text, f"--{name} is empty; give its value, or leave the option out")
+        for status, found in verify(bundle, **given):
             print(f"{status:<8}{found}")
     except BROKEN as error:
         print(f"FAIL    {error or type(error).__name__}")

@@ -64,36 +64,38 @@ class Decision:
         The manifest holds the hash of the model and the root of the reputations, so these are checked too.
         Of hidden updates, the decision verifies the proofs, the roster and the sum (`consensus.hidden_sum`).
         """
-        config, trace, documents = self.certificate
-        rounds = [(rules, done.evidence) for rules, _, done in self.before]
-        copies = {before.number: authors_of_copies(done.manifest.verdicts) for _, before, done in self.before}
-        joined = len(trace.epoch.members) - len(self.reputations)
-        reputations = (*self.reputations, *(NEWCOMER,) * joined)
-        evidence = documents.evidence
-        opened = {opening.update_hash for opening in evidence.openings}
-        payloads = {digest: payload for digest, payload in self.blobs.items() if digest in opened}
+        _, trace, documents = self.certificate
         with in_round(trace.number):
-            past = past_updates(config, rounds, self.blobs, trace.number, copies)
-            standing = (
-                self.base,
-                reputations,
-                documents.evidence,
-                payloads,
-                past,
-                trace.faulted,
-                self.earlier,
-                self.contract,
-                self.batch,
-                trace.epoch.holders,
-                self.last,
-            )
             try:
-                outcome = decide(RoundInput(config, *standing, shard))
+                outcome = decide(self.given(shard))
             except RoundAbortedError as error:
                 raise VerificationError(f"certified, but the replay aborts: {error}") from error
             if (manifest := outcome.manifest()).hash() != documents.event.manifest:
                 raise VerificationError(_difference(manifest, documents.manifest))
         return outcome.shards
+
+    def given(self, shard: ReadShard = no_shards) -> RoundInput:
+        """Return the input from which the validators decided; InvalidValueError: the evidence is none."""
+        config, trace, documents = self.certificate
+        rounds = [(rules, done.evidence) for rules, _, done in self.before]
+        copies = {before.number: authors_of_copies(done.manifest.verdicts) for _, before, done in self.before}
+        joined = len(trace.epoch.members) - len(self.reputations)
+        opened = {opening.update_hash for opening in documents.evidence.openings}
+        return RoundInput(
+            config=config,
+            base=self.base,
+            reputations=(*self.reputations, *(NEWCOMER,) * joined),
+            evidence=documents.evidence,
+            payloads={digest: payload for digest, payload in self.blobs.items() if digest in opened},
+            history=past_updates(config, rounds, self.blobs, trace.number, copies),
+            faulted=trace.faulted,
+            earlier=self.earlier,
+            contract=self.contract,
+            batch=self.batch,
+            holders=trace.epoch.holders,
+            last=self.last,
+            shard=shard,
+        )
 
 
 def _difference(replayed: Manifest, certified: Manifest) -> str:

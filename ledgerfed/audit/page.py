@@ -1,8 +1,8 @@
 """Writes the report for people: one HTML page without scripts, fonts or network access.
 
-It begins with what readers need for a decision: whose history this is, whether it is valid, whether anybody
-cheated, what that proves, what it does not, and what members merely state. Hashes and single checks are at
-the end.
+It begins with what readers need for a decision: whose history this is, whether it is valid, whether the
+bundle is personal data, one table of what was proved and what was not, and whether anybody cheated. Hashes
+and single checks are at the end.
 """
 
 from __future__ import annotations
@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
+from ledgerfed.audit.claims import ranges
 from ledgerfed.audit.conduct import is_refusal
-from ledgerfed.audit.networks import COVERED
 from ledgerfed.audit.report import AuditReport
 from ledgerfed.audit.risk_sections import (
     network_sections,
@@ -64,27 +64,15 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         sums=report.privacy and sum_sections(report.privacy, name),
         trained=report.network and network_sections(report.network.design, report.network.traffic),
         stale=sorted(stale.items()),
-        covered=COVERED,
         reliability=RELIABILITY,
         one=ONE,
         name=name,
         listed=lambda indices: ", ".join(map(name, indices)),
         hex=to_hex,
         time=_time,
-        ranges=_ranges,
+        ranges=ranges,
     )
 
 
 def _time(seconds: int) -> str:
     return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%d %H:%M UTC")
-
-
-def _ranges(numbers: Sequence[int]) -> str:
-    """Return ascending numbers, neighbours as a range: 1 to 3, 7."""
-    runs: list[list[int]] = []
-    for number in numbers:
-        if runs and number == runs[-1][-1] + 1:
-            runs[-1].append(number)
-        else:
-            runs.append([number])
-    return ", ".join(str(run[0]) if len(run) == 1 else f"{run[0]} to {run[-1]}" for run in runs)

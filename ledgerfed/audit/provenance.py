@@ -13,25 +13,33 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from ledgerfed.audit.report import AuditReport, RoundSummary
+from ledgerfed.audit.report import AuditReport, RoundSummary, Status
 from ledgerfed.errors import NotFoundError, VerificationError
 from ledgerfed.network.peer import PUBLIC_BYTES, pass_digest
 from ledgerfed.network.tls import TlsKey, require_signed
+from ledgerfed.protocol.document import plain
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.signature import recover_address
 from ledgerfed.replay.words import namer
 
 STATEMENT: Final = "https://in-toto.io/Statement/v1"
 PREDICATE: Final = "urn:ledgerfed:audited-model:1"
+WEIGHTS: Final = "weights.safetensors"
 
 
-def model_provenance(report: AuditReport, blobs: Mapping[bytes, bytes], names: Sequence[str] = ()) -> bytes:
+def model_provenance(
+    report: AuditReport,
+    blobs: Mapping[bytes, bytes],
+    names: Sequence[str] = (),
+    weights: Iterable[bytes] | None = None,
+) -> bytes:
     """Return the statement about the last certified round's model, as JSON; `names` are by registry index.
 
+    `weights` are the pieces of that model's exported file (`neural.export`), which is then a second subject.
     Raises:
         VerificationError: a step of the verification did not pass.
         NotFoundError: no round has been certified yet.
@@ -48,6 +56,7 @@ def model_provenance(report: AuditReport, blobs: Mapping[bytes, bytes], names: S
             "keccak256": last.model_hash.hex(),
         },
     }
+    subjects = [subject] if weights is None else [subject, _file(WEIGHTS, weights)]
     predicate: dict[str, Any] = {
         "federation": {
             "chainId": report.federation.chain_id,
@@ -62,7 +71,8 @@ def model_provenance(report: AuditReport, blobs: Mapping[bytes, bytes], names: S
         "verification": {
             "command": "ledgerfed audit verify",
             "trusted": report.trusted,
-            "steps": [step.title for step in report.steps],
+            "steps": [step.title for step in report.steps if step.status is Status.PASS],
+            "claims": plain(report.claims),
         },
         "statements": [
             {"member": name(said.statement.index), "digest": {"keccak256": said.digest.hex()}}
@@ -70,8 +80,15 @@ def model_provenance(report: AuditReport, blobs: Mapping[bytes, bytes], names: S
             if said.is_last
         ],
     }
-    document = {"_type": STATEMENT, "subject": [subject], "predicateType": PREDICATE, "predicate": predicate}
+    document = {"_type": STATEMENT, "subject": subjects, "predicateType": PREDICATE, "predicate": predicate}
     return json.dumps(document, indent=1, ensure_ascii=False).encode() + b"\n"
+
+
+def _file(name: str, pieces: Iterable[bytes]) -> dict[str, Any]:
+    digest = hashlib.sha256()
+    for piece in pieces:
+        digest.update(piece)
+    return {"name": name, "digest": {"sha256": digest.hexdigest()}}
 
 
 def lineage(report: AuditReport, names: Sequence[str] = ()) -> bytes:

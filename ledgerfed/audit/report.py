@@ -7,8 +7,11 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
 
+from ledgerfed.audit.claims import Checked, Claim, claim_lines, claims_of, in_rounds
 from ledgerfed.audit.history import ChainHead
 from ledgerfed.audit.networks import NetworkFigures
+from ledgerfed.audit.personal_data import PersonalData, personal_data
+from ledgerfed.audit.risk_scores import RoundScores
 from ledgerfed.audit.statements import StatementSummary
 from ledgerfed.audit.sums import NOT_PROVED, UNREVIEWED, SumFigures, SumSummary
 from ledgerfed.audit.weights import CertifiedWeights
@@ -36,6 +39,11 @@ NOT_PINNED = (
 NOT_COMPLETE = (
     "whoever knows how the federation began can invent what followed, or leave out the end: give the hash of "
     "the newest block (--block, or --rpc with an endpoint of yours), or the transcript that the chain holds"
+)
+NOT_COMPLETE_WITHOUT_PROOFS = (
+    "whoever knows how the federation began can invent what followed, or leave out the end: give the "
+    "transcript that the contract holds (--transcript, or --rpc with an endpoint of yours); this bundle has "
+    "no proofs, so the hash of a block says nothing of it"
 )
 
 FALLEN = "what a void certificate decided was not computed again: only who signed it was checked"
@@ -191,6 +199,8 @@ class AuditReport:
     `statements` are the members' own, which nobody can prove. `risk` has the figures of a risk
     federation's last model, and `privacy` the sums of one that hides updates, if the decisions were replayed.
     So `network` has what a network federation trained; its `weights` are there only if no step failed.
+    `scores` says for each round of a risk federation with open updates which scores follow from them.
+    `anchored` is the last round whose anchor on the second chain was compared.
     """
 
     digest: bytes | None
@@ -211,10 +221,12 @@ class AuditReport:
     privacy: SumFigures | None = None
     network: NetworkFigures | None = None
     weights: CertifiedWeights | None = None
+    scores: tuple[RoundScores, ...] = ()
+    anchored: int | None = None
 
     @property
     def passed(self) -> bool:
-        """Whether no step failed; step 13 may be skipped, if the chain provides no proofs."""
+        """Whether no step failed; step 13 may be skipped, if there are no proofs and nobody needs them."""
         return self.failure is None
 
     @property
@@ -228,10 +240,55 @@ class AuditReport:
         return next((step for step in self.steps if step.status is Status.FAIL), None)
 
     @property
+    def claims(self) -> tuple[Claim, ...]:
+        """What was proved, what is only signed and what nobody can check; nothing if a step failed."""
+        if self.config is None or not self.passed:
+            return ()
+        checked = Checked(
+            passed={step.number for step in self.steps if step.status is Status.PASS},
+            pinned=self.pinned,
+            complete=self.complete,
+            located=self.located,
+            scores=self.scores,
+            anchored=self.anchored,
+            stamp=self.stamp,
+        )
+        return claims_of(self.config, checked)
+
+    @property
+    def personal_data(self) -> PersonalData | None:
+        """Whether the bundle is personal data; None if its history could not be read."""
+        return None if self.config is None else personal_data(self.config)
+
+    @property
+    def false_scorers(self) -> dict[int, list[int]]:
+        """The rounds in which a validator signed false scores, by its index."""
+        liars = sorted({index for one in self.scores for index in one.false})
+        return {index: [one.round for one in self.scores if index in one.false] for index in liars}
+
+    @property
+    def on_scores(self) -> str:
+        """What the verdict must add about scores; empty if there are none, or all follow from the updates."""
+        if self.config is None or self.config.privacy is not None:
+            return ""
+        if self.config.risk is None:
+            return "scores are only signed"
+        signed, found = [one.round for one in self.scores if one.only_signed], []
+        if liars := self.false_scorers:
+            moved = [one.round for one in self.scores if one.moved]
+            effect = f"a weight in {in_rounds(moved)}" if moved else "no weight"
+            found.append(f"false scores of node {_listed(liars)} changed {effect}")
+        if signed:
+            found.append(f"scores in {in_rounds(signed)} are only signed")
+        return "; ".join(found)
+
+    @property
     def notes(self) -> tuple[str, ...]:
         """Sentences on what the verdict does not prove."""
         limits = [] if self.pinned else [NOT_PINNED]
-        limits += [] if self.complete else [NOT_COMPLETE]
+        if not self.complete:
+            lacks_proofs = self.passed and self.proved_by is None
+            limits += [NOT_COMPLETE_WITHOUT_PROOFS] if lacks_proofs else [NOT_COMPLETE] * self.passed
         limits += [
             f"the certificate of round {r.number} can still be disputed until block {r.contestable_until}"
             for r in self.rounds
@@ -253,7 +310,8 @@ class AuditReport:
         if (failed := self.failure) is not None:
             return f"REJECTED at step {failed.number} ({failed.title}): {failed.found}"
         certified = sum(r.phase == "certified" for r in self.rounds)
-        return f"VERIFIED: {len(self.rounds)} rounds, {certified} certified; {self._origin}"
+        parts = (f"VERIFIED: {len(self.rounds)} rounds, {certified} certified", self.on_scores, self._origin)
+        return "; ".join(filter(None, parts))
 
     @property
     def _origin(self) -> str:
@@ -289,6 +347,9 @@ class AuditReport:
             "members": plain(self.members),
             "statements": [s.document() for s in self.statements],
             "notes": list(self.notes),
+            "claims": plain(self.claims),
+            "scores": plain(self.scores),
+            "personal_data": plain(self.personal_data),
         } | {key: found.document() for key, found in figures.items() if found is not None}
 
     def lines(self) -> Iterator[str]:
@@ -316,6 +377,11 @@ class AuditReport:
             yield from self.network.lines()
         if self.stamp is not None:
             yield f"time stamp: {self.stamp}"
+        for index, rounds in self.false_scorers.items():
+            yield f"node {index} signed false scores in {in_rounds(rounds)}"
+        yield from claim_lines(self.claims)
+        if (personal := self.personal_data) is not None:
+            yield personal.words
         yield self.verdict
         yield from (f"note: {note}" for note in self.notes)
 

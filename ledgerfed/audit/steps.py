@@ -1,7 +1,8 @@
 """The checks behind the numbered steps of `verify`, such as signatures and quorums of every round.
 
 A check stores its results in the `Case` for later steps. It raises VerificationError or InvalidValueError
-when something is wrong, with round and value, and UnprovableError when the bundle lacks the proofs.
+when something is wrong, with round and value, or when a trust input cannot be checked. It raises
+UnprovableError when the bundle lacks proofs that nobody asked for.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from ledgerfed.audit.contract import contract_code_hash, contract_of, contract_s
 from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.inclusion_proofs import check_places
 from ledgerfed.audit.replay import Replay, replay_events
+from ledgerfed.audit.risk_scores import TOLERANCE, RoundScores, check_scores
 from ledgerfed.audit.round_checks import (
     RoundDocuments,
     available_shards,
@@ -40,11 +42,13 @@ from ledgerfed.consensus import shard_limit
 from ledgerfed.consensus.hidden_sum import BoundError, RosterError, TotalError
 from ledgerfed.consensus.succession import Succession, require_succession
 from ledgerfed.errors import InvalidValueError, UnprovableError, VerificationError
+from ledgerfed.measures.privacy_loss import false_epsilon, given_epsilon
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.model import GlobalModel, decode_model
 from ledgerfed.protocol.opened_sum import OpenedSum
 from ledgerfed.protocol.reputation import Reputation, reputation_tree
+from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.versions import Contract, rules_of
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.replay.certificates import contradiction, is_signed
@@ -55,6 +59,7 @@ from ledgerfed.replay.rounds import RoundTrace
 _REPLAY = 11
 _STEP_OF: Mapping[type[VerificationError], int] = {BoundError: 14, RosterError: 15, TotalError: 16}
 """The steps that report what the replay finds wrong with a secure sum."""
+_WITH_PROOFS = "have the bundle exported from an endpoint that gives proofs"
 
 
 class Case:
@@ -75,6 +80,8 @@ class Case:
     replay: Replay
     statements: tuple[StatementSummary, ...]
     weights: CertifiedWeights | None = None
+    scores: tuple[RoundScores, ...] = ()
+    anchored: int | None = None
 
     def __init__(
         self,
@@ -100,6 +107,11 @@ class Case:
         """Return the reputations at genesis, in registry order."""
         return self.config.genesis_reputations(self.founded.founders)
 
+    def decisions(self) -> Iterator[replayed.Decision]:
+        """Yield the decisions of the certified rounds, each with its inputs."""
+        start = self.base, self.reputations(), self.history.blobs, self.contract, self.replay.state.batch_of
+        return replayed.decisions(tuple(self.certified()), *start)
+
     @cached_property
     def failure(self) -> VerificationError | None:
         """The first thing that the replay of all decisions finds wrong.
@@ -107,8 +119,7 @@ class Case:
         A decision verifies its secure sum, so steps 11 and 14 to 16 share one replay.
         """
         certified, hidden = tuple(self.certified()), self.config.privacy is not None
-        start = self.base, self.reputations(), self.history.blobs, self.contract, self.replay.state.batch_of
-        found = replayed.decisions(certified, *start)
+        found = self.decisions()
         try:
             if (basis := self.config.network) is None:
                 replayed.replay_all(found, len(certified), self.workers, self.progress, of_sums=hidden)
@@ -168,6 +179,11 @@ def contract(case: Case) -> str:
     same("min_updates of Genesis", event.min_updates, config.min_updates)
     same("leaves_on_chain of Genesis", event.leaves_on_chain, config.leaves_on_chain)
     _as_trusted("the configuration hash", config.hash(), trust.config_hash)
+    if trust.contract_code_hash is not None and not case.history.proofs:
+        raise VerificationError(
+            "the contract's code cannot be checked: the bundle has no proofs, so it only asserts its code; "
+            f"leave --code-hash out, or {_WITH_PROOFS}"
+        )
     _as_trusted("the contract code", case.history.code_hash, trust.contract_code_hash)
     found, released = case.history.code_hash, contract_code_hash(config, case.contract)
     if trust.contract_code_hash is None and found != released:
@@ -296,11 +312,7 @@ def final_transcript(case: Case) -> str:
     state = case.replay.state
     same("the last transcript", state.transcript, case.history.head.transcript)
     _as_trusted("the last transcript", state.transcript, case.trust.final_transcript)
-    anchors = [anchor for anchor in case.trust.anchors if is_signed(state, anchor)]
-    if wrong := next(filter(None, (contradiction(state, anchor) for anchor in anchors)), None):
-        raise VerificationError(wrong)
-    until = f"; anchored up to round {max(a.round for a in anchors)}" if anchors else ""
-    return f"{to_hex(state.transcript)} at block {case.history.head.number}{until}"
+    return f"{to_hex(state.transcript)} at block {case.history.head.number}{_anchors(case)}"
 
 
 # 13
@@ -310,11 +322,17 @@ def places(case: Case) -> str:
     head = case.history.head
     _as_trusted("the hash of the head block", head.hash, case.trust.block_hash)
     if (known := case.trust.blocks) is not None:
+        _as_trusted("the hash of the head block", head.hash, known.get(head.number))
         for at in (event.at for event in case.history.events):
             _as_trusted(
                 f"the hash of block {at.block_number}", at.block_hash, known.get(at.block_number, b"")
             )
     if not case.history.proofs:
+        if case.trust.block_hash is not None or known is not None:
+            raise VerificationError(
+                "the block hash cannot be checked: the bundle has no proofs, so any history can name it; "
+                f"give --transcript or --rpc in place of --block, or {_WITH_PROOFS}"
+            )
         raise UnprovableError("the archive has no proofs; the exporter's chain or endpoint provided none")
     blocks = check_places(case.history)
     return f"{blocks} blocks with events, head {to_hex(head.hash)}"
@@ -341,6 +359,54 @@ def sums(case: Case) -> str:
     """Check that every total opens the sum of its roster's commitments."""
     _require_replay(case, _STEP_OF[TotalError])
     return f"{len(_sums(case))} totals, each the sum of what its roster has committed to"
+
+
+# 17
+def risk_scores(case: Case) -> str:
+    """Check that the scores of Newton steps follow from the public updates (`audit.risk_scores`)."""
+    found = []
+    for decision in case.decisions():
+        _, trace, item = decision.certificate
+        with in_round(trace.number):
+            found.append(check_scores(decision.given(), item.manifest.verdicts))
+    case.scores = tuple(found)
+    false, signed = sum(len(one.false) for one in found), sum(len(one.only_signed) for one in found)
+    return (
+        f"{sum(len(one.confirmed) for one in found)} score vectors follow from the updates, to within "
+        f"{TOLERANCE} of {ONE}" + f"; {false} false" * bool(false) + f"; {signed} only signed" * bool(signed)
+    )
+
+
+# 18
+def epsilon(case: Case) -> str:
+    """Check that the scale of the noise gives the epsilon that the configuration states, for all epochs."""
+    assert case.config.privacy is not None
+    noise = case.config.privacy.noise
+    assert noise is not None
+    if wrong := false_epsilon(noise):
+        raise VerificationError(f"{wrong}; do not rely on the stated epsilon")
+    return (
+        f"noise of scale {noise.scale} gives epsilon {given_epsilon(noise):.4g} at delta {noise.delta}; "
+        f"{noise.epsilon} is stated"
+    )
+
+
+def _anchors(case: Case) -> str:
+    """Check the anchors that a quorum has signed, and return what to say of them."""
+    state, given = case.replay.state, case.trust.anchors
+    if not (given or case.trust.expects_anchors):
+        return ""
+    anchors = [anchor for anchor in given if is_signed(state, anchor)]
+    if not anchors:
+        raise VerificationError(
+            f"the anchors cannot be checked: a quorum of this history signed none of the {len(given)} "
+            "entries on the second chain; if nothing has been anchored yet, leave --anchors out"
+        )
+    if wrong := next(filter(None, (contradiction(state, anchor) for anchor in anchors)), None):
+        raise VerificationError(wrong)
+    case.anchored, ignored = max(anchor.round for anchor in anchors), len(given) - len(anchors)
+    others = f"; entries that no quorum of this history signed: {ignored}" * bool(ignored)
+    return f"{others}; anchored up to round {case.anchored}"
 
 
 def _check_shards(case: Case) -> int:

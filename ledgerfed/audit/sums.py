@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass
 from typing import Any, Final, Literal
 
 from ledgerfed.consensus.sum_totals import is_totals
+from ledgerfed.measures.privacy_loss import false_epsilon
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest, Reason
@@ -138,7 +139,12 @@ class SumFigures:
     @property
     def spending(self) -> tuple[str, ...]:
         """Sentences on the budget that is spent, or that there is none."""
-        return (NO_NOISE,) if (budget := self.budget) is None else (budget.promise, budget.spending, *LIMITS)
+        noise = self.config.privacy.noise if self.config.privacy else None
+        if noise is None or (budget := self.budget) is None:
+            return (NO_NOISE,)
+        if wrong := false_epsilon(noise):
+            return (f"The stated privacy is false: {wrong}.", "Honest members send nothing.", *LIMITS)
+        return (budget.promise, budget.spending, *LIMITS)
 
     def document(self) -> dict[str, Any]:
         """Return all of it as one JSON object."""

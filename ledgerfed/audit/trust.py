@@ -13,14 +13,17 @@ from ledgerfed.protocol.hashing import require_hash
 
 @dataclass(frozen=True, slots=True)
 class TrustInputs:
-    """Facts from outside the bundle; a step that checks one fails if the bundle differs.
+    """Facts from outside the bundle; a step fails if the bundle differs from one, or cannot be held to it.
 
     `genesis_transcript` alone identifies a federation: it covers chain, contract, configuration, members,
     genesis model and reputations. `final_transcript`, read from the chain, shows that no later events are
     missing; so does `block_hash`, the hash of the block at which the history was read, which any explorer of
     the chain shows. `anchors` are the entries on the second chain that the configuration names (ADR 46).
     `blocks` maps the numbers of all blocks with events to their hashes on a trusted chain. `predecessor` is
-    the bundle of the federation that this one continues.
+    the bundle of the federation that this one continues. `expects_anchors`: the second chain was read, so
+    one of the `anchors` must count even if there is none.
+
+    `block_hash`, `blocks` and `contract_code_hash` need a bundle with proofs.
     """
 
     genesis_transcript: bytes | None = None
@@ -32,6 +35,7 @@ class TrustInputs:
     anchors: tuple[Anchor, ...] = ()
     blocks: Mapping[int, bytes] | None = None
     predecessor: Path | None = None
+    expects_anchors: bool = False
 
     def __post_init__(self) -> None:
         hashes = ("genesis_transcript", "config_hash", "contract_code_hash", "final_transcript", "block_hash")

@@ -13,6 +13,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from ledgerfed.audit import steps
+from ledgerfed.audit.claims import EPSILON, RISK_SCORES
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.decisions import Progress
 from ledgerfed.audit.networks import AdmittedUpdate, Design, NetworkFigures, admitted_updates
@@ -75,6 +76,8 @@ STEPS_OF_SUMS = (
     Step(16, "sums of hidden updates", (7, 8, 9, 10), steps.sums),
 )
 """The further steps of a federation that hides its updates."""
+STEP_OF_RISK = Step(RISK_SCORES, "scores of Newton steps", (11,), steps.risk_scores)
+STEP_OF_NOISE = Step(EPSILON, "stated epsilon", (3,), steps.epsilon)
 NO_TRUST = TrustInputs()
 
 
@@ -99,9 +102,11 @@ def verify_bundle(
     results: list[StepResult] = []
     for step in STEPS:
         results.append(_run(step, case, results))
+    if results[1].status is Status.PASS:
+        for step in _further_steps(case.config):
+            results.append(_run(step, case, results))
     passed = {result.number for result in results if result.status is Status.PASS}
-    if 2 in passed and case.config.privacy is not None:
-        results += [_run(step, case, results) for step in STEPS_OF_SUMS]
+    has_figures = 11 in passed and all(result.number in passed for result in results[len(STEPS) :])
     return AuditReport(
         digest=case.archive.digest if 1 in passed else None,
         federation=case.archive.federation if 1 in passed else None,
@@ -117,11 +122,20 @@ def verify_bundle(
         or (trust.block_hash is not None and 13 in passed),
         proved_by=case.history.head if 13 in passed else None,
         located=trust.blocks is not None and 13 in passed,
-        risk=_risk_figures(case) if 11 in passed else None,
-        privacy=_sum_figures(case) if 11 in passed else None,
+        risk=_risk_figures(case) if has_figures else None,
+        privacy=_sum_figures(case) if has_figures else None,
         network=_network_figures(case) if 11 in passed else None,
         weights=None if any(result.status is Status.FAIL for result in results) else case.weights,
+        scores=case.scores,
+        anchored=case.anchored,
     )
+
+
+def _further_steps(config: FederationConfig) -> tuple[Step, ...]:
+    """Return the steps of a task and a privacy mode, which no epoch changes."""
+    if config.privacy is None:
+        return (STEP_OF_RISK,) if config.risk is not None else ()
+    return STEPS_OF_SUMS if config.privacy.noise is None else (*STEPS_OF_SUMS, STEP_OF_NOISE)
 
 
 def _newest_config(case: Case) -> FederationConfig:

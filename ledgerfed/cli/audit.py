@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
@@ -56,14 +56,16 @@ def audit_verify(
     ] = None,
     members: options.Members = None,
     code_hash: Annotated[
-        str | None, typer.Option(help="The keccak-256 of the contract's code that you know.")
+        str | None, typer.Option(help="The keccak-256 of the contract's code that you know; needs proofs.")
     ] = None,
     transcript: Annotated[
         str | None, typer.Option(help="The transcript that the chain holds now (0x, 32 bytes).")
     ] = None,
     block: Annotated[
         str | None,
-        typer.Option(help="The hash of the newest block when the bundle was made, from any explorer."),
+        typer.Option(
+            help="The hash of the newest block when the bundle was made, from any explorer; needs proofs."
+        ),
     ] = None,
     rpc: Annotated[
         str | None,
@@ -80,7 +82,7 @@ def audit_verify(
     ] = None,
     authority: Annotated[
         Path | None,
-        typer.Option(help="The certificate (PEM) of the authority whose time stamp lies beside the bundle."),
+        typer.Option(help="Certificates (PEM) of the authority whose time stamp lies beside the bundle."),
     ] = None,
     as_json: options.AsJson = False,
     predecessor: Annotated[
@@ -96,6 +98,8 @@ def audit_verify(
     ] = None,
 ) -> None:
     """Verify an audit bundle offline. Exit 0 only if every step holds, 3 if one fails.
+
+    A value that you give and that cannot be checked fails, too.
 
     Example: ledgerfed audit verify bundle.zip --genesis 0x… --block 0x…
     """
@@ -121,18 +125,26 @@ def audit_verify(
     known: dict[str, Any] = {name: from_hex(name, text) for name, text in told.items() if text is not None}
     history = cache(lambda: open_archive(bundle).history())
     if rpc is not None:
-        known = {**_blocks_of(history(), rpc), **known}
+        known = _together(known, _blocks_of(history(), rpc))
     addresses = None if members is None else options.addresses_in(members)
     written = () if anchors is None else _anchors_of(history(), anchors)
-    trusted = TrustInputs(members=addresses, anchors=written, predecessor=predecessor, **known)
-    found = verify_bundle(bundle, trusted, os.cpu_count() or 1, _progress(), weights_of=of_round)
+    trusted = TrustInputs(
+        members=addresses,
+        anchors=written,
+        expects_anchors=anchors is not None,
+        predecessor=predecessor,
+        **known,
+    )
+    verify = partial(verify_bundle, bundle, trusted, os.cpu_count() or 1, _progress())
+    found = verify(weights_of=of_round)
     if authority is not None:
         from ledgerfed.audit.time_stamp import check_stamp
 
         found = replace(found, stamp=check_stamp(bundle, authority))
     if report is not None:
         people = [name.strip() for name in (names or "").split(",") if name.strip()]
-        _write_report(found, history, report, people)
+        is_of_last_model = of_round is not None and report.name.endswith(_PROVENANCE)
+        _write_report(verify(weights_of=None) if is_of_last_model else found, history, report, people)
     document, lines = found.document(), [*found.lines()]
     if weights is not None and found.passed:
         written_round = _write_weights(found, weights, of_round)
@@ -186,7 +198,7 @@ def _progress(words: str = "verified {} of {} rounds") -> Progress:
 def _blocks_of(history: FederationHistory, rpc: str) -> dict[str, Any]:
     """Ask a chain for the hashes of the blocks that a history names; return them as trust inputs.
 
-    Where the history has no proofs, hashes say nothing of its events: the contract's transcript does.
+    Where the history has no proofs, hashes can only refute it; else the contract's transcript decides.
     """
     from ledgerfed.ledger.chain import read_hashes
     from ledgerfed.ledger.reader import LedgerReader
@@ -195,13 +207,24 @@ def _blocks_of(history: FederationHistory, rpc: str) -> dict[str, Any]:
     chain, newest = JsonRpc(rpc), history.head.number
     blocks = read_hashes(chain, {newest, *(event.at.block_number for event in history.events)})
     told = {"block_hash": blocks.get(newest, EMPTY), "blocks": blocks}
-    if history.proofs or newest not in blocks:
+    named = [(newest, history.head.hash), *((e.at.block_number, e.at.block_hash) for e in history.events)]
+    if history.proofs or any(blocks.get(number) != found for number, found in named):
         return told
     written = [event.at.block_number for event in history.events if hasattr(event, "transcript")]
     since = min(written[-1], newest) if written else newest
-    return told | {
-        "final_transcript": LedgerReader(chain, history.federation).transcript_since(since, newest)
-    }
+    return {"final_transcript": LedgerReader(chain, history.federation).transcript_since(since, newest)}
+
+
+def _together(given: dict[str, Any], asked: dict[str, Any]) -> dict[str, Any]:
+    """Return the trust inputs of the options and of --rpc; VerificationError: they contradict each other."""
+    for name, option in (("block_hash", "--block"), ("final_transcript", "--transcript")):
+        if name in given and asked.get(name, given[name]) != given[name]:
+            told = "has no such block" if asked[name] == EMPTY else f"says {to_hex(asked[name])}"
+            raise VerificationError(
+                f"{option} is {to_hex(given[name])}, and the endpoint of --rpc {told}; give only the one "
+                "that you trust"
+            )
+    return asked | given
 
 
 def _anchors_of(history: FederationHistory, url: str) -> tuple[Anchor, ...]:
@@ -239,13 +262,22 @@ def _write_report(
     if output.name.endswith(_LINEAGE):
         output.write_bytes(lineage(report, names))
     elif output.name.endswith((_PROVENANCE, _SIGNED)):
-        output.write_bytes(model_provenance(report, history().blobs, names))
+        output.write_bytes(model_provenance(report, history().blobs, names, _exported(report)))
     elif output.suffix.lower() in _PAGES:
         output.write_bytes(_for_people(report, names, output.suffix.lower()))
     else:
         report.require_passed()
         hidden = report.privacy is not None
         write_table(output, event_columns(history().events, namer(names), hidden=hidden))
+
+
+def _exported(report: AuditReport) -> Iterator[bytes] | None:
+    """Return the pieces of the file that an export writes of a network; None for another task."""
+    if (found := report.weights) is None:
+        return None
+    from ledgerfed.neural.export import safetensors_pieces
+
+    return safetensors_pieces(found.basis, found.model, found.read, round_number=found.round)
 
 
 def _for_people(report: AuditReport, names: Sequence[str], ending: str) -> bytes:
@@ -272,6 +304,10 @@ def audit_export(
     Example: ledgerfed audit export --dir ledgerfed-demo -o bundle.zip
     """
     from ledgerfed.audit.bundle import write_bundle
+    from ledgerfed.audit.claims import claim_lines, claims_before_verifying
+    from ledgerfed.audit.personal_data import personal_data
+    from ledgerfed.protocol.configuration import FederationConfig
+    from ledgerfed.protocol.document import plain
     from ledgerfed.replay.events import Certified
     from ledgerfed.runtime.audit_export import read_directory
 
@@ -283,14 +319,24 @@ def audit_export(
     digest = write_bundle(history, path, _progress(_WRITTEN))
     stamp = _stamped(path, time_stamp)
     certified = sum(isinstance(event, Certified) for event in history.events)
+    config = FederationConfig.from_bytes(history.config)
+    personal, claims = personal_data(config), claims_before_verifying(config, has_proofs=bool(history.proofs))
     document = {
         "bundle": str(path),
         "sha256": digest.hex(),
         "rounds": certified,
         "transcript": "0x" + history.head.transcript.hex(),
         "time_stamp": None if stamp is None else str(stamp),
+        "personal_data": personal.document(),
+        "claims": plain(claims),
     }
-    lines = [f"{path}: {certified} certified rounds", *([f"{stamp}: its time stamp"] if stamp else [])]
+    lines = [
+        f"{path}: {certified} certified rounds",
+        *([f"{stamp}: its time stamp"] if stamp else []),
+        personal.words,
+        "Nothing has been verified yet; `ledgerfed audit verify` proves what is provable.",
+        *claim_lines(claims),
+    ]
     emit(document, as_json=as_json, lines=lines)
 
 
@@ -338,12 +384,14 @@ def audit_report(
     teller = "any explorer of the chain" if history.proofs else "the contract, until the next transaction,"
     check = f"ledgerfed audit verify {bundle} --genesis {to_hex(genesis)} {ended}"
     document = {"report": str(output), "bundle": str(bundle), "check": check, "trusted": report.trusted}
+    document |= {key: value for key, value in report.document().items() if key in ("personal_data", "claims")}
     lines = [
         report.verdict,
         f"wrote {output}, and {bundle} for whoever checks it:",
         f"  {check}",
         *([f"{stamp} says since when it exists; --authority checks that"] if stamp else []),
         f"({teller} tells the last value, of block {head.number}; with --rpc URL, a node does)",
+        *([report.personal_data.words] if report.personal_data else []),
     ]
     emit(document, as_json=as_json, lines=lines)
     if not report.passed:
@@ -380,7 +428,9 @@ def _verified(
     bundle.parent.mkdir(parents=True, exist_ok=True)
     write_bundle(history, bundle, progress and _progress(_WRITTEN))
     head = history.head
-    told = TrustInputs(genesis, final_transcript=head.transcript, block_hash=head.hash)
+    told = TrustInputs(
+        genesis, final_transcript=head.transcript, block_hash=head.hash if history.proofs else None
+    )
     return verify_bundle(bundle, told, workers, progress)
 
 

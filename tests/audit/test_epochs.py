@@ -341,9 +341,9 @@ def test_the_configuration_of_an_epoch_cannot_be_exchanged_or_left_out(eventful,
 
 
 def test_a_round_is_decided_by_the_configuration_of_its_epoch(walk_events, verify):
-    """The quorum decides round 4 by the committee of epoch 0, which leaves node 5 without a reputation."""
+    """The quorum decides round 4 as if node 3 still had its seat of epoch 0, and judges it as a validator."""
     walk = walk_events(until="opened")
-    walk.decides_by = walk.config
+    walk.decides_by = replace(walk.config, committee=(0, 1, 3, 5))
     walk.run_round()
     failure = verify(walk.history()).failure
     assert failure.number == 11

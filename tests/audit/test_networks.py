@@ -384,6 +384,18 @@ def test_gossip_and_distillation_are_named_as_not_covered(verify, options, said)
             assert words in text
 
 
+@pytest.mark.parametrize("chosen", [(), ("--round", "1")])
+def test_the_exported_weights_of_the_last_round_are_a_subject_of_the_provenance(bundle, tmp_path, chosen):
+    last, statement = tmp_path / "last.safetensors", tmp_path / "model.intoto.json"
+    assert called("audit", "verify", str(bundle), "--weights", str(last)).code == 0
+    options = ("--report", str(statement), "--weights", str(tmp_path / "chosen.safetensors"), *chosen)
+    assert called("audit", "verify", str(bundle), *options).code == 0
+    digest = {"sha256": hashlib.sha256(last.read_bytes()).hexdigest()}
+    assert json.loads(statement.read_bytes())["subject"][1:] == [
+        {"name": "weights.safetensors", "digest": digest}
+    ]
+
+
 def test_no_report_speaks_of_forecasts(history, report):
     provenance = model_provenance(report, history.blobs)
     assert json.loads(provenance)["subject"][0]["digest"]["keccak256"] == report.weights.model.hash().hex()

@@ -102,7 +102,7 @@ def test_the_page_says_the_same_without_script_or_link(report):
     page = Tags(report_page(report))
     text = " ".join(page.text)
     assert all(step.title in text for step in report.steps)
-    assert f"Everything holds if block {report.proved_by.number} of chain 31337 has the hash 0x" in text
+    assert f"Every check holds if block {report.proved_by.number} of chain 31337 has the hash 0x" in text
     assert to_hex(report.rounds[2].model_hash) in text
     assert not {"script", "link", "img", "iframe", "a"} & set(page.tags)
     assert not {"src", "href", "onload", "onclick"} & set(page.attributes)
@@ -127,7 +127,7 @@ def test_people_read_names_and_reasons_and_what_is_not_proved(report, bundle, wa
     assert [members[row : row + 3] for row in range(0, len(members), 4)] == [
         ["North", "2", "0"], ["South", "2", "0"], ["Łódź", "1", "1"], ["Ναύπλιο", "2", "0"],
     ]  # fmt: skip
-    assert NOT_PINNED in said["What it does not prove"]
+    assert NOT_PINNED in said["Limits of this audit"]
     trust = TrustInputs(
         config_hash=walked.config.hash(), members=walked.now.members, final_transcript=walked.now.transcript
     )
@@ -135,9 +135,9 @@ def test_people_read_names_and_reasons_and_what_is_not_proved(report, bundle, wa
     assert pdf_of(page) == pdf_of(page)
 
 
-def test_the_report_answers_first_whether_anybody_cheated(report, told):
+def test_the_report_answers_below_its_table_whether_anybody_cheated(report, told):
     def answer(found):
-        title, (said, *_) = next(iter(sections(report_page(found, ["North", "South", "Łódź"])).items()))
+        _, (title, (said, *_)), *_ = sections(report_page(found, ["North", "South", "Łódź"])).items()
         assert title == "Did anybody cheat?"
         return said
 
@@ -186,7 +186,7 @@ def test_a_report_of_what_fails_begins_with_that(rejected):
     page = report_page(rejected)
     assert "<h1>Audit of a broken archive</h1>" in page
     assert 'class="verdict bad">\nThis archive does not hold. Contract and configuration: ' in page
-    assert "What this proves" not in sections(page)
+    assert "What was proved, and what was not" not in sections(page)
     assert pdf_of(page).startswith(b"%PDF")
 
 

@@ -76,7 +76,7 @@ def test_each_question_that_it_leaves_open_is_named(bundle, history):
     skipped = [found for status, found in verify(bundle) if status == "SKIPPED"]
     assert [found.split("--")[-1] for found in skipped[:3]] == ["genesis", "block", "code"]
     assert [found for status, found in verify(bundle, *known) if status == "SKIPPED"] == skipped[3:]
-    assert skipped[3:] == [*second_verifier().LEFT_OPEN]
+    assert skipped[3:] == [second_verifier().LEFT_OPEN_OF_FORECASTS, *second_verifier().LEFT_OPEN]
 
 
 @pytest.mark.integration

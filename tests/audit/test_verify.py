@@ -369,7 +369,7 @@ def test_the_contract_held_the_last_transcript_or_the_state_says_otherwise(histo
 def test_where_a_chain_proves_nothing_the_report_says_so(history, verify):
     """Whoever leaves the proofs out wins nothing: what they would prove counts as the exporter's word."""
     bare = replace(history, proofs={})
-    report = verify(bare, TrustInputs(genesis_of(history).transcript, block_hash=history.head.hash))
+    report = verify(bare, TrustInputs(genesis_of(history).transcript))
     assert (report.passed, report.complete, report.steps[12].status) == (True, False, Status.SKIPPED)
     assert BY_WORD in report.notes
     assert report.verdict.endswith("consistent with itself only")

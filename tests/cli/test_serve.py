@@ -86,7 +86,7 @@ def test_a_report_that_the_page_offers_comes_with_the_archive_that_it_is_about(
     demonstration: Demonstration, client: httpx.Client
 ) -> None:
     report = client.get(str(client.base_url.join("/report.html"))).text
-    assert "Everything holds" in report
+    assert "Every check holds" in report
     archive = client.get(f"/federations/{demonstration[1]['contract']}/bundle").content
     assert hashlib.sha256(archive).hexdigest() in report
 

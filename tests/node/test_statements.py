@@ -40,7 +40,7 @@ def test_statements_reach_every_member_and_the_report_and_cannot_be_changed(worl
     assert report.passed, report.verdict
     assert [entry.statement for entry in report.statements] == [first, second, other]
     page = report_page(report, ["North", "South", "East", "West"])
-    assert page.index("What it does not prove") < page.index("What the members say") < page.index("Rounds<")
+    assert page.index("What was proved") < page.index("What the members say") < page.index("Rounds<")
     assert "beds and &lt;b&gt;blood" in page
     assert "beds of next week" not in page
     assert "No statement from East, West." in page

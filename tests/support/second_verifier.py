@@ -5,11 +5,13 @@ from __future__ import annotations
 
 import json
 import sys
+import zipfile
 from importlib import resources, util
 from pathlib import Path
 from types import ModuleType
 
 from ledgerfed.audit import verify
+from ledgerfed.audit.history import NO_PROOFS
 from ledgerfed.audit.report import AuditReport
 from ledgerfed.audit.trust import TrustInputs
 
@@ -40,18 +42,25 @@ def refusal(
 ) -> Exception | None:
     """Return why the second verifier refuses a bundle, None if it does not."""
     second = second_verifier()
-    known = [value.hex() if value else "" for value in (trust.genesis_transcript, trust.block_hash)]
+    told = (trust.genesis_transcript, trust.block_hash)
+    genesis, block, transcript = (value.hex() if value else "" for value in (*told, trust.final_transcript))
     try:
-        list(second.verify(path, *known, "" if trust.contract_code_hash else runtime_code(artifact)))
+        knows_code = not trust.contract_code_hash and _has_proofs(path)
+        list(second.verify(path, genesis, block, runtime_code(artifact) * knows_code, transcript))
     except second.BROKEN as error:
         return error
     return None
 
 
+def _has_proofs(path: Path) -> bool:
+    with zipfile.ZipFile(path) as archive:
+        return "proofs.rlp" in archive.namelist() and archive.read("proofs.rlp") != NO_PROOFS
+
+
 def _untold(trust: TrustInputs) -> bool:
     """Whether the second verifier takes none of such knowledge."""
-    known = (trust.config_hash, trust.members, trust.contract_code_hash, trust.final_transcript, trust.blocks)
-    return any(value is not None for value in known)
+    known = (trust.config_hash, trust.members, trust.contract_code_hash, trust.blocks)
+    return trust.expects_anchors or bool(trust.anchors) or any(value is not None for value in known)
 
 
 def verify_bundle(

@@ -1,0 +1,189 @@
+"""The one table of an audit: what was proved, what is only signed, and what nobody can check.
+
+Rules:
+- a claim is proved only if every step behind it has passed; a bundle that fails proves nothing;
+- what a step could have proved, had the reader or the chain given more, is "not checked", with the remedy;
+- before any verification, as at the export, what the steps will prove is "provable".
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from enum import StrEnum
+from itertools import chain
+from typing import Final
+
+from ledgerfed.audit.risk_scores import TOLERANCE, RoundScores
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.score import ONE
+
+PLACES: Final = 13
+RISK_SCORES: Final = 17
+EPSILON: Final = 18
+"""Numbers of steps in `audit.verify`."""
+
+
+class Standing(StrEnum):
+    """What a claim is worth, in the order of the table."""
+
+    PROVED = "proved"
+    PROVABLE = "provable"
+    SIGNED = "only signed"
+    NOT_CHECKED = "not checked"
+    UNCHECKABLE = "nobody can check"
+
+
+@dataclass(frozen=True, slots=True)
+class Claim(Record):
+    """A row of the table: `about` is a key for programs, `what` a phrase, `steps` are those that check it."""
+
+    standing: Standing
+    about: str
+    what: str
+    steps: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Checked:
+    """What a verification without a failure has covered.
+
+    `passed` are step numbers. `pinned`, `complete` and `located` are those of `AuditReport`; `anchored` is
+    the last round whose anchor was compared, and `stamp` the sentence of a time stamp that was checked.
+    """
+
+    passed: Collection[int]
+    pinned: bool = False
+    complete: bool = False
+    located: bool = False
+    scores: Sequence[RoundScores] = ()
+    anchored: int | None = None
+    stamp: str | None = None
+
+
+def claims_of(config: FederationConfig, checked: Checked) -> tuple[Claim, ...]:
+    """Return the table of a verified bundle."""
+    found = chain(_of_history(checked), _of_decisions(config, checked.scores), _of_members(config))
+    rows = (
+        c if {*c.steps} <= {*checked.passed} else replace(c, standing=Standing.NOT_CHECKED) for c in found
+    )
+    return tuple(sorted(rows, key=lambda claim: [*Standing].index(claim.standing)))
+
+
+def claims_before_verifying(config: FederationConfig, *, has_proofs: bool) -> tuple[Claim, ...]:
+    """Return the table of a reader with all trust inputs, if the bundle holds and no score is false."""
+    steps = {*range(1, EPSILON + 1)} - (set() if has_proofs else {PLACES})
+    best = claims_of(config, Checked(steps, pinned=True, complete=True, located=has_proofs))
+    return tuple(replace(c, standing=Standing.PROVABLE) if c.standing is Standing.PROVED else c for c in best)
+
+
+def claim_lines(claims: Iterable[Claim]) -> Iterator[str]:
+    """Yield the table as plain text."""
+    return (f"{claim.standing}: {claim.what}" for claim in claims)
+
+
+def _proved(about: str, what: str, *steps: int) -> Claim:
+    return Claim(Standing.PROVED, about, what, steps)
+
+
+def _given(is_given: bool, claim: Claim, remedy: str) -> Claim:
+    return claim if is_given else Claim(Standing.NOT_CHECKED, claim.about, f"{claim.what}; {remedy}")
+
+
+def _of_history(checked: Checked) -> Iterator[Claim]:
+    has_proofs = PLACES in checked.passed
+    origin = _proved("origin", "that this is the federation that the reader means", 5)
+    yield _given(checked.pinned, origin, "give --genesis")
+    end = _proved(
+        "end", "that no round up to the named end was invented or left out", 12, *[PLACES] * has_proofs
+    )
+    yield _given(checked.complete, end, f"give {'--block' if has_proofs else '--transcript'} or --rpc")
+    if has_proofs:
+        places = _proved("places", "in which blocks of the chain the events stand, and when", PLACES)
+        yield _given(checked.located, places, "give --rpc")
+    else:
+        what = "the events' blocks and times, and the contract's code: the bundle has no proofs of them"
+        yield Claim(Standing.NOT_CHECKED, "places", what)
+    if checked.anchored is not None:
+        yield _proved("anchors", f"that the history up to round {checked.anchored} is the anchored one", 12)
+    if checked.stamp is not None:
+        yield _proved("time stamp", f"that {checked.stamp}")
+    yield _proved("signatures", "which keys took part, and that a quorum signed each result", 6, 9)
+
+
+def _of_decisions(config: FederationConfig, scores: Sequence[RoundScores]) -> Iterator[Claim]:
+    if config.privacy is not None:
+        yield from _of_sums(config)
+        return
+    yield _proved("gates", "which of the committed updates pass the gates", 8, 11)
+    what = "that each weight and each model follow from the updates and the signed scores, bit for bit"
+    yield _proved("models", what, 10, 11)
+    if config.risk is not None:
+        yield from _of_risk_scores(scores)
+    else:
+        what = (
+            "the validators' scores, which come from their private data. They decide which updates count: a "
+            "committee that lies in them steers the model unnoticed"
+        )
+        yield Claim(Standing.SIGNED, "scores", what)
+    yield Claim(Standing.SIGNED, "arrival", "which updates reached the validators in time")
+
+
+def _of_risk_scores(scores: Sequence[RoundScores]) -> Iterator[Claim]:
+    doubted = [one.round for one in scores if one.false or one.only_signed]
+    what = f"that the validators' scores follow from the public updates, to within {TOLERANCE / ONE:.5f}"
+    if not doubted or any(one.confirmed for one in scores):
+        but = f", but for the false or only signed ones in {in_rounds(doubted)}" if doubted else ""
+        yield _proved("scores", what + but, RISK_SCORES)
+    if false := [one.round for one in scores if one.false]:
+        moved = [one.round for one in scores if one.moved]
+        effect = f"they changed a weight in {in_rounds(moved)}" if moved else "they changed no weight"
+        yield _proved("false scores", f"that scores in {in_rounds(false)} are false; {effect}", RISK_SCORES)
+    if signed := [one.round for one in scores if one.only_signed]:
+        what = f"scores in {in_rounds(signed)} that rest on an update outside the bundle, or on rounding"
+        yield Claim(Standing.SIGNED, "scores", what)
+
+
+def _of_sums(config: FederationConfig) -> Iterator[Claim]:
+    yield _proved("bounds", "that every hidden update in a sum lies within its bounds", 14)
+    yield _proved("sums", "that each sum is that of the updates on a roster that a quorum signed", 15, 16)
+    yield _proved("models", "that each model follows from these sums, bit for bit", 10, 11)
+    yield Claim(
+        Standing.SIGNED, "arrival", "whose shares reached the holders in time, and so who is in a sum"
+    )
+    secrecy = "that the holders kept their shares apart, and opened no other sum"
+    yield Claim(Standing.UNCHECKABLE, "secrecy", secrecy)
+    yield Claim(Standing.UNCHECKABLE, "once", "that a patient or a value entered only one sum")
+    if config.privacy is not None and (noise := config.privacy.noise) is not None:
+        what = f"that noise of the agreed scale gives epsilon {noise.epsilon} at delta {noise.delta}"
+        yield _proved("epsilon", what, EPSILON)
+        yield Claim(Standing.UNCHECKABLE, "noise", "that the members added that noise")
+
+
+def _of_members(config: FederationConfig) -> Iterator[Claim]:
+    told = "their statements, and how much data they have"
+    if config.privacy is None and config.risk is not None:
+        told = "their statements, their numbers of cases and events, and how well the model predicts"
+    yield Claim(Standing.SIGNED, "reports", f"what members report: {told}")
+    data = "that a member trained on true data of its own"
+    if config.network is not None:
+        data += ", with the agreed code, and put no backdoor into its update"
+    yield Claim(Standing.UNCHECKABLE, "data", data)
+    yield Claim(Standing.UNCHECKABLE, "names", "who stands behind a key, and that the model suits a purpose")
+
+
+def in_rounds(numbers: Sequence[int]) -> str:
+    """Return "round 2" or "rounds 1 to 3, 7"."""
+    return f"round{'s' * (len(numbers) > 1)} {ranges(numbers)}"
+
+
+def ranges(numbers: Sequence[int]) -> str:
+    """Return ascending numbers, neighbours as a range: 1 to 3, 7."""
+    runs: list[list[int]] = []
+    for number in numbers:
+        if runs and number == runs[-1][-1] + 1:
+            runs[-1].append(number)
+        else:
+            runs.append([number])
+    return ", ".join(str(run[0]) if len(run) == 1 else f"{run[0]} to {run[-1]}" for run in runs)
