@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.node.reporting import EVER, Reporter
+from ledgerfed.node.reporting import EVER, OLD_ROWS, Reporter
 from ledgerfed.risk.cohort import Cohort
 
 
@@ -31,8 +31,9 @@ class KeptCohort:
         except LedgerFedError as error:
             self._trouble = f"{error}; going on with the cases read before"
             if self._trouble != before:
-                self._reporter.report("old rows", self._trouble)
+                self._reporter.report(OLD_ROWS, self._trouble)
             return
+        self._reporter.unhindered(OLD_ROWS)
         if cohort is not self._cohort:
             self._cohort = cohort
             self._reporter.report(

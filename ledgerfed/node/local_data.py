@@ -20,9 +20,10 @@ import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError, LedgerFedError
 from ledgerfed.forecasting.named_fit import fit_or_select, selected_for_update, unselected
+from ledgerfed.modalities.same_ids import merged_note
 from ledgerfed.models import Family
 from ledgerfed.node.chain_view import ChainView
-from ledgerfed.node.reporting import EVER, Reporter
+from ledgerfed.node.reporting import EVER, OLD_ROWS, Reporter
 from ledgerfed.node.signing import Signing
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.replay.rounds import CertifiedRound
@@ -88,6 +89,9 @@ class OwnRows:
         self._read_at = opened_at, chain.head
         for sentence in self._reading.left_out:
             self._reporter.note("left out", sentence, EVER)
+        names = (prepared.name for prepared in self.series)
+        if chain.config.min_series > 1 and (merged := merged_note(names, "series")):
+            self._reporter.note("note", merged, EVER)
 
     def newest(self) -> Newest:
         """Return the time of each series' newest training row."""
@@ -127,8 +131,9 @@ class OwnRows:
         except LedgerFedError as error:
             self._trouble = f"{error}; going on with the rows read before"
             if self._trouble != before:
-                self._reporter.report("old rows", self._trouble)
+                self._reporter.report(OLD_ROWS, self._trouble)
             return
+        self._reporter.unhindered(OLD_ROWS)
         if reading is not self._reading:
             self._reading, self._fits = reading, ()
 

@@ -4,6 +4,7 @@ Rules, in a federation with `min_series` above 1:
 - a member with fewer series sends neither updates nor scores; it still forecasts with the shared model;
 - two successive updates of a member are equal, or differ by at least `min_series` series. So new series wait
   until as many have come or gone, and new rows until as many series have some;
+- all spellings of a name are one series (`modalities.same_ids`);
 - meanwhile the member sends its last update again, byte for byte: another sum over the same rows would reveal
   something new about them;
 - random noise is added to scores, because they depend on the rows that a validator holds out.
@@ -16,9 +17,10 @@ from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.random_effects import add_up
+from ledgerfed.modalities.same_ids import count_different, spellings
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.local_data import Newest, OwnRows
-from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.reporting import NO_UPDATE, Reporter
 from ledgerfed.node.signing import Signing
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.hashing import EMPTY, keccak, word
@@ -50,11 +52,16 @@ def sendable(before: Newest, now: Newest, least: int) -> Set[str]:
     `before` maps the series behind the last update, and `now` the present ones, to the time of their newest
     row.
     """
-    changed = before.keys() ^ now.keys()
+    old, new = spellings(before), spellings(now)
+    changed = {name for name in old | new if len(old.get(name, ())) != len(new.get(name, ()))}
     if len(changed) >= least:
         return now.keys()
-    moved = [name for name in before.keys() & now.keys() if now[name] != before[name]]
-    return before.keys() if before.keys() <= now.keys() and len(moved) >= least else frozenset()
+    kept = {name: old[name] if name in changed else new[name] for name in old}
+    chosen = {written for group in kept.values() for written in group}
+    if not chosen <= now.keys():
+        return frozenset()
+    moved = [n for n in old if sorted(now[w] for w in kept[n]) != sorted(before[w] for w in old[n])]
+    return chosen if len(moved) >= least else frozenset()
 
 
 def blurred(scores: Sequence[int], own: int, secret: bytes) -> tuple[int, ...]:
@@ -83,10 +90,13 @@ class SeriesBehind:
     def are_enough(self) -> bool:
         """Return whether the member has enough series to send anything; report each shortage once."""
         if not self._rows.series:
-            return False  # all series are too short to train on, which its rows say themselves
-        short = shortage(len(self._rows.series), self._chain.config.min_series)
+            why = "all series are too short to train on; give more rows"
+            self._reporter.hindered(NO_UPDATE, why)  # its rows have reported that
+            return False
+        names = (prepared.name for prepared in self._rows.series)
+        short = shortage(count_different(names), self._chain.config.min_series)
         if short is not None and short != self._shortage:
-            self._reporter.report("no update", short)
+            self._reporter.report(NO_UPDATE, short)
         self._shortage = short
         return short is None
 
@@ -127,7 +137,7 @@ class SeriesBehind:
         """Return the next update, its series and the time of each one's newest row, for the journal."""
         config, newest, last = self._chain.config, self._rows.newest(), self._last_sent()
         least, now = config.min_series, {name: newest[name] for name, _ in made}
-        if short := shortage(len(now), least):
+        if short := shortage(count_different(now), least):
             raise InvalidValueError(short)
         before = {} if last is None else last["series"]
         chosen = sendable(before, now, least)
@@ -153,5 +163,8 @@ class SeriesBehind:
                 self._signing.recalled(_BEHIND, b"", number)
                 for number in range(self._chain.view.round, 0, -1)
             )
-            self._last = next((parse_canonical(data) for data in found if data is not None), None)
+            data, link = next(filter(None, found), None), self._chain.config.predecessor
+            if data is None and link is not None:  # the others still have the updates from before an upgrade
+                data = self._signing.journal.newest(link.federation, f"{_BEHIND}:")[1]
+            self._last = None if data is None else parse_canonical(data)
         return self._last

@@ -16,7 +16,8 @@ Rules:
 - if its journal also lacks its update in the last certified round, or comes from a backup, it signs nothing
   new in the current round, whatever the peers answer; then it goes on;
 - if the chain was restored from the backup too, rounds are repeated in which the node may have signed. It
-  signs nothing until one was certified without it: from then on the history differs from the lost one.
+  signs nothing until one was certified without it: from then on the history differs from the lost one;
+- an upgrade does not make it sit out again (`node.restore_mark`).
 """
 
 from __future__ import annotations
@@ -32,7 +33,8 @@ from ledgerfed.node.local_data import SEEN
 from ledgerfed.node.messages import WORD, Statement
 from ledgerfed.node.publishing import Publisher
 from ledgerfed.node.relayer import acknowledged
-from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.reporting import IN_DOUBT, SIT_OUT, Reporter
+from ledgerfed.node.restore_mark import restored_here
 from ledgerfed.node.signing import Signing
 from ledgerfed.node.trainer import COMMIT
 from ledgerfed.node.validator import SCORES, SIGNED
@@ -87,16 +89,23 @@ class Recovery:
             self._witnesses.remember()
         if self._unsure_in is None:
             self._unsure_in = opened_at if self._has_forgotten_an_update() else EMPTY
-            self._restored = self._signing.restored()
+            mark = self._signing.restored()
+            self._restored = mark and restored_here(self._chain, self._signing.journal, mark)
         committed = self._signing.recalled(COMMIT, opened_at) is not None
         self._signing.silent = self.sits_out = (
             any(self._signing.recalled(step, about) is None for step, about in self._signed())
             or self._may_replay_rounds()
             or (opened_at == self._unsure_in and not committed)
         )
-        if self._signing.silent:
-            what = "this node's directory may lack what it has signed in this round; it goes on with the next"
-            self._reporter.note("sit out", what, opened_at)
+        if not self.sits_out:
+            self._reporter.unhindered(IN_DOUBT)
+            return
+        until = "with the next"
+        if self._restored is not None and self._restored.with_chain and self._may_replay_rounds():
+            until = f"once the others have certified a round after round {self._restored.round}"
+        what = f"this node's directory may lack what it has signed in this round; it goes on {until}"
+        self._reporter.hindered(IN_DOUBT, what)
+        self._reporter.note(SIT_OUT, what, opened_at)
 
     def _signed(self) -> Iterator[tuple[str, bytes]]:
         """Yield journal step and transcript of everything this key is known to have signed in the round."""

@@ -9,11 +9,17 @@ from typing import TypeVar
 
 from ledgerfed.ledger.transactions import MinedTransaction
 from ledgerfed.node.chain_view import ChainView
+from ledgerfed.training.sum_task import Awaited
 
 EVER = "ever"
 TOLD_EVERY = 1_000
 """After so many series, a few seconds of work, a node says how far it is."""
-_ABSENCES = ("sit out", "no update")
+NO_UPDATE, SIT_OUT, OLD_ROWS = "no update", "sit out", "old rows"
+"""The steps that say: the member may send nothing; its update has failed; its data cannot be read."""
+IN_DOUBT, ALL_SPENT = "in doubt", "all spent"
+"""After a restore: the node signs nothing in this round; its values may all have been in a sum."""
+TERMS = "terms"
+"""The terms in force disclose more than the member has accepted."""
 _T = TypeVar("_T")
 
 
@@ -31,17 +37,38 @@ class Progress:
 class Reporter:
     """Passes each step of a node to `on_progress`; `actions_taken` counts reports and published messages.
 
-    `sits_out` has the `round` in which the node last said that it sends no update, and `why`; it is None once
-    the node has committed to one again.
+    `hindrances` has what keeps the node from sending updates now, each with its first round and the reason.
+    Whoever finds one gone calls `unhindered`; SIT_OUT lasts until the node has committed again.
     """
 
     def __init__(self, chain: ChainView, on_progress: Callable[[Progress], None]) -> None:
         self._chain = chain
         self._on_progress = on_progress
         self.actions_taken = 0
-        self.sits_out: dict[str, object] | None = None
+        self.hindrances: dict[str, tuple[int, str]] = {}
         self._noted: dict[tuple[str, str], object] = {}
         self._queued: deque[tuple[str, str]] = deque()
+
+    @property
+    def sits_out(self) -> dict[str, object] | None:
+        """The `round` in which the node sent no update and `why`, or None. It `waits` if that is no fault."""
+        for kind in (TERMS, NO_UPDATE, IN_DOUBT, SIT_OUT):
+            if kind in self.hindrances:
+                number, why = self.hindrances[kind]
+                if not isinstance(why, Awaited):
+                    return {"round": number, "why": why}
+                if ALL_SPENT in self.hindrances:
+                    return {"round": number, "why": f"{self.hindrances[ALL_SPENT][1]}; {why}"}
+                return {"round": number, "why": why, "waits": True}
+        return None
+
+    def hindered(self, kind: str, why: str) -> None:
+        """Remember a hindrance, without a report."""
+        self.hindrances[kind] = self.hindrances.get(kind, (self._chain.view.round,))[0], why
+
+    def unhindered(self, kind: str) -> None:
+        """Forget a hindrance."""
+        self.hindrances.pop(kind, None)
 
     def begin_round(self) -> None:
         """Let obstacles be reported again, except those that are reported once EVER."""
@@ -51,10 +78,12 @@ class Reporter:
         """Report to `on_progress` what this node has done, by default in this round."""
         self.actions_taken += 1
         progress = Progress(round_number or self._chain.view.round, self._chain.index, step, detail, gas)
-        if step in _ABSENCES:
-            self.sits_out = {"round": progress.round, "why": detail}
+        if step in (NO_UPDATE, OLD_ROWS):
+            self.hindered(step, detail)
+        elif step == SIT_OUT and IN_DOUBT not in self.hindrances:
+            self.hindrances[SIT_OUT] = progress.round, detail
         elif step == "commit":
-            self.sits_out = None
+            self.unhindered(SIT_OUT)
         self._on_progress(progress)
 
     def queue(self, step: str, detail: str) -> None:
@@ -70,6 +99,8 @@ class Reporter:
 
         Otherwise a waiting node would count as busy.
         """
+        if step == NO_UPDATE:  # it may hold again, long after it was reported
+            self.hindered(step, detail)
         when = self._chain.head if once_in is None else once_in
         if self._noted.get((step, detail)) != when:
             self._noted[step, detail] = when

@@ -21,10 +21,11 @@ from typing import Final
 
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.inbox import Inbox
-from ledgerfed.node.reporting import EVER, Reporter
+from ledgerfed.node.reporting import EVER, NO_UPDATE, Reporter
 from ledgerfed.node.signing import Signing
 from ledgerfed.node.task import NodeTask
 from ledgerfed.node.trainer import COMMIT
+from ledgerfed.protocol.quorum import Threshold, at_least
 
 LONGEST_PAUSE: Final = 16
 """The longest pause between two attempts, in commit windows, while too few members take part."""
@@ -48,16 +49,14 @@ class News:
         """Return whether the node takes part in the open round; once it has committed, it does."""
         if self._signing.recalled(COMMIT, self._chain.view.opened_at) is not None or self._has_news():
             return True
-        others = self._inbox.notebook.leaves.keys() - {self._chain.index}
-        if len(others) <= self._chain.config.faults or not self._task.may_send():
+        if not self._others_call() or not self._may_send():
             return False
         self._reporter.note("no news", self._task.without_news(), EVER)
         return True
 
     def occasion(self) -> object:
         """Return a value that changes with further news, and when the others call for the round."""
-        others = self._inbox.notebook.leaves.keys() - {self._chain.index}
-        return self._found, len(others) > self._chain.config.faults
+        return self._found, self._others_call()
 
     def reopens(self) -> bool:
         """Return whether the node now aborts a round that nobody sealed in time, because it has news.
@@ -74,19 +73,31 @@ class News:
 
     def _pause(self) -> int | None:
         """Return how many blocks to wait before the round is aborted; None if there is no reason to."""
-        chain, view = self._chain, self._chain.view
+        view = self._chain.view
         if view.next_epoch is not None or (self._has_news() and self._came_in_this_round()):
             return 0
-        if len(self._inbox.notebook.leaves) <= chain.config.faults:
+        if not self._callers().is_met(self._inbox.notebook.leaves):
             return None
         failed = view.round - 1 - (view.certified[-1].round if view.certified else 0)
         return view.window * min(failed, LONGEST_PAUSE)
 
+    def _callers(self) -> Threshold[int]:
+        """Return the threshold of members whose leaves call for a round: one of them is honest."""
+        return at_least(self._chain.config.faults + 1, range(len(self._chain.view.members)))
+
+    def _others_call(self) -> bool:
+        return self._callers().without([self._chain.index]).is_met(self._inbox.notebook.leaves)
+
     def _has_news(self) -> bool:
-        news = self._task.news() if self._task.may_send() else None
+        news = self._task.news() if self._may_send() else None
         if news is not None and (self._found is None or self._found[1] != news):
             self._found = self._chain.view.opened_at, news
         return news is not None
+
+    def _may_send(self) -> bool:
+        if may_send := self._task.may_send():
+            self._reporter.unhindered(NO_UPDATE)
+        return may_send
 
     def _came_in_this_round(self) -> bool:
         return self._found is not None and self._found[0] == self._chain.view.opened_at

@@ -38,7 +38,7 @@ class Signing:
         self, chain: ChainView, journal: Journal, transport: InProcessTransport, signer: Signer
     ) -> None:
         self._chain = chain
-        self._journal = journal
+        self.journal = journal
         self._transport = transport
         self.signer = signer
         self.silent = False
@@ -69,19 +69,19 @@ class Signing:
     def record(self, step: str, about: bytes, data: bytes, round_number: int | None = None) -> None:
         """Write an entry to the journal, once; `recalled` finds it."""
         key = self._key(step, about, round_number)
-        self._journal.record(self._chain.view.federation, self._chain.index, *key, data)
+        self.journal.record(self._chain.view.federation, self._chain.index, *key, data)
         self._written[key] = data
 
     def recalled(self, step: str, about: bytes, round_number: int | None = None) -> bytes | None:
         """Return the journal's entry for a step, transcript and round (by default this one), or None."""
         key = self._key(step, about, round_number)
         if key not in self._written:
-            self._written[key] = self._journal.recall(self._chain.view.federation, self._chain.index, *key)
+            self._written[key] = self.journal.recall(self._chain.view.federation, self._chain.index, *key)
         return self._written[key]
 
     def restored(self) -> Restored | None:
         """Return when the journal was last restored from a backup, None if it never was."""
-        return self._journal.restored(self._chain.view.round)
+        return self.journal.restored(self._chain.view.round)
 
     def signed(self, item: Signed) -> Signed:
         """Return a leaf, score commitment or receipt of this node with its signature."""

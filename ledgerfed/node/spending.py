@@ -20,7 +20,7 @@ from typing import Final
 
 from ledgerfed.node.archive import Archive
 from ledgerfed.node.chain_view import ChainView
-from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.reporting import ALL_SPENT, Reporter
 from ledgerfed.node.signing import Signing
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.hashing import EMPTY, Hash, word
@@ -79,6 +79,7 @@ class Spendings:
         self._records = list(self._read())
         self._spent = Spent().plus(span for record in self._records for span in record.spans)
         self._checked: tuple[bytes, bool] | None = None
+        self._note_doubt()
 
     def spent(self) -> Spent:
         """Return the values that may have been in a sum; NotFoundError: a document has not arrived."""
@@ -99,6 +100,7 @@ class Spendings:
             self._signing.record(SPENT, b"", spending.to_bytes(), len(self._records) + 1)
             self._records.append(spending)
             self._spent = self._spent.plus(spending.spans)
+            self._note_doubt()
 
     def knows_votes(self, batch: int) -> bool:
         """Return whether the journal holds the roster of a batch, if this key has signed one."""
@@ -106,6 +108,15 @@ class Spendings:
         since = self._signing.recalled(KEPT_SINCE, b"", 1)
         doubted = max((record.batch for record in self._records if record.entry == EMPTY), default=0)
         return since is not None and int.from_bytes(since) <= batch and doubted < batch
+
+    def _note_doubt(self) -> None:
+        """Let the node say why it has no batch, until it has sent one again."""
+        entries = [record.entry for record in self._records if record.entry != _UNKNOWN]
+        if entries[-1:] == [EMPTY]:
+            why = "its directory was restored or replaced, so all its earlier values count as spent"
+            self._reporter.hindered(ALL_SPENT, why)
+        else:
+            self._reporter.unhindered(ALL_SPENT)
 
     def _check(self) -> None:
         view, restored = self._chain.view, self._signing.restored()

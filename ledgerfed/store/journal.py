@@ -6,6 +6,7 @@ restored from a backup may lack the newest steps; special rows record that, and 
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from sqlalchemy import ColumnElement, and_, func, select
@@ -21,7 +22,7 @@ class Restored:
     """Says that a journal comes from a backup.
 
     `round` was the current round when its node started again; `with_chain`: the chain was restored too.
-    `number` counts the restores.
+    `number` counts the restores. `node.restore_mark` says which contract's round that is.
     """
 
     round: int
@@ -56,6 +57,14 @@ class Journal:
         query = select(journal.c.data).where(_where(_key(federation, index, round_number, step)))
         with self._database.read() as connection:
             return connection.execute(query).scalar()
+
+    def newest(self, federation: Federation, prefix: str) -> tuple[int, bytes | None]:
+        """Return round and bytes of the newest step with this `prefix`, under any index; or 0, None."""
+        place, c = {"chain_id": federation.chain_id, "contract": federation.contract}, journal.c
+        query = select(c.round, c.data).where(_where(place), c.step.startswith(prefix))
+        with self._database.read() as connection:
+            found = connection.execute(query.order_by(c.round.desc()).limit(1)).first()
+        return (0, None) if found is None else (found.round, found.data)
 
     def federations(self) -> frozenset[Federation]:
         """Return the federations for which steps were written."""
@@ -109,5 +118,5 @@ def _key(federation: Federation, index: int, round_number: int, step: str) -> di
     }
 
 
-def _where(key: dict[str, object]) -> ColumnElement[bool]:
+def _where(key: Mapping[str, object]) -> ColumnElement[bool]:
     return and_(*(journal.c[name] == value for name, value in key.items()))

@@ -18,13 +18,14 @@ from ledgerfed.consensus.sum_forecast import INFORMATION, Plan, plan_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis, model_to_theta
 from ledgerfed.exchange.information import RIDGE, noise_about
+from ledgerfed.modalities.same_ids import count_different
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.batches import Batch, next_batch, span_of
 from ledgerfed.training.bounded_update import Whitening, integers
 from ledgerfed.training.spent import Span
-from ledgerfed.training.sum_task import Summand, SumStart
+from ledgerfed.training.sum_task import Awaited, Summand, SumStart
 
 LEAST_NOISE: Final = 1e-6
 """Of a standardised series that the base model predicts exactly."""
@@ -42,7 +43,11 @@ class ForecastSums:
     def lacks(self, start: SumStart) -> str | None:
         """Return why the member has no batch, and when it will have one; None if it has."""
         found = self._next(start)
-        return f"{found}. Forecasting goes on meanwhile" if isinstance(found, str) else None
+        if not isinstance(found, str):
+            return None
+        why = f"{found}. Forecasting goes on meanwhile"
+        series = count_different(panel.name for panel in self._panels())
+        return why if series < start.before.config.min_series else Awaited(why)
 
     def summand(self, start: SumStart) -> Summand:
         """Return the next batch's update; InvalidValueError: there is none."""

@@ -31,13 +31,21 @@ class SumStart:
 class Summand:
     """A member's hidden `values`, within the bounds. `spends` covers every value that they were made from.
 
-    `cases` and `votes` are published.
+    `cases` and `votes` are published. `doubtful` are further values that an earlier release would have put
+    into this batch: they count as spent if the batch was given up and the journal has no record of it.
     """
 
     values: tuple[int, ...]
     cases: int
     spends: tuple[Span, ...]
     votes: tuple[int, ...] = ()
+    doubtful: tuple[Span, ...] = ()
+
+
+class Awaited(str):
+    """A reason for having no batch that is no fault: new data have yet to come, or the model is final."""
+
+    __slots__ = ()
 
 
 class SumTask(Protocol):
