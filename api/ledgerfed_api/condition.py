@@ -4,16 +4,26 @@ from __future__ import annotations
 
 from ledgerfed.runtime.concerns import Concern, concerns_in
 from ledgerfed.runtime.standing import Standing
-from ledgerfed_api.view import Desk
+from ledgerfed.store.reading import read_round
+from ledgerfed_api.view import Desk, View
 
 
-def concerns_of(desk: Desk) -> tuple[Concern, ...]:
+def concerns_of(desk: Desk, *, at_home: bool = False) -> tuple[Concern, ...]:
     """Return the concerns now, the worst first; also before anything is indexed. It asks no chain.
+
+    Only a reader `at_home` is told why this member sits out.
 
     Raises:
         StoreError: the index cannot be read.
     """
     with desk.store.database.read() as connection:
         served = desk.served(connection)
-        standing = Standing.of(desk.view(connection, served[-1]).state) if served else None
-    return concerns_in(desk.settings.workspace, desk.chain(), standing)
+        standing = _standing(desk.view(connection, served[-1])) if served else None
+    return concerns_in(desk.settings.workspace, desk.chain(), standing, at_home=at_home)
+
+
+def _standing(view: View) -> Standing | None:
+    """Return how the index stands; to have no batch for a secure sum is no absence."""
+    certified = view.state.certified
+    last = read_round(view.connection, view.id, certified[-1].round) if certified else None
+    return Standing.of(view.state, () if last is None or view.is_hidden else view.verdicts(last))

@@ -28,6 +28,18 @@ groups:
         expr: ledgerfed_rules_missing == 1
         annotations:
           summary: The node here cannot follow the rules in force. `ledgerfed status` says why.
+      - alert: UpdatesMissing
+        expr: ledgerfed_updates_missing == 1
+        annotations:
+          summary: Too few members send an update for a round to be certified. `ledgerfed status` names those that sit out.
+      - alert: RoundsGivenUp
+        expr: ledgerfed_rounds_failed >= 2
+        annotations:
+          summary: The last {{ $value }} rounds were given up. `ledgerfed status` says which, since when and why.
+      - alert: TermsChanged
+        expr: ledgerfed_terms_changed == 1
+        annotations:
+          summary: New terms disclose more than this member has accepted; it sends nothing under them. See `ledgerfed status`.
       - alert: ChangeWaits
         expr: ledgerfed_change_waits == 1
         labels:
@@ -40,10 +52,6 @@ groups:
         expr: time() - ledgerfed_last_model_timestamp_seconds > 3 * 86400
         annotations:
           summary: No shared model for three days. Members without new rows send nothing; ask them.
-      - alert: RoundsGivenUp
-        expr: ledgerfed_rounds_given_up_in_a_row >= 3
-        annotations:
-          summary: Too few members take part in time. `ledgerfed peers` shows who is silent.
       - alert: IndexBehind
         expr: ledgerfed_blocks_behind > 100
         for: 15m
@@ -54,11 +62,21 @@ groups:
         for: 1h
         annotations:
           summary: The node here does not hear all members. `ledgerfed peers` names them.
+      - alert: MemberSitsOut  # a private directory tells the names only to a reader key
+        expr: ledgerfed_member_sits_out == 1 or on (instance) ledgerfed_members_sit_out == 1
+        for: 1h
+        annotations:
+          summary: '{{ or $labels.member "A member" }} sends no update. `ledgerfed status` on its machine gives the reason.'
+      - alert: DataUnreadable
+        expr: ledgerfed_data_unreadable == 1
+        for: 5m
+        annotations:
+          summary: The node here cannot read its data, and goes on with what it read before. `ledgerfed status` says why.
       - alert: NodeSitsOut
         expr: ledgerfed_node_sits_out > 0
         for: 1h
         annotations:
-          summary: The node here sends no update. `ledgerfed peers` gives the reason and a remedy.
+          summary: The node here sends no update. `ledgerfed status` gives the reason and a remedy.
       - alert: AccountNearlyEmpty  # the committee pays by turns; where gas is free, the metric is left out
         expr: ledgerfed_account_wei < 1e16
         annotations:

@@ -50,7 +50,7 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
 def _lines(found: Status) -> Iterator[str]:
     from ledgerfed.membership.network_settings import model_in_words
     from ledgerfed.membership.secure_settings import promises
-    from ledgerfed.network.peers_note import sitting_out
+    from ledgerfed.network.peers_note import awaits_batch, sitting_out
     from ledgerfed.replay.words import namer
     from ledgerfed.runtime.concerns import listed
 
@@ -77,7 +77,10 @@ def _lines(found: Status) -> Iterator[str]:
         )
     elif node.runs:
         yield "The node runs, and has not read the chain yet."
-    if node is not None and (absent := sitting_out(node.note)):
+    if node is not None and node.runs and node.standing and node.turnout and node.turnout.sent:
+        sent = listed(node.turnout.sent, namer(file.names))
+        yield f"Updates in round {node.standing.round} so far: {sent}."
+    if node is not None and (awaits_batch(node.note) or not node.runs) and (absent := sitting_out(node.note)):
         yield absent
     if node is not None or found.concerns:
         yield from _section("Now", found.concerns, "Nothing holds the federation up.")

@@ -59,6 +59,11 @@ def sitting_out(note: Mapping[str, Any]) -> str | None:
     return f"This member sent no update in round {found['round']}: {found['why']}" if found else None
 
 
+def awaits_batch(note: Mapping[str, Any]) -> bool:
+    """Return whether the node of a note sends no update only because it has no batch for a secure sum yet."""
+    return bool((note.get("under_way", {}).get("sits_out") or {}).get("waits"))
+
+
 def silence(peer: Mapping[str, Any], age: int) -> float | None:
     """Return for how many seconds a peer of a note of some age has been silent, None if it is not."""
     silent: float | None = peer["silent"]

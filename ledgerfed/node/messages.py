@@ -22,6 +22,7 @@ Rules:
   `vote` message is a holder's signature of a roster, and a `part` message its share of the sum;
 - the shards of a network's models and updates are requested as `blob`s (`node.shards`), and a `pace` message
   says how long the sender's training and scoring take (`node.pacing`);
+- an `attendance` message says in one word whether the sender can send an update (`runtime.attendance`);
 - a receipt and a certificate signature are each a `Statement`, in the bytes below.
 """
 
@@ -40,7 +41,7 @@ TOPICS = (EVIDENCE, PAYLOAD, PROPOSAL, RECEIPT, SIGNATURE)
 SETTLED = "settled"
 STATEMENT = "statement"
 BALLOT, INQUIRY = f"{ASIDE}ballot", f"{ASIDE}inquiry"
-PACE = f"{ASIDE}pace"
+PACE, ATTENDANCE = f"{ASIDE}pace", f"{ASIDE}attendance"
 BLOB, WORD, HELD = "blob", "word", "held"
 SHARE, VOTE, PART = "share", "vote", "part"
 ANYBODY = b"?"

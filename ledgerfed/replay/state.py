@@ -57,7 +57,7 @@ class FederationState:
     after which the round must abort; `owned`: the deployment is complete, since the owner comes last.
     `signed` holds a quorum's signatures until the event of their decision.
     `contract` is the version of RoundLedger whose rules the events follow. `given_up` are the rounds that
-    were aborted after their scores were anchored.
+    were aborted after their scores were anchored. `aborted` has the aborts since the last certificate.
     """
 
     federation: Federation
@@ -92,6 +92,7 @@ class FederationState:
     proposed_by: tuple[int, ...] = ()
     appointed_by: tuple[int, ...] = ()
     given_up: tuple[int, ...] = ()
+    aborted: tuple[Aborted, ...] = ()
 
     # ---- the federation ----
 
@@ -298,6 +299,7 @@ class FederationState:
             since=(),
             given_up=self.given_up
             + (trace.number,) * (isinstance(trace.ended, Aborted) and bool(trace.scored)),
+            aborted=(*self.aborted, trace.ended) if isinstance(trace.ended, Aborted) else (),
         )
 
     @property

@@ -8,19 +8,35 @@ from __future__ import annotations
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from pathlib import Path
 from shutil import disk_usage
 from typing import Any, Final
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.membership.ballot_box import in_words, open_motions
+from ledgerfed.membership.consent import open_offers
+from ledgerfed.network import peers_note
+from ledgerfed.protocol.quorum import at_least
 from ledgerfed.replay.words import Names, namer
 from ledgerfed.runtime.chain_watch import ChainSight
-from ledgerfed.runtime.standing import NodeSight, Standing, read_sight
+from ledgerfed.runtime.standing import Abort, NodeSight, Standing, read_sight
+from ledgerfed.runtime.turnout import (
+    Attends,
+    Turnout,
+    are_too_many_held,
+    failed_rounds,
+    lacking_since,
+    sitting_out,
+)
 from ledgerfed.store.names import read_names
 
 NODE_STOPPED, CHAIN_AWAY, QUORUM_MISSING = "node-stopped", "chain-away", "quorum-missing"
 RULES_MISSING, CHANGE_WAITS, DISK_FULL = "rules-missing", "change-waits", "disk-full"
+UPDATES_MISSING, ROUNDS_ABORT, MEMBERS_SIT_OUT = "updates-missing", "rounds-abort", "members-sit-out"
+NODE_SITS_OUT, DATA_UNREADABLE, TERMS_CHANGED = "node-sits-out", "data-unreadable", "terms-changed"
+FAILED_IN_A_ROW: Final = 2
+"""One round may fail by accident; so many in a row stop the federation."""
 FULL_BYTES: Final = 1 << 18
 """With less room than this, the documents of a round do not fit."""
 TITLES: Final = {
@@ -29,38 +45,66 @@ TITLES: Final = {
     CHAIN_AWAY: "The chain does not answer, or makes no blocks.",
     QUORUM_MISSING: "Too few members are heard to certify a round.",
     RULES_MISSING: "This member's node cannot follow the rules in force.",
+    TERMS_CHANGED: "New terms disclose more than this member has accepted.",
+    UPDATES_MISSING: "Too few members send an update for a round to be certified.",
+    ROUNDS_ABORT: "Rounds were given up since the last certified one.",
+    MEMBERS_SIT_OUT: "Members send no update.",
+    NODE_SITS_OUT: "This member sends no update.",
+    DATA_UNREADABLE: "This member's node cannot read its data, and goes on with what it read before.",
     CHANGE_WAITS: "A change of members or rules waits.",
 }
 """Each kind of concern in a sentence that names nobody."""
+_ABSENCES: Final = {
+    Attends.HELD: "the node holds its update back",
+    Attends.RESTORED: "restored from a backup, and silent in this round",
+    Attends.SPENT: "restored from a backup, so earlier values count as spent",
+    Attends.OLD_DATA: "the node cannot read its data, and so has no news",
+    Attends.WAITING: "no new batch",
+}
+_FAILURES: Final = {
+    "open": "too few updates came for a seal",
+    "sealed": "too few of the committee scored in time",
+    "scored": "too few of the committee signed the same result in time",
+    "disputed": "a dispute left too few on the committee",
+}
+_ASK_THEM: Final = "`ledgerfed status` on a member's own machine gives its reason and the remedy."
 
 
 @dataclass(frozen=True, slots=True)
 class Concern:
     """Something that an operator should know: its `kind` for programs, `what` it is, and its `remedy`.
 
-    One that `stops` keeps rounds from being certified, or this member out of them.
+    One that `stops` keeps rounds from being certified, or this member out of them. It may name
+    `members` and `rounds`, and hold `since` a Unix time.
     """
 
     kind: str
     what: str
     remedy: str
     stops: bool = False
+    members: tuple[str, ...] = ()
+    rounds: tuple[int, ...] = ()
+    since: int | None = None
 
 
 def concerns_in(
-    home: Path, chain: ChainSight | None = None, standing: Standing | None = None
+    home: Path, chain: ChainSight | None = None, standing: Standing | None = None, *, at_home: bool = True
 ) -> tuple[Concern, ...]:
     """Return the concerns of a directory now, the worst first.
 
-    `chain` and `standing` are what a server knows by itself, besides what the node has noted down.
+    `chain` and `standing` are what a server knows by itself, besides what the node has noted down. Why the
+    member sits out concerns its data, so it is told only `at_home`.
     """
     motions, unread = list[dict[str, Any]](), list[Concern]()
     try:
         motions = open_motions(home)
     except LedgerFedError as error:
         unread.append(Concern(CHANGE_WAITS, "The votes here cannot be read.", f"{error}."))
-    name = namer(read_names(home))
-    found = (*concerns(read_sight(home), chain, standing, motions, name, time.time()), *unread)
+    name, node, terms = namer(read_names(home)), read_sight(home), tuple(_terms(home))
+    found = (*terms, *concerns(node, chain, standing, motions, name, time.time()), *unread)
+    if node is not None and node.runs:
+        found += tuple(_own(node.note, at_home=at_home, is_told=any(one.stops for one in terms)))
+    found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
     if disk_usage(home).free >= FULL_BYTES:
         return found
     remedy = (
@@ -92,6 +136,11 @@ def concerns(
             remedy = "It asks the other members for them; if nobody has them, announce other rules."
             what = f"This member's node cannot follow the rules in force: {live.obstacle}."
             found.append(Concern(RULES_MISSING, what, remedy, stops=True))
+    if live is not None and live.standing is not None:
+        is_explained = any(one.stops for one in found)
+        found += _turnout(live.standing, live.turnout, live.away, name, now, is_explained=is_explained)
+    elif standing is not None:
+        found += _turnout(standing, None, frozenset(), name, now, is_explained=False)
     noted = node.standing if node else None
     newest = (noted or standing) if live else (standing or noted)
     return (*found, *_changes(newest, motions))
@@ -130,13 +179,106 @@ def _too_few(standing: Standing, away: frozenset[int], name: Names) -> Iterator[
         (standing.members, standing.min_updates, "members", "updates"),
     ):
         silent = away.intersection(among)
-        if (heard := len(among) - len(silent)) < needed:
-            said = f"A round needs {needed} {what}, and only {heard} {who} can take part."
+        if not at_least(needed, among).without(silent).is_met(among):
+            said = f"A round needs {needed} {what}, and only {len(among) - len(silent)} {who} can take part."
             if silent:
                 yield Concern(QUORUM_MISSING, f"{said} Not heard: {listed(silent, name)}.", remedy, True)
             else:
                 yield Concern(QUORUM_MISSING, said, "Announce an epoch with another committee.", True)
             return
+
+
+def _turnout(
+    standing: Standing,
+    turnout: Turnout | None,
+    away: frozenset[int],
+    name: Names,
+    now: float,
+    *,
+    is_explained: bool,
+) -> Iterator[Concern]:
+    """Yield what follows from the members' updates; `is_explained`: another concern says why they lack."""
+    seen = turnout or Turnout(faults=0)
+    since = None if is_explained else lacking_since(standing, seen, away, now)
+    out = sitting_out(standing, seen, away, is_lacking=since is not None)
+    names = tuple(map(name, out))
+    if since is not None or (not is_explained and turnout and are_too_many_held(standing, seen, away)):
+        what = _too_few_updates(standing, seen, since, name)
+        what += f" Heard, but sitting out: {', '.join(names)}." if out else ""
+        what += f" Not heard: {listed(silent, name)}." if (silent := away & {*standing.members}) else ""
+        remedy = f"No round is certified until more members send. {_ASK_THEM}"
+        yield Concern(
+            UPDATES_MISSING, what, remedy, True, names, (standing.round,), int(since) if since else None
+        )
+    if failed := failed_rounds(standing, since):
+        yield _given_up(failed, seen.unsigned, name)
+    if out:
+        number = standing.round if since is not None else standing.last_certified
+        yield Concern(MEMBERS_SIT_OUT, _absences(out, number, name), _ASK_THEM, members=names)
+
+
+def _absences(out: Mapping[int, Attends], number: int | None, name: Names) -> str:
+    missed = f"no update in round {number}" if number else "no update"
+    alike = {word: [index for index in out if out[index] is word] for word in out.values()}
+    said = (f"{listed(members, name)} ({_ABSENCES.get(word, missed)})" for word, members in alike.items())
+    return f"Sitting out: {'; '.join(said)}."
+
+
+def _too_few_updates(standing: Standing, turnout: Turnout, since: float | None, name: Names) -> str:
+    needs = f"Round {standing.round} needs {standing.min_updates} updates"
+    if since is None:
+        return f"{needs}, and too few members can send new ones."
+    came = f"only from {listed(turnout.sent, name)}" if turnout.sent else "from nobody"
+    return f"{needs}. They are awaited since {_clock(since)}, and have come {came}."
+
+
+def _given_up(failed: Sequence[Abort], unsigned: Sequence[int], name: Names) -> Concern:
+    first, last, numbers = failed[0], failed[-1], tuple(abort.round for abort in failed)
+    what = f"Round {first.round} was given up at {_clock(first.at)}"
+    if len(failed) > 1:
+        which = f"from round {first.round} at {_clock(first.at)} to round {last.round}"
+        what = f"The last {len(failed)} rounds were given up, {which}"
+    what += f": {'; '.join(dict.fromkeys(_FAILURES[abort.phase] for abort in failed))}."
+    what += f" In the last one, this node missed {listed(unsigned, name)}." if unsigned else ""
+    remedy = (
+        "The nodes try again by themselves. If that fails too, `ledgerfed peers` shows who is silent, and "
+        "`ledgerfed status` on each member's machine why it sits out."
+    )
+    stops = len(failed) >= FAILED_IN_A_ROW
+    return Concern(ROUNDS_ABORT, what, remedy, stops, tuple(map(name, unsigned)), numbers, first.at)
+
+
+def _own(note: Mapping[str, Any], *, at_home: bool, is_told: bool) -> Iterator[Concern]:
+    """Yield what keeps this member from sending; `is_told`: the concern about its terms says that."""
+    there = "`ledgerfed status` on its machine gives the reason."
+    why = None if is_told or peers_note.awaits_batch(note) else peers_note.sitting_out(note)
+    for kind, what, remedy in (
+        (NODE_SITS_OUT, why, "It sends again by itself once that is over or mended; no restart is needed."),
+        (
+            DATA_UNREADABLE,
+            note.get("unread") and f"This member's data cannot be read: {note['unread']}",
+            "Mend the file or the database; the node reads it again by itself.",
+        ),
+    ):
+        if what:
+            yield (
+                Concern(kind, f"{what.rstrip('.')}.", remedy)
+                if at_home
+                else Concern(kind, TITLES[kind], there)
+            )
+
+
+def _terms(home: Path) -> Iterator[Concern]:
+    try:
+        offers = open_offers(home)
+    except LedgerFedError as error:
+        yield Concern(TERMS_CHANGED, "The accepted terms cannot be read.", f"{error}.", stops=True)
+    else:
+        yield from (Concern(TERMS_CHANGED, one.what, one.remedy, stops=one.in_force) for one in offers)
+
+
+def _clock(moment: float) -> str:
+    return datetime.fromtimestamp(moment, UTC).strftime("%Y-%m-%d %H:%M UTC")
 
 
 def _changes(standing: Standing | None, motions: Sequence[Mapping[str, Any]]) -> Iterator[Concern]:

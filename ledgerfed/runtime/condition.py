@@ -17,12 +17,15 @@ from typing import Any, Final, Self
 from ledgerfed.errors import ChainUnreachableError, LedgerFedError
 from ledgerfed.network.peers_note import PeersNote
 from ledgerfed.network.zenoh_transport import LONGEST_PAUSE, MANY
+from ledgerfed.node.reporting import OLD_ROWS
+from ledgerfed.runtime.attendance import Attendance
 from ledgerfed.runtime.chain_watch import ChainWatch
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.embedded_chain import BLOCK_SECONDS
 from ledgerfed.runtime.equipment import Equipment
 from ledgerfed.runtime.running import Look, Running
 from ledgerfed.runtime.standing import Standing, read_sight
+from ledgerfed.runtime.turnout import Turnout
 
 LOOK_SECONDS: Final = 0.5
 AWAY_SECONDS: Final = 2 * LONGEST_PAUSE
@@ -38,6 +41,9 @@ class Condition:
         self._note, self._lock, self._over = PeersNote(home, None), threading.Lock(), threading.Event()
         before = read_sight(home)
         self._standing = None if before is None else before.standing
+        self._turnout: Turnout | None = None
+        self._wanted_since = before.turnout.since if before and before.turnout else None
+        self._unread = ""
         self._under_way: Mapping[str, Any] = {}
         self._obstacle, self._block, self._is_refused = "", -1, False
         self._contacts = () if own.links is None else own.links.contacts
@@ -58,14 +64,19 @@ class Condition:
     @contextmanager
     def duty(self, running: Running) -> Iterator[Look]:
         """Note what the node sees of the ledger and of the others."""
-        agent = running.agent
+        agent, standing = running.agent, self._standing
+        attendance = Attendance(
+            agent.node, (self._wanted_since, standing.last_certified if standing else None)
+        )
 
         def look() -> None:
             if agent.view.block != self._block:  # a step need not have asked the chain
                 self._block = agent.view.block
                 self._watch.saw(self._block)
-            self._standing, self._obstacle = Standing.of(agent.view), agent.node.chain.obstacle
-            self._under_way = agent.under_way()
+            turnout, standing = attendance.look(), Standing.of(agent.view, attendance.verdicts())
+            self._standing, self._turnout, self._wanted_since = standing, turnout, turnout.since
+            self._obstacle, self._under_way = agent.node.chain.obstacle, agent.under_way()
+            self._unread = agent.node.reporter.hindrances.get(OLD_ROWS, (0, ""))[1]
 
         self._watch.url, self._note.transport = running.own.rpc, running.transport
         self._index = agent.index
@@ -90,10 +101,12 @@ class Condition:
     def _write(self, *, stopped: bool = False) -> None:
         """Bring the note up to date; a disk that refuses is told of once, and ends nothing."""
         with self._lock:
-            chain, standing = self._watch.sight(), self._standing
+            chain, standing, turnout = self._watch.sight(), self._standing, self._turnout
             facts = {
                 "stopped": stopped,
                 "standing": None if standing is None else asdict(standing),
+                "turnout": None if turnout is None else asdict(turnout),
+                "unread": self._unread,
                 "away": self._away(),
                 "obstacle": self._obstacle,
                 "chain_is_away": chain.is_away,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -10,7 +10,10 @@ from typing import TYPE_CHECKING, Any, Final
 from ledgerfed.network.peers_note import NOTE_SECONDS, read_note
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.manifest import Reason, Verdict
+from ledgerfed.protocol.transcript import Phase
 from ledgerfed.runtime.chain_watch import ChainSight
+from ledgerfed.runtime.turnout import Turnout
 
 if TYPE_CHECKING:
     from ledgerfed.replay import FederationState
@@ -20,11 +23,21 @@ STOPPED_SECONDS: Final = 4 * NOTE_SECONDS
 
 
 @dataclass(frozen=True, slots=True)
+class Abort:
+    """A `round` that was aborted in a `phase`, `at` a Unix time on the chain."""
+
+    round: int
+    phase: str
+    at: int
+
+
+@dataclass(frozen=True, slots=True)
 class Standing:
     """A federation on its ledger. Members are registry indices; `committee` are those that may still sign.
 
     `owner` is an address, None if nobody is. `announced`: the next epoch waits for the end of the round.
-    `last_certified` is the number of the newest certified round.
+    `last_certified` is the number of the newest certified round, `absent` sent no update in it, and `aborts`
+    came after it. `announced_by_owner`: no quorum has signed the announcement.
     """
 
     contract_version: int
@@ -39,10 +52,13 @@ class Standing:
     min_updates: int
     owner: str | None
     announced: bool
+    announced_by_owner: bool = False
+    aborts: tuple[Abort, ...] = ()
+    absent: tuple[int, ...] = ()
 
     @classmethod
-    def of(cls, state: FederationState) -> Standing | None:
-        """Return how a state stands; None before the founding has been read."""
+    def of(cls, state: FederationState, verdicts: Sequence[Verdict] = ()) -> Standing | None:
+        """Return how a state stands, with its last certified round's `verdicts`; None before the founding."""
         if state.genesis is None:
             return None
         return cls(
@@ -58,6 +74,11 @@ class Standing:
             state.epoch.min_updates,
             None if state.owner in (VACANT, state.federation.contract) else to_hex(state.owner),
             state.proposed is not None,
+            announced_by_owner=state.proposed is not None and not state.proposed_by,
+            aborts=tuple(
+                Abort(one.round, Phase(one.phase).name.lower(), one.at.timestamp) for one in state.aborted
+            ),
+            absent=tuple(verdict.index for verdict in verdicts if verdict.reason is Reason.ABSENT),
         )
 
 
@@ -76,6 +97,7 @@ class NodeSight:
     away: frozenset[int]
     obstacle: str
     note: Mapping[str, Any]
+    turnout: Turnout | None = None
 
 
 def read_sight(home: Path) -> NodeSight | None:
@@ -87,14 +109,17 @@ def read_sight(home: Path) -> NodeSight | None:
             age,
             age < STOPPED_SECONDS and not note.get("stopped"),
             ChainSight(**chain) if chain else None,
-            Standing(**{key: _frozen(value) for key, value in standing.items()}) if standing else None,
+            _standing(standing) if standing else None,
             frozenset(note.get("away", ())),
             note.get("obstacle", ""),
             note,
+            Turnout.from_note(note["turnout"]) if note.get("turnout") else None,
         )
     except (OSError, ValueError, KeyError, TypeError, AttributeError):  # a node writes it anew
         return None
 
 
-def _frozen(value: Any) -> Any:
-    return tuple(value) if isinstance(value, list) else value
+def _standing(noted: Mapping[str, Any]) -> Standing:
+    fields: dict[str, Any] = {key: tuple(one) if isinstance(one, list) else one for key, one in noted.items()}
+    fields["aborts"] = tuple(Abort(**abort) for abort in noted.get("aborts", ()))
+    return Standing(**fields)

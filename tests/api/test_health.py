@@ -11,6 +11,7 @@ from unittest.mock import Mock
 
 import pytest
 from sqlalchemy import text
+from support.simulated_federation import write_names
 
 from ledgerfed.errors import ChainAwayError, ConflictError
 from ledgerfed.network.peers_note import FILE
@@ -68,6 +69,7 @@ def test_a_database_that_went_away_is_not_ready(serve) -> None:
 def test_a_monitor_learns_what_should_wake_somebody(serve) -> None:
     """Every name that the example of alerts watches is there."""
     served = serve()
+    write_names(served.workspace, ("north", "south", "east", "west"))
     peers = [{"silent": 3.0}, {"silent": None}, {"silent": 45.0}]
     (served.workspace / FILE).write_text(json.dumps({"at": int(time.time()), "url": None, "peers": peers}))
     served.client.app.state.desk.chain = ChainWatch(None).sight

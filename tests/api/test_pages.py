@@ -116,15 +116,15 @@ def test_the_clock_of_a_round_counts_to_where_its_step_can_begin_or_must_be_over
 def test_idle_pauses_are_no_trouble_and_failed_rounds_are(serve):
     served = serve(empty=True)
     served.chain.run_round()
-    for sealed, said in ((False, "It works"), (True, "The last 3 rounds were given up")):
-        for _ in range(3):
+    for sealed, count, said in ((False, 2, "It works"), (True, 3, "The last 3 rounds were given up")):
+        for _ in range(count):
             if sealed:
                 served.chain.seal()
             served.chain.abort()
         served.observer.advance()
         text = str(Text(served.client.get("/").text))
         assert said in text
-        assert ("given up" in text) is sealed
+        assert ("given up" in text) is ("It works" not in text) is sealed
 
 
 def test_a_round_says_so_if_the_chain_does_not_tell_what_it_cost(served, show):

@@ -16,7 +16,9 @@ NAME = namer(("north", "south", "east", "west", "isle"))
 STANDING = Standing(3, True, 0, 4, "open", 3, (0, 1, 2, 3, 4), (0, 1, 2, 3), 3, 3, "0x" + "11" * 20, False)
 CHAIN = ChainSight(looked=99.0, block=7, moved=99.0, patience=20.0, error="", is_away=False)
 NODE = NodeSight(1, True, CHAIN, STANDING, frozenset(), "", {})
-SOUND = Layout(None, 2, ("north", "south"), STANDING, "north", frozenset(), 60.0, True, 10**11)
+SOUND = Layout(
+    None, 2, ("north", "south"), replace(STANDING, owner=None), None, frozenset(), 60.0, True, 10**11
+)
 
 
 def said(node: NodeSight | None, chain: ChainSight | None = None, motions: tuple = ()) -> dict[str, str]:
@@ -84,9 +86,10 @@ def test_a_sound_federation_has_no_single_point_of_failure() -> None:
         ({"chain_host": "north", "endpoints": 1}, "chain-host", "node of north"),
         ({"endpoints": 1}, "one-endpoint", "only one endpoint"),
         ({"dialled": ("south",)}, "one-listener", "Only south"),
-        ({"standing": replace(STANDING, quorum_governs=False)}, "sole-owner", "Only north"),
+        ({"standing": replace(STANDING, quorum_governs=False), "owner": "north"}, "sole-owner", "Only north"),
+        ({"standing": STANDING, "owner": "north"}, "owner", "The owner, north, can change"),
         ({"away": frozenset({3})}, "committee", "count on north, south, east"),
-        ({"standing": replace(STANDING, min_updates=5)}, "min-updates", "5 updates"),
+        ({"standing": replace(STANDING, min_updates=5, owner=None)}, "min-updates", "5 updates"),
         ({"standing": None}, "unchecked", "not checked"),
         ({"backup_age": None}, "no-backup", "No backup"),
         ({"backup_age": 40 * 86_400}, "old-backup", "40 days"),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Any, Final
 
@@ -15,7 +15,7 @@ from ledgerfed.ledger.transactions import ObservedTransaction
 from ledgerfed.measures.figures import NO_DEVICE, RiskRound
 from ledgerfed.membership.network_settings import product_of
 from ledgerfed.membership.risk_settings import FORECAST
-from ledgerfed.network.peers_note import read_note, sitting_out
+from ledgerfed.network.peers_note import awaits_batch, read_note, sitting_out
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
@@ -116,17 +116,18 @@ class Page:
     def overview(self, *, at_home: bool = False) -> Context:
         """Return how the federation is, the round under way, the last result, and the members.
 
-        Why the node here sits out concerns the member's data, so it is told only `at_home`.
+        Why the node here has no batch concerns the member's data, so it is told only `at_home`.
         """
         view = self.view
         head, rounds = read_head(view.connection, view.id), self._rounds(None)
         last = next((entry for entry in rounds if entry["phase"] == Phase.CERTIFIED), None)
-        health, well = self._health(head, rounds, last)
+        health, well = self._health(head, last)
         newest = None if last is None else view.round(str(last["number"]))
+        note = self._note()[1]
         return {
             "health": health,
             "well": well,
-            "sits_out": sitting_out(self._note()[1]) if at_home else None,
+            "no_batch": sitting_out(note) if at_home and awaits_batch(note) else None,
             "head": head,
             "steps": [] if head is None else self._steps(head),
             "heard": [] if head is None else self._heard(head),
@@ -280,21 +281,12 @@ class Page:
         more = last and event_name(last)
         return {"events": events, "kind": kind, "of_round": round_number, "more": more}
 
-    def _health(
-        self, head: RoundRecord | None, rounds: Sequence[Context], last: Context | None
-    ) -> tuple[str, bool]:
+    def _health(self, head: RoundRecord | None, last: Context | None) -> tuple[str, bool]:
         reached = self.view.reached
         if reached is not None and reached.trouble:
             return f"This page stands still: {reached.trouble}", False
         if head is None or last is None:
             return "No round has ended yet: the first shared model comes with the first one.", True
-        given_up = 0
-        for entry in rounds:
-            if entry["phase"] == Phase.CERTIFIED:
-                break
-            given_up += entry["phase"] == Phase.ABORTED and not entry["idle"]
-        if given_up >= 3:
-            return f"The last {given_up} rounds were given up: too few members took part in time.", False
         faults = self.view.state.disputes
         proven = f" {len(faults)} breaches of the protocol were proven so far." if faults else ""
         refused = len(last["refused"])

@@ -77,7 +77,7 @@ def rendered(
         "own": at_home and (desk.settings.workspace / "member.json").exists(),
         "path": request.url.path,
         "stream": frame["contract"] and f"/v1/federations/{frame['contract']}/events",
-        "concerns": _concerns(desk),
+        "concerns": _concerns(desk, at_home=at_home),
     }
     body = _templates().get_template(template).render(**frame, **around, **context).encode()
     return _small(request, body, "text/html")
@@ -85,7 +85,8 @@ def rendered(
 
 def banner(request: Request, desk: Desk) -> Response:
     """Return what stands above every page."""
-    body = _templates().get_template("banner.html").render(concerns=_concerns(desk)).encode()
+    concerns = _concerns(desk, at_home=is_at_home(request))
+    body = _templates().get_template("banner.html").render(concerns=concerns).encode()
     return _small(request, body, "text/html")
 
 
@@ -96,9 +97,9 @@ def static_file(request: Request, name: str) -> Response:
     return _small(request, _static(name), KINDS[PurePath(name).suffix], _packed_once)
 
 
-def _concerns(desk: Desk) -> tuple[Concern, ...]:
+def _concerns(desk: Desk, *, at_home: bool) -> tuple[Concern, ...]:
     try:
-        return concerns_of(desk)
+        return concerns_of(desk, at_home=at_home)
     except StoreError as error:
         return (Concern(error.code, f"The index cannot be read: {error}.", "", stops=True),)
 

@@ -14,16 +14,18 @@ from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.metrics_core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from ledgerfed.network.peers_note import read_note, silence, sitting_out
+from ledgerfed.network.peers_note import read_note, silence
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.runtime.concerns import TITLES, Concern
+from ledgerfed.runtime.concerns import MEMBERS_SIT_OUT, ROUNDS_ABORT, TITLES, Concern
+from ledgerfed.runtime.standing import Standing
+from ledgerfed.runtime.turnout import failed_rounds
 from ledgerfed.store.chain_log import canonical_block
+from ledgerfed.store.names import read_names
 from ledgerfed.store.reading import count_rounds, read_rounds
 from ledgerfed_api.access import may_read
 from ledgerfed_api.condition import concerns_of
-from ledgerfed_api.present import is_idle
 from ledgerfed_api.routes.parameters import DeskOf
 from ledgerfed_api.view import Desk, View
 
@@ -38,9 +40,9 @@ def get_metrics(request: Request, desk: DeskOf) -> Response:
     """How each federation stands; docs/deployment/alerts.yaml says when that should wake somebody."""
     registry = CollectorRegistry(auto_describe=False)
     concerns = concerns_of(desk)
-    balances = request.app.state.balances
-    registry.register(_Federations(desk, balances, is_told=may_read(request, desk.settings.workspace)))
-    registry.register(_Concerns(desk, concerns))
+    balances, is_told = request.app.state.balances, may_read(request, desk.settings.workspace)
+    registry.register(_Federations(desk, balances, is_told=is_told))
+    registry.register(_Concerns(desk, concerns, is_told=is_told))
     registry.register(_Machine(desk.settings.workspace))
     return Response(generate_latest(registry), media_type=_FORMAT, headers={"Cache-Control": "no-store"})
 
@@ -73,16 +75,20 @@ class _Federations(Collector):
 
 
 class _Concerns(Collector):
-    """What holds the federation up, and when its chain last answered."""
+    """What holds the federation up, and when its chain last answered; names are for those who may be told."""
 
-    def __init__(self, desk: Desk, concerns: Sequence[Concern]) -> None:
-        self._desk, self._kinds = desk, {concern.kind for concern in concerns}
+    def __init__(self, desk: Desk, concerns: Sequence[Concern], *, is_told: bool) -> None:
+        self._desk, self._kinds, self._is_told = desk, {one.kind: one for one in concerns}, is_told
 
     def collect(self) -> Iterator[Metric]:
         """Yield 1 or 0 for each kind of concern, and the times of the chain."""
         for kind, title in TITLES.items():
             name = f"ledgerfed_{kind.replace('-', '_')}"
             yield GaugeMetricFamily(name, f"1 while this holds: {title}", float(kind in self._kinds))
+        failed = len(self._kinds[ROUNDS_ABORT].rounds) if ROUNDS_ABORT in self._kinds else 0
+        yield GaugeMetricFamily("ledgerfed_rounds_failed", "Rounds that the check rounds-abort names", failed)
+        if self._is_told:
+            yield self._members()
         if (seen := self._desk.chain()) is not None:
             for name, help_text, value in (
                 ("last_look_timestamp_seconds", "When the chain last answered; 0: never", seen.looked or 0),
@@ -90,6 +96,15 @@ class _Concerns(Collector):
                 ("patience_seconds", "After so long without a block the chain is away", seen.patience),
             ):
                 yield GaugeMetricFamily(f"ledgerfed_chain_{name}", help_text, value)
+
+    def _members(self) -> Metric:
+        out = self._kinds[MEMBERS_SIT_OUT].members if MEMBERS_SIT_OUT in self._kinds else ()
+        family = GaugeMetricFamily(
+            "ledgerfed_member_sits_out", "1 while it sends no update", labels=["member"]
+        )
+        for member in dict.fromkeys((*read_names(self._desk.settings.workspace), *out)):
+            family.add_metric([member], float(member in out))
+        return family
 
 
 class _Machine(Collector):
@@ -109,8 +124,6 @@ class _Machine(Collector):
             return
         yield GaugeMetricFamily("ledgerfed_node_silent_seconds", "Since the node here was last seen", age)
         yield GaugeMetricFamily("ledgerfed_members_silent", "Members that the node does not hear", silent)
-        absent = float(sitting_out(note) is not None)
-        yield GaugeMetricFamily("ledgerfed_node_sits_out", "1 while the node here sends no update", absent)
 
 
 def _accounts(view: View, balances: Balances | None) -> Iterator[tuple[str, str, dict[str, str], float]]:
@@ -133,14 +146,13 @@ def _values(view: View, *, is_failing: bool) -> Iterator[tuple[str, str, dict[st
     yield "blocks_behind", "Blocks of the chain that are not read yet", {}, reached.head - reached.number
     yield "rounds", "Rounds so far, with the one under way", {}, count_rounds(view.connection, view.id)[2]
     yield "breaches", "Proven breaches of the protocol", {}, len(view.state.disputes)
-    ended = [r for r in read_rounds(view.connection, view.id, after=None, limit=50) if r.ended_block]
-    ended = [found for found in ended if not is_idle(found)]
-    given_up = next((at for at, r in enumerate(ended) if r.phase == Phase.CERTIFIED), len(ended))
+    standing = Standing.of(view.state)
+    given_up = 0 if standing is None else len(failed_rounds(standing))
     yield "rounds_given_up_in_a_row", "Rounds given up since the last shared model", {}, given_up
-    if given_up == len(ended):
+    newest = read_rounds(view.connection, view.id, after=None, limit=1, phase=int(Phase.CERTIFIED))
+    if not newest or not (last := newest[0]).ended_block:
         return
-    last = ended[given_up]
-    block = canonical_block(view.connection, view.id, last.ended_block or 0)
+    block = canonical_block(view.connection, view.id, last.ended_block)
     if block is not None:
         yield "last_model_timestamp_seconds", "When the newest shared model came", {}, block.timestamp
     verdicts = Counter(verdict.reason for verdict in view.verdicts(last))

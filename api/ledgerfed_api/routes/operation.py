@@ -9,7 +9,7 @@ from fastapi.responses import Response
 
 from ledgerfed.errors import NotFoundError, StoreError
 from ledgerfed.runtime.concerns import CHAIN_AWAY, TITLES
-from ledgerfed_api.access import may_read
+from ledgerfed_api.access import is_at_home, may_read
 from ledgerfed_api.condition import concerns_of
 from ledgerfed_api.problems import CATALOGUE
 from ledgerfed_api.replies import JSON
@@ -48,8 +48,9 @@ def get_readiness(request: Request, desk: DeskOf) -> Response:
 def get_node_health(request: Request, desk: DeskOf) -> Response:
     """200 caught up, 206 syncing, 503 failing.
 
-    The checks node-stopped, chain-away, disk-full, quorum-missing and rules-missing fail it.
-    The check change-waits does not.
+    The checks node-stopped, chain-away, disk-full, quorum-missing, rules-missing and updates-missing fail it.
+    So do rounds-abort from the second round in a row, and terms-changed once the terms are in force.
+    The checks members-sit-out, node-sits-out, data-unreadable and change-waits do not.
     """
     own, concerns, syncing = _checks(request, desk)
     checks = [*own, *concerns]
@@ -79,7 +80,7 @@ def _checks(request: Request, desk: Desk) -> tuple[list[Check], list[Check], boo
             views = [desk.view(connection, record) for record in desk.served(connection)]
             indexes = [_index_check(view, desk.trouble()) for view in views]
             syncing = any(view.syncing() for view in views) or desk.pending() is not None
-        concerns = concerns_of(desk)
+        concerns = concerns_of(desk, at_home=is_at_home(request))
         is_told = may_read(request, desk.settings.workspace)
     except StoreError as error:
         return [Check(name="database", ok=False, detail=str(error))], [], False
