@@ -19,7 +19,7 @@ from ledgerfed_api.pages.words import next_step
 from ledgerfed_api.routes.live import Bell, _look
 from support.node_processes import called
 from support.simulated_federation import write_names
-from support.waiting import until
+from support.waiting import PATIENCE, until
 
 from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.network.web_server import web_server
@@ -315,13 +315,13 @@ def test_who_has_stopped_listening_takes_nobodys_place(served):
         thread.start()
         url = f"http://127.0.0.1:{listener.getsockname()[1]}{served.path}/events"
         for _ in range(3):
-            with httpx.stream("GET", url, headers={"last-event-id": "0-00-0"}) as answer:
+            with httpx.stream("GET", url, headers={"last-event-id": "0-00-0"}, timeout=PATIENCE) as answer:
                 lines = answer.iter_lines()  # held, or the connection closes at once
                 assert next(lines).startswith("id: ")
                 assert app.state.listeners >= 1
         until(lambda: app.state.listeners == 0)
         server.should_exit = True
-        thread.join(20)
+        thread.join(PATIENCE)
     assert not thread.is_alive()
 
 

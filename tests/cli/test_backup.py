@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 from support.command_line import Ended
 from support.node_processes import called
+from support.waiting import until
 
 from chain_devnet import DevnetServer
 from ledgerfed.cli.passphrase import VARIABLE
@@ -151,8 +152,7 @@ def test_a_founder_takes_its_decisions_and_the_running_chain_along(founder: tupl
     home, chain = founder
     decisions, new = home.parent / "federation.toml", home.parent / "new"
     decisions.write_text("name = 'visits'\n")
-    while block_number(chain) < 300:
-        pass
+    until(lambda: block_number(chain) >= 300, pause=0.1)
     before = block_number(chain)
     file = _backed_up(home, "--file", str(decisions))
     after = block_number(chain)

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import json
-import os
 import shutil
-import signal
 import socket
 import subprocess
 import sys
@@ -21,8 +19,9 @@ from urllib.parse import urlsplit
 import httpx
 import pytest
 from support.command_line import PROGRAM
+from support.node_processes import Running
 from support.ports import reserved_port
-from support.waiting import until
+from support.waiting import PATIENCE, until
 
 from chain_devnet import DevnetServer
 from ledgerfed.audit.verify import verify_bundle
@@ -35,16 +34,11 @@ Demonstration = tuple[Path, dict[str, Any]]
 @contextmanager
 def serving(*arguments: str, **environment: str) -> Iterator[httpx.Client]:
     """A server of its own process on a free port, stopped by SIGINT."""
-    command = [*PROGRAM, "serve", "--port", "0", "--json", *arguments]
-    process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env={**os.environ, **environment})
-    assert process.stdout is not None
-    try:
-        url = json.loads(process.stdout.readline())["url"]
-        with httpx.Client(base_url=f"{url}/v1") as client:
+    with Running(*PROGRAM, "serve", "--port", "0", "--json", *arguments, **environment) as server:
+        url = server.expect(lambda line: "url" in line)["url"]
+        with httpx.Client(base_url=f"{url}/v1", timeout=PATIENCE) as client:
             yield client
-    finally:
-        process.send_signal(signal.SIGINT)
-        assert process.wait(timeout=30) in (0, 130)
+        assert server.end() in (0, 130)
 
 
 @pytest.fixture(scope="module")
@@ -129,7 +123,7 @@ def test_a_nodes_page_opens_beside_it_and_ends_with_it(
     with socket.create_server(("127.0.0.1", 0)) as taken:
         monkeypatch.setattr(serve, "PORT", taken.getsockname()[1])
         with serve.page_of_node(demonstration[0], None, Teller(as_json=True), browser=True):
-            assert "It works:" in httpx.get(opened[0]).text
+            assert "It works:" in httpx.get(opened[0], timeout=PATIENCE).text
     assert opened == [json.loads(capsys.readouterr().out)["url"]]
     with pytest.raises(httpx.ConnectError):
         httpx.get(opened[0])
@@ -179,7 +173,7 @@ def test_a_page_opened_while_the_chain_is_away_says_so_and_is_shown_when_it_is_b
     port = reserved_port()
     with (
         serve.page_of_node(workspace, f"http://127.0.0.1:{port}", Teller(as_json=True), browser=False),
-        httpx.Client(base_url=json.loads(capsys.readouterr().out)["url"], timeout=30) as page,
+        httpx.Client(base_url=json.loads(capsys.readouterr().out)["url"], timeout=PATIENCE) as page,
     ):
         until(lambda: page.get("/v1/node/health").status_code == 503)
         assert page.get("/readyz").json()["checks"][-1]["name"] == "chain-away"
@@ -218,8 +212,5 @@ def test_an_empty_postgresql_index_fills_itself_from_the_chain(
         arguments = ("--dir", str(workspace), "--rpc", chain.url)
         with serving(*arguments, LEDGERFED_DATABASE_URL=url) as client:
             last = document["rounds"][-1]
-            for _ in range(200):
-                answer = client.get(f"/federations/{document['contract']}/rounds/{last['number']}")
-                if answer.status_code == 200 and answer.json()["round"]["model"] == last["model_hash"]:
-                    return
-    pytest.fail(f"the index did not fill: {answer.text}")
+            path = f"/federations/{document['contract']}/rounds/{last['number']}"
+            until(lambda: client.get(path).json().get("round", {}).get("model") == last["model_hash"])

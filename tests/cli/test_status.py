@@ -14,7 +14,7 @@ import httpx
 import pytest
 from support.command_line import PROGRAM
 from support.node_processes import Federation, Running, called
-from support.waiting import until
+from support.waiting import PATIENCE, until
 
 from chain_devnet import DevnetServer
 from ledgerfed.network.peers_note import FILE
@@ -61,32 +61,27 @@ def test_single_points_of_failure_are_listed_until_they_are_mended(tmp_path: Pat
 
 @pytest.fixture
 def chain() -> Iterator[Running]:
-    process = Running(*PROGRAM, "devnet", "--in-memory", "--port", "0", "--json", "--block-time", "1")
-    yield process
-    process.end(signal.SIGKILL)
+    with Running(*PROGRAM, "devnet", "--in-memory", "--port", "0", "--json", "--block-time", "1") as process:
+        yield process
 
 
 @pytest.mark.slow
 def test_a_node_tells_that_its_chain_hangs_and_that_a_quorum_is_missing(
     chain: Running, tmp_path: Path
 ) -> None:
-    with closing(Federation(chain.expect(lambda line: "url" in line, 120)["url"], tmp_path)) as members:
+    with closing(Federation(chain.expect(lambda line: "url" in line)["url"], tmp_path)) as members:
         members.found(1.0)
         chain.process.send_signal(signal.SIGSTOP)
-        members.start(1).expect(lambda line: line["event"] == "waiting", 120)
+        members.start(1).expect(lambda line: line["event"] == "waiting")
         page = f"http://127.0.0.1:{(members.home(1) / 'page.port').read_text()}"
 
         def comes_to(*concerns: str) -> None:
             def failing() -> set[str]:
-                checks = httpx.get(f"{page}/v1/node/health", timeout=60).json()["checks"]
+                checks = httpx.get(f"{page}/v1/node/health", timeout=PATIENCE).json()["checks"]
                 return {check["name"] for check in checks if not check["ok"]}
 
-            until(lambda: time.sleep(0.5) or failing() == {*concerns})
-            until(
-                lambda: (
-                    time.sleep(0.5) or kinds(members.home(1), "concerns") - {"change-waits"} == {*concerns}
-                )
-            )
+            until(lambda: failing() == {*concerns}, pause=0.5)
+            until(lambda: kinds(members.home(1), "concerns") - {"change-waits"} == {*concerns}, pause=0.5)
 
         comes_to("chain-away")
         chain.process.send_signal(signal.SIGCONT)
@@ -95,7 +90,10 @@ def test_a_node_tells_that_its_chain_hangs_and_that_a_quorum_is_missing(
         members.start(3)
         comes_to()
         assert called("owner", "replace", members.names[2], "--dir", str(members.home(1))).code == 0
-        until(lambda: time.sleep(0.5) or "ledgerfed_change_waits 1.0" in httpx.get(f"{page}/metrics").text)
+        until(
+            lambda: "ledgerfed_change_waits 1.0" in httpx.get(f"{page}/metrics", timeout=PATIENCE).text,
+            pause=0.5,
+        )
         assert "1 of 3 votes" in called("status", "--dir", str(members.home(1))).out
         members.nodes[3].kill()
         comes_to("quorum-missing")

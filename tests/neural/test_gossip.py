@@ -1,11 +1,13 @@
 """Clipped gossip: the move towards neighbours, and its exchange between nodes."""
 
 import threading
+import time
 from types import SimpleNamespace
 
 import numpy as np
 import pytest
 from support.networks import SignFlipper, tiny_clients, tiny_federation, tiny_run
+from support.waiting import PATIENCE
 
 from ledgerfed.network import InProcessTransport
 from ledgerfed.network.links import Links
@@ -90,8 +92,15 @@ def trained_together(learners, bases):
     return found
 
 
-def test_nodes_average_with_their_neighbours_in_the_ring_and_answer_nobody_else(monkeypatch):
-    monkeypatch.setattr(on_nodes, "LEAST_PATIENCE", 60)
+@pytest.fixture
+def patient(monkeypatch):
+    """Neighbours are awaited as long as a busy machine needs, and still asked often."""
+    monkeypatch.setattr(on_nodes, "LEAST_PATIENCE", PATIENCE)
+    hasty = SimpleNamespace(monotonic=time.monotonic, sleep=lambda _: time.sleep(0.01))
+    monkeypatch.setattr(on_nodes, "time", hasty)
+
+
+def test_nodes_average_with_their_neighbours_in_the_ring_and_answer_nobody_else(patient):
     learners, transport, said = nodes(5, steps=1)
     found = trained_together(learners, [ZERO] * 5)
     assert found[0][:5] == pytest.approx([4 / 3, 1 / 3, 0, 0, 1 / 3], abs=1e-6)
@@ -102,14 +111,12 @@ def test_nodes_average_with_their_neighbours_in_the_ring_and_answer_nobody_else(
     assert transport.request(0, on_nodes.GOSSIP, b"nonsense", 1) == on_nodes.NEVER
 
 
-def test_a_neighbour_that_trains_from_another_model_is_left_out(monkeypatch):
-    monkeypatch.setattr(on_nodes, "LEAST_PATIENCE", 60)
+def test_a_neighbour_that_trains_from_another_model_is_left_out(patient):
     found = trained_together(nodes(4, steps=1)[0], [ZERO, ZERO, ZERO, along(9, 1)])
     assert found[0][:4] == pytest.approx([1.5, 0.5, 0, 0], abs=1e-6)
 
 
-def test_a_neighbour_whose_update_was_refused_is_left_out(monkeypatch):
-    monkeypatch.setattr(on_nodes, "LEAST_PATIENCE", 60)
+def test_a_neighbour_whose_update_was_refused_is_left_out(patient):
     last = tiny_run([*tiny_clients(3), SignFlipper(3)]).play().manifest()
     found = trained_together(nodes(4, 1, last)[0], [ZERO] * 4)
     assert found[0][:4] == pytest.approx([1.5, 0.5, 0, 0], abs=1e-6)

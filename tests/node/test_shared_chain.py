@@ -30,7 +30,7 @@ def test_a_chain_of_three_loses_one_machine_with_its_disk_and_no_round(new_world
             peers = tuple(f"http://127.0.0.1:{other}" for other in ports if other != port)
             servers.append(DevnetServer(port=port, fund=rich, sealing=Sealing(authority, secret, peers)))
         lost = servers.pop(0)
-        lost.start()
+        others.enter_context(lost)
         for server in servers:
             others.enter_context(server)
         # blocks come by the clock here, however slowly the nodes get on
