@@ -5,8 +5,6 @@ from __future__ import annotations
 import io
 import json
 import os
-import re
-import shutil
 import signal
 import subprocess
 import tarfile
@@ -17,12 +15,12 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from pathlib import Path
 
+from released.plans import FOUNDER, NAMES, PARTNERS, Plan
 from support.command_line import PROGRAM
 from support.node_processes import Running
 from support.ports import reserved_port
 
 ROOT = Path(__file__).parents[2]
-FOUNDER, *PARTNERS = NAMES = ("north", "south", "east", "west")
 ROUND_SECONDS = 400.0
 """Enough for a round that is given up and the one after it, on a busy machine."""
 
@@ -96,29 +94,33 @@ class Clinics:
     def decisions(self):
         return self.folder / "federation.toml"
 
-    def found(self, program):
-        """Go through the tutorial of a released program, until the federation is founded."""
-        founder = ("--dir", self.folder / FOUNDER, "--file", self.decisions)
-        for name in NAMES:
-            shutil.copy(program.source / "docs" / "tutorial" / f"{name}.csv", self.folder)
-        program("init", self.folder / "north.csv", "--target", "visits", "--file", self.decisions)
-        address = f'address = "127.0.0.1:{founder_port()}"'
-        self.decisions.write_text(re.sub('(?m)^address = "[^"]*"', address, self.decisions.read_text()))
-        self.start(FOUNDER, program).expect(lambda line: line["event"] == "partners", ROUND_SECONDS)
+    def found(self, program, plan=None, *options):
+        """Go through the tutorial of a released program until it has founded; nodes get the `options`."""
+        founder, plan = ("--dir", self.folder / FOUNDER, "--file", self.decisions), plan or Plan()
+        plan.lay_out(program.source / "docs" / "tutorial", self.folder)
+        program("init", *plan.arguments(FOUNDER, self.folder), "--file", self.decisions)
+        self.decisions.write_text(plan.edited(self.decisions.read_text(), founder_port()))
+        self.start(FOUNDER, program, *options).expect(lambda line: line["event"] == "partners", ROUND_SECONDS)
         for name, line in program("invite", *PARTNERS, *founder)["invitations"].items():
-            own = ("--data", self.folder / f"{name}.csv", "--dir", self.folder / name)
+            own = (*plan.arguments(name, self.folder), "--dir", self.folder / name, *options)
             self.nodes[name] = program.start("join", line.split()[-1], *own)
         for name in PARTNERS:
             self._told(FOUNDER, f"{name} asks to join")
         program("approve", *PARTNERS, "--yes", *founder)
 
-    def start(self, name, program):
+    def start(self, name, program, *options):
         """Run a member's node, after Ctrl-C to the one that runs."""
         if name in self.nodes:
             self.nodes[name].end()
         decided = ("--file", self.decisions) if name == FOUNDER else ()
-        self.nodes[name] = program.start("up", "--dir", self.folder / name, *decided)
+        self.nodes[name] = program.start("up", "--dir", self.folder / name, *decided, *options)
         return self.nodes[name]
+
+    def await_end(self):
+        """Wait until the nodes, which were started with `--rounds`, have ended by themselves."""
+        for name in (*PARTNERS, FOUNDER):
+            node = self.nodes[name]
+            assert node.process.wait(2 * ROUND_SECONDS) == 0, (name, node.said[-4:], node.errors[-4:])
 
     def await_started(self):
         for node in self.nodes.values():

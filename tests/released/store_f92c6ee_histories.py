@@ -1,4 +1,4 @@
-"""Makes audit bundles of release f92c6ee, with that commit's own program and generated series.
+"""Makes audit bundles of release f92c6ee or 55f9e6c, with that commit's own program and generated series.
 
     PYTHONPATH=CHECKOUT:CHECKOUT/api python -P store_f92c6ee_histories.py CHECKOUT OUTPUT
 

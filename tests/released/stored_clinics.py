@@ -1,4 +1,4 @@
-"""The federation that f92c6ee stored, and the questions whose answers are kept beside it."""
+"""The federations that releases stored, and the questions whose answers are kept beside them."""
 
 from __future__ import annotations
 
@@ -8,45 +8,116 @@ import re
 import sqlite3
 import tarfile
 from contextlib import closing
+from dataclasses import dataclass
 from pathlib import Path
 
 import httpx
-from released.clinics import NAMES, founder_port
-from support.waiting import until
+from released.archives import STORED
+from released.clinics import ROUND_SECONDS, founder_port
+from released.plans import FORECAST, NAMES, PLANS, RISK, Plan
+from support.waiting import PATIENCE, until
 
-STORED = Path(__file__).parent / "stored" / "f92c6ee"
-ARCHIVE, ANSWERS = STORED / "clinics.tar.xz", STORED / "clinics-answers.json"
 MADE_IN = Path("/tmp/clinics")
 """Nodes note their tables by absolute path, so the files are made at one that says nothing."""
 BACKED_UP = ("north", "south")
+PASSPHRASE = "the passphrase of a test"
+"""From 55f9e6c on, south's backup is encrypted with it."""
 RESOURCES = (
     *("", "/rounds", "/rounds/2/updates", "/rounds/2/scores", "/rounds/2/certificate"),
     *("/nodes", "/nodes/1/reputation", "/nodes/1/statement", "/epochs", "/models"),
 )
 
 
-def answers():
-    """Return what f92c6ee said about the stored files."""
-    return json.loads(ANSWERS.read_text("utf-8"))
+@dataclass(frozen=True)
+class Stored:
+    """The folder of four clinics as a release left it after two rounds, and what the release said of it."""
+
+    release: str
+    name: str
+
+    def __str__(self):
+        return f"{self.release}-{self.name}"
+
+    @property
+    def plan(self):
+        return PLANS.get(self.name, Plan())
+
+    @property
+    def made_in(self):
+        return MADE_IN if self == FIRST else MADE_IN.with_name(f"clinics-{self.name}")
+
+    @property
+    def archive(self):
+        return STORED / self.release / f"{self.name}.tar.xz"
+
+    @property
+    def answers(self):
+        return STORED / self.release / f"{self.name}-answers.json"
 
 
-def unpack(folder):
+FIRST = Stored("f92c6ee", "clinics")
+TASKS = {name: Stored("55f9e6c", name) for name in PLANS}
+ARCHIVE, ANSWERS = FIRST.archive, FIRST.answers
+
+
+def answers(stored=FIRST):
+    """Return what the release said about the stored files."""
+    return json.loads(stored.answers.read_text("utf-8"))
+
+
+def unpack(folder, stored=FIRST):
     """Unpack the federation as if it had been made in `folder`, on ports that are ours; return the first."""
-    with tarfile.open(ARCHIVE) as archive:
+    with tarfile.open(stored.archive) as archive:
         archive.extractall(folder, filter="tar")
     port = founder_port()
-    relocate(folder, port)
+    relocate(folder, port, stored)
     return port
 
 
-def relocate(folder, port):
+def relocate(folder, port, stored=FIRST):
     """Replace the path and the founder's three ports in the text files that name them, and nothing else."""
-    made_on = answers()["port"]
+    made_on = answers(stored)["port"]
     ports = re.compile(rf"(?<=127\.0\.0\.1:)({made_on}|{made_on + 1}|{made_on + 2})\b")
-    texts = (path for name in NAMES for kind in ("*.json", "*.url") for path in (folder / name).glob(kind))
-    for path in (folder / "federation.toml", *texts):
-        text = path.read_text("utf-8").replace(f'"{MADE_IN}/', f'"{folder.as_posix()}/')
+    kinds = ("*.json", "*.url", "*.toml")
+    texts = (path for name in (".", *NAMES) for kind in kinds for path in (folder / name).glob(kind))
+    for path in texts:
+        text = re.sub(f'(?<="){stored.made_in}(?=[/"])', folder.as_posix(), path.read_text("utf-8"))
         path.write_text(ports.sub(lambda found: str(int(found[1]) - made_on + port), text), "utf-8")
+
+
+def questions(plan, name, folder):
+    """Return the command lines, by a short name, with which a member asks for its results."""
+    if plan.inputs == RISK:
+        asked = {"predict": ("predict", folder / "tables" / name / "cases.csv"), "model": ("model",)}
+    elif plan.inputs == FORECAST:
+        asked = {"forecast": ("forecast", "--horizon", "3"), "accuracy": ("accuracy",)}
+    else:
+        asked = {}
+    if plan.is_network:
+        asked["models"] = ("models",)
+    asked |= {"key": ("key", "show"), "status": ("status",)}
+    return {key: (*words, "--dir", folder / name) for key, words in asked.items()}
+
+
+def results_of(plan):
+    """Return the resource under which a member serves its own results; None if it has none."""
+    return {FORECAST: "forecasts", RISK: None if plan.is_transformer else "risks"}.get(plan.inputs)
+
+
+def exported(run, home, number):
+    """Return the SHA-256 of the weights of a network's round, as `models --export` writes them."""
+    file = home.with_suffix(".safetensors")
+    run("models", "--export", file, "--round", number, "--dir", home)
+    digest = hashlib.sha256(file.read_bytes()).hexdigest()
+    file.unlink()
+    return digest
+
+
+def spendings(home):
+    """Return the journal's records of the values that have been in a secure sum, read without ledgerfed."""
+    with closing(sqlite3.connect(home / "ledgerfed.sqlite")) as database:
+        rows = database.execute("SELECT data FROM journal WHERE step LIKE 'spent%' ORDER BY round")
+        return [json.loads(data) for (data,) in rows]
 
 
 def signed(home):
@@ -64,21 +135,23 @@ def signed(home):
         }
 
 
-def served(program, home, reader_key):
-    """Return what `serve` answers about the federation, and to a program elsewhere with a reader's key."""
+def served(program, home, reader_key, results="forecasts"):
+    """Return what `serve` answers about the federation, and of its `results` to a reader elsewhere."""
     server = program.start("serve", "--dir", home, "--port", "0", "--finality", "0")
     try:
-        url = server.expect(lambda line: "url" in line, 120)["url"]
-        with httpx.Client(base_url=url, timeout=60, trust_env=False) as client:
+        url = server.expect(lambda line: "url" in line, ROUND_SECONDS)["url"]
+        with httpx.Client(base_url=url, timeout=PATIENCE, trust_env=False) as client:
             (federation,) = until(lambda: _got(client, "/v1/federations")["items"])
             rounds = f"/v1/federations/{federation['id']}/rounds"
             until(lambda: client.get(f"{rounds}/2/updates").is_success)  # it answers while it still indexes
             until(lambda: not _got(client, rounds)["meta"]["syncing"])
             found = {path: _got(client, f"/v1/federations/{federation['id']}{path}") for path in RESOURCES}
-            elsewhere = {"X-Forwarded-For": "127.0.0.1"}
-            assert client.get("/v1/forecasts", headers=elsewhere).status_code == 404
+            if results is None:
+                return found
+            elsewhere, refusal = {"X-Forwarded-For": "127.0.0.1"}, 401 if (home / "private").exists() else 404
+            assert client.get(f"/v1/{results}", headers=elsewhere).status_code == refusal
             reader = elsewhere | {"Authorization": f"Bearer {reader_key}"}
-            return found | {"forecasts": _got(client, "/v1/forecasts", headers=reader)}
+            return found | {results: _got(client, f"/v1/{results}", headers=reader)}
     finally:
         server.end()
 

@@ -73,8 +73,8 @@ def test_what_was_given_up_was_released_and_has_a_reason():
         assert reason, entry
 
 
-def test_both_first_releases_have_a_snapshot():
-    assert {"80fc69b", "f92c6ee"} <= set(SNAPSHOTS)
+def test_every_release_has_a_snapshot():
+    assert {"80fc69b", "f92c6ee", "55f9e6c"} <= set(SNAPSHOTS)
 
 
 @pytest.mark.parametrize("release", SNAPSHOTS)

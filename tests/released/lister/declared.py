@@ -9,7 +9,7 @@ from released.lister.commands import command_facts
 from released.lister.facts import Facts, subjects
 from released.lister.names import error_facts, error_names, exported, family_facts, python_facts
 from released.lister.routes import route_facts, server_variables
-from released.lister.settings import SAMPLE, keys_of, setting_facts
+from released.lister.settings import sample_keys, setting_facts
 
 PLAYED = ("json", "answer", "reads")
 """The other kinds of facts, which come from scenarios."""
@@ -18,7 +18,7 @@ PLAYED = ("json", "answer", "reads")
 def declared_facts(scratch: Path, released: Facts | None = None) -> Facts:
     """Return this program's facts; where it has to be asked by name, about its own names or a release's."""
     if released is None:
-        names, errors, keys = exported(), error_names(), list(keys_of(SAMPLE))
+        names, errors, keys = exported(), error_names(), sample_keys()
     else:
         names, errors, keys = (subjects(released, kind) for kind in ("python", "exit", "setting"))
     return {

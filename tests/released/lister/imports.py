@@ -5,17 +5,20 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator
 from importlib import import_module
+from importlib.util import find_spec
 from pathlib import Path
 
 from released.lister.facts import Facts
 from released.lister.names import MISSING, exported, find
+
+from ledgerfed.errors import LedgerFedError
 
 PACKAGES = ("ledgerfed", "ledgerfed_api", "chain_devnet")
 
 
 def import_facts(paths: Iterable[str]) -> Facts:
     """Return those of the paths, MODULE or MODULE:NAME, that can be imported."""
-    return {f"import {path}": "" for path in paths if find(path) is not MISSING}
+    return {f"import {path}": "" for path in paths if _exists(path)}
 
 
 def all_paths() -> Iterator[str]:
@@ -26,7 +29,8 @@ def all_paths() -> Iterator[str]:
             parts = [part for part in file.relative_to(root).with_suffix("").parts if part != "__init__"]
             if not any(part.startswith("_") for part in parts):
                 module = ".".join([package, *parts])
-                names = {*_defined(ast.parse(file.read_bytes())), *getattr(find(module), "__all__", ())}
+                listed = () if _lacks_torch(module) else getattr(find(module), "__all__", ())
+                names = {*_defined(ast.parse(file.read_bytes())), *listed}
                 yield module
                 yield from (f"{module}:{name}" for name in names if name[0] != "_")
 
@@ -40,6 +44,26 @@ def home_paths() -> Iterator[str]:
             parts = found.__module__.split(".")
             homes = (f"{'.'.join(parts[:depth])}:{name}" for depth in range(2, len(parts) + 1))
             yield next(home for home in homes if find(home) is found)
+
+
+def _exists(path: str) -> bool:
+    """Without PyTorch, a module that needs it is read and not imported."""
+    module, _, name = path.partition(":")
+    if not _lacks_torch(module):
+        return find(path) is not MISSING
+    tree = ast.parse(Path(find_spec(module).origin).read_bytes())
+    imported = (a.asname or a.name for one in tree.body if isinstance(one, ast.ImportFrom) for a in one.names)
+    return not name or name in {*_defined(tree), *imported}
+
+
+def _lacks_torch(module: str) -> bool:
+    try:
+        find(module)
+    except (LedgerFedError, ModuleNotFoundError) as error:
+        if getattr(error.__cause__ or error, "name", None) != "torch":
+            raise
+        return True
+    return False
 
 
 def _defined(node: ast.AST) -> Iterator[str]:

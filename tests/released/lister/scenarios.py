@@ -7,7 +7,6 @@ Once a snapshot holds its facts, its command lines stay as they are: add a new s
 from __future__ import annotations
 
 import json
-import re
 import shutil
 import threading
 from collections.abc import Callable, Iterator
@@ -20,6 +19,7 @@ from unittest.mock import patch
 
 import httpx
 from eth_utils import keccak
+from released.lister import task_scenarios
 from released.lister.session import WAIT_SECONDS, CommandFailedError, Session
 from released.lister.settings import SAMPLE, keys_of
 from support.ports import reserved_port
@@ -115,9 +115,9 @@ def member(session: Session) -> None:
     session.run("statement check", signed, *north)
     opened = ledgerfed.open(session.folder / "north")
     for method in ("forecast", "accuracy", "rounds"):
-        _note_table(session, f"open().{method}()", getattr(opened, method)())
+        session.note_table(f"open().{method}()", getattr(opened, method)())
     with session.start("serve", *north, "--port", 0) as server:  # it runs the chain, too
-        _ask(session, server.hear(None)["url"])
+        session.note_served(server.hear(None)["url"], "/v1/forecasts", PAGES)
     session.run("statement show", *north)
     session.run("audit report", *north, "-o", "report.html")
     session.run("config propose", "north/founded.json", *north)
@@ -155,10 +155,10 @@ def simulated(session: Session) -> None:
     )
     table = pd.concat(series).drop(columns="holiday")
     federation = ledgerfed.simulate(table, h=7)
-    _note_table(session, "simulate().forecast()", federation.forecast(level=[80]))
-    _note_table(session, "simulate().compare()", federation.compare())
-    _note_table(session, "simulate().cross_validation()", federation.cross_validation())
-    _note_table(session, "simulate().refused", federation.refused)
+    session.note_table("simulate().forecast()", federation.forecast(level=[80]))
+    session.note_table("simulate().compare()", federation.compare())
+    session.note_table("simulate().cross_validation()", federation.cross_validation())
+    session.note_table("simulate().refused", federation.refused)
     table.to_csv(session.folder / "all.csv", index=False)
     session.run("compare", "all.csv")
     with session.start("up --simulate", "all.csv", "--rounds", 1) as nodes:
@@ -208,6 +208,15 @@ SCENARIOS = (
     Scenario(evaluation, "argument ledgerfed evaluate #1", is_slow=True),
     Scenario(studies, "option ledgerfed evaluate --scenario", is_slow=True),
     Scenario(attacks, "option ledgerfed evaluate --attacks", is_slow=True),
+    Scenario(task_scenarios.operating, "command ledgerfed status"),
+    Scenario(task_scenarios.risks, "command ledgerfed predict"),
+    Scenario(task_scenarios.networks, "option ledgerfed models --export"),
+    Scenario(task_scenarios.voting, "command ledgerfed motions", is_slow=True),
+    Scenario(task_scenarios.moving, "command ledgerfed upgrade", is_slow=True),
+    Scenario(task_scenarios.sums, "option ledgerfed init --epsilon", is_slow=True),
+    Scenario(task_scenarios.transformers, "option ledgerfed init --client", is_slow=True),
+    Scenario(task_scenarios.pages, "command ledgerfed predict", is_slow=True),
+    Scenario(task_scenarios.simulated_tasks, "option ledgerfed simulate --task", is_slow=True),
 )
 
 
@@ -217,21 +226,6 @@ def _tutorial(session: Session) -> list[str]:
     for file in files:
         shutil.copy(TUTORIAL / file, session.folder)
     return files
-
-
-def _note_table(session: Session, source: str, table: Any) -> None:
-    session.note("answer", source, dict.fromkeys(map(str, table.columns)))
-
-
-def _ask(session: Session, url: str) -> None:
-    """Keep what OpenAPI does not describe: forecasts, the names and labels of metrics, that pages answer."""
-    with httpx.Client(base_url=url, timeout=WAIT_SECONDS, trust_env=False) as client:
-        session.note("answer", "GET /v1/forecasts", client.get("/v1/forecasts").json())
-        for name, labels in re.findall(r"(?m)^(\w+)(\{.*\})? ", client.get("/metrics").text):
-            session.note("answer", f"GET /metrics {name}", dict.fromkeys(re.findall(r'(\w+)="', labels)))
-        for page in PAGES:
-            if client.get(page).is_success:
-                session.note("answer", f"GET {page}", None)
 
 
 @contextmanager

@@ -12,12 +12,13 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import chdir, contextmanager, redirect_stderr, redirect_stdout, suppress
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
+import httpx
 from released.lister.facts import Facts, add
 
 from ledgerfed.cli.app import run
@@ -28,8 +29,8 @@ WAIT_SECONDS = 200
 _TYPES = {bool: "boolean", int: "number", float: "number", str: "string", list: "array", dict: "object"}
 _DATA = re.compile(r"[\d.]+|0x[0-9a-fA-F]+")
 """Keys that are data and no names: numbers, addresses and hashes."""
-_TALLY = "_reasons"
-"""An object whose name ends so counts what happened in one run: its keys are data, too."""
+_TALLY = ("_reasons", ".parameters")
+"""An object whose name ends so holds what was counted or fitted in one run: its keys are data, too."""
 
 
 class CommandFailedError(AssertionError):
@@ -79,6 +80,21 @@ class Session:
         elif isinstance(value, list):
             for inner in value:
                 self.note(kind, source, inner, f"{place}[]")
+
+    def note_table(self, source: str, table: Any) -> None:
+        """Keep the columns of a data frame."""
+        self.note("answer", source, dict.fromkeys(map(str, table.columns)))
+
+    def note_served(self, url: str, resource: str | None, pages: Iterable[str]) -> None:
+        """Keep what OpenAPI does not describe: a resource, names and labels of metrics, that pages answer."""
+        with httpx.Client(base_url=url, timeout=WAIT_SECONDS, trust_env=False) as client:
+            if resource is not None:
+                self.note("answer", f"GET {resource}", client.get(resource).json())
+            for name, labels in re.findall(r"(?m)^(\w+)(\{.*\})? ", client.get("/metrics").text):
+                self.note("answer", f"GET /metrics {name}", dict.fromkeys(re.findall(r'(\w+)="', labels)))
+            for page in pages:
+                if client.get(page).is_success:
+                    self.note("answer", f"GET {page}", None)
 
     def _noting_variables(self) -> Any:
         look_up = type(os.environ).__getitem__

@@ -12,7 +12,8 @@ from released.lister.names import MISSING, find
 
 from ledgerfed.errors import LedgerFedError
 
-SAMPLE = Path(__file__).with_name("federation.toml")
+SAMPLE = Path(__file__).with_name("samples") / "federation.toml"
+"""The keys of the other samples beside it, which exclude its own, are written NAME:KEY."""
 _TOGETHER = {"anchor_every", "anchor_chain"}
 """Keys that are refused one without the other."""
 
@@ -20,22 +21,37 @@ _TOGETHER = {"anchor_every", "anchor_chain"}
 def keys_of(path: Path) -> dict[str, Any]:
     """Return the values of a `federation.toml` by dotted key."""
     document = tomllib.loads(path.read_text("utf-8"))
-    own = document.pop("own")
-    return document | {f"own.{key}": value for key, value in own.items()}
+    modalities = {f"modalities.{name}": table for name, table in document.pop("modalities", {}).items()}
+    tables = {"own": document.pop("own")} | modalities
+    return document | {f"{name}.{key}": v for name, table in tables.items() for key, v in table.items()}
+
+
+def sample_keys() -> list[str]:
+    """Return the keys of all samples."""
+    return [_prefix(sample) + key for sample in _samples() for key in keys_of(sample)]
 
 
 def setting_facts(scratch: Path, keys: list[str]) -> Facts:
-    """Return those of the keys that change what the program reads from the sample, or that it insists on.
+    """Return those of the keys that change what the program reads from their sample, or that it insists on.
 
-    A key that is refused, or a new one that is required, makes the whole file unreadable: all are lost then.
+    A key that is refused, or a new one that is required, makes a whole file unreadable: all are lost then.
     """
+    found: Facts = {}
+    for sample in _samples():
+        prefix = _prefix(sample)
+        values = {key: value for key, value in keys_of(sample).items() if prefix + key in keys}
+        read = _effects(scratch / SAMPLE.name, values)
+        found |= {f"setting {prefix}{key}": detail for key, detail in read.items()}
+    return found
+
+
+def _effects(path: Path, values: dict[str, Any]) -> dict[str, str]:
     read_founder = find("ledgerfed.node.founding.file:read_founder")
     if read_founder is MISSING:
         return {}
-    values, path = keys_of(SAMPLE), scratch / SAMPLE.name
 
     def read(without: set[str]) -> object:
-        given = (f"{key} = {json.dumps(values[key])}\n" for key in keys if key not in without)
+        given = (f"{key} = {_spelled(value)}\n" for key, value in values.items() if key not in without)
         path.write_text("".join(given), "utf-8")
         try:
             return read_founder(path)
@@ -44,10 +60,26 @@ def setting_facts(scratch: Path, keys: list[str]) -> Facts:
 
     whole = read(set())
     if isinstance(whole, LedgerFedError):
-        return {f"setting {key}": f"refused with the whole file ({whole})" for key in keys}
-    found = {key: read(_TOGETHER if key in _TOGETHER else {key}) for key in keys}
+        return dict.fromkeys(values, f"refused with the whole file ({whole})")
+    found = {key: read(_TOGETHER if key in _TOGETHER else {key}) for key in values}
     return {
-        f"setting {key}": "required" if isinstance(without, LedgerFedError) else "optional"
+        key: "required" if isinstance(without, LedgerFedError) else "optional"
         for key, without in found.items()
         if without != whole
     }
+
+
+def _samples() -> list[Path]:
+    return sorted(SAMPLE.parent.glob("*.toml"))
+
+
+def _prefix(sample: Path) -> str:
+    return "" if sample == SAMPLE else f"{sample.stem}:"
+
+
+def _spelled(value: object) -> str:
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{key} = {_spelled(inner)}" for key, inner in value.items()) + "}"
+    if isinstance(value, list):
+        return "[" + ", ".join(map(_spelled, value)) + "]"
+    return json.dumps(value)
