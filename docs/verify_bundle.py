@@ -560,8 +560,9 @@ def contract_roots(theta, scale, lags, bound):
 
 
 def model_hash(config, contributors, theta, precision):
+    kind = 2 if config["exchange"] == "predictions" else 1
     schema, scales = H(canonical(config["basis"])), (config["theta_scale"], config["precision_scale"])
-    header = struct.pack("<4sBBH32sIBBH", b"LFM1", 1, 0, len(theta), schema, contributors, *scales, 0)
+    header = struct.pack("<4sBBH32sIBBH", b"LFM1", kind, 0, len(theta), schema, contributors, *scales, 0)
     return H(header + struct.pack(f"<{len(theta) + len(precision)}q", *theta, *precision))
 
 
@@ -577,11 +578,35 @@ def pool(config, weights, updates, ridge=()):
     return matrix, solve(matrix, right, config["theta_scale"], prior), precision
 
 
-def aggregate(config, weights, updates):
+def read_predictions(payload):
+    """Return an update's predictions at scale 2^-40, their precision at 2^-80, and its drift flag."""
+    magic, kind, drift, bits, m, small, exponent = struct.unpack_from("<4sBBBH4xIb", payload)
+    same("the kind of a payload", [magic, kind, drift >> 1], [b"LFU2", 2, 0])
+    values = [int(text, 2) for text in chunks(f"{number(payload[18:]):0{8 * len(payload) - 144}b}", bits)[:m]]
+    signed = [value - (value >> bits - 1 << bits) for value in values]
+    return [value << 40 - exponent for value in signed], small % (1 << 24) << (small >> 24) + 64, drift
+
+
+def mean_prediction(config, weights, updates):
+    """Return the weighted mean of predictions, and its one precision."""
+    factors, unit = [w * u[1] for w, u in zip(weights, updates, strict=True)], 96 - config["precision_scale"]
+    total = sum(factors) + (int(config["prior"]) << unit)
+    moments = (dot(factors, column) for column in zip(*(u[0] for u in updates), strict=True))
+    return [half_even(m << config["theta_scale"], total << 40) for m in moments], [
+        half_even(total, 1 << unit)
+    ]
+
+
+def aggregate(config, weights, payloads):
     """Return what the weights make of updates: the model, how its roots were contracted, and the drift."""
-    _, theta, precision = pool(config, weights, updates)
-    lags, bound = config["basis"]["target"]["lags"], config["gates"]["model_root_bound"]
-    theta, rho = contract_roots(theta, config["theta_scale"], lags, bound)
+    if config["exchange"] == "predictions":
+        updates, rho = [*map(read_predictions, payloads)], None
+        theta, precision = mean_prediction(config, weights, updates)
+    else:
+        updates = [*map(read_update, payloads)]
+        _, theta, precision = pool(config, weights, updates)
+        lags, bound = config["basis"]["target"]["lags"], config["gates"]["model_root_bound"]
+        theta, rho = contract_roots(theta, config["theta_scale"], lags, bound)
     flagged, least = sum(drift for _, _, drift in updates), max(1, faults_of(config["committee"]))
     declared = flagged > least and flagged << 16 >= config["gates"]["drift_share"] * len(updates)
     drift = {"flagged": flagged, "of": len(updates), "declared": declared}
@@ -1009,7 +1034,7 @@ def first_model(config):
     if is_network:
         return H(network_model(config, 0, config["basis"]["initial"])), config["basis"]["initial"]
     prior = [int(config["prior"]) * (a == b) for a in range(d) for b in range(a, d)]
-    return model_hash(config, 0, [0] * d, prior), []
+    return model_hash(config, 0, [0] * d, prior[:1] if config["exchange"] == "predictions" else prior), []
 
 
 # --- secure sums: proofs, rosters and totals -------------------------------------------------------------
@@ -1600,8 +1625,8 @@ def check_outcome(turn, config, evidence, manifest, openings, blobs, home):
         found = model, None, {"flagged": 0, "of": 0, "declared": False}
     else:
         weights = {verdict["index"]: verdict["weight"] for verdict in verdicts if verdict["weight"]}
-        updates = [read_update(blobs[openings[index]["update_hash"]]) for index in weights]
-        found, fit = aggregate(config, weights.values(), updates), None
+        payloads = [blobs[openings[index]["update_hash"]] for index in weights]
+        found, fit = aggregate(config, weights.values(), payloads), None
     told = end["model"], manifest["stabilised"], manifest["drift"]
     same(f"the model of round {turn['number']}", found, told)
     same(f"the fit of round {turn['number']}", fit, manifest.get("fit"))
@@ -1652,7 +1677,8 @@ def verify(path, genesis="", block="", code="", transcript=""):
     same("whether updates are hidden", "privacy" in config, rules == 5)
     of_risk = rules == 4 or (rules == 5 and config["basis"].get("task") == "risk")
     exchange = "vector" if rules == 6 else "newton" if of_risk else "information"
-    same("what members exchange", config["exchange"], exchange)
+    if rules > 3 or config["exchange"] != "predictions":
+        same("what members exchange", config["exchange"], exchange)
     certified = [event for event in events if event["name"] == "Certified"]
     for event, certificate in zip(certified, chain["certificates"], strict=True):
         same("the round of a certificate", certificate["round"], event["round"])
