@@ -28,8 +28,8 @@ groups:
         expr: ledgerfed_rules_missing == 1
         annotations:
           summary: The node here cannot follow the rules in force. `ledgerfed status` says why.
-      - alert: UpdatesMissing
-        expr: ledgerfed_updates_missing == 1
+      - alert: TooFewUpdates
+        expr: ledgerfed_too_few_updates == 1
         annotations:
           summary: Too few members send an update for a round to be certified. `ledgerfed status` names those that sit out.
       - alert: RoundsGivenUp

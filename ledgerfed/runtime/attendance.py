@@ -1,7 +1,7 @@
 """Tells the other members whether this one can send an update, and collects what they tell.
 
 Rules:
-- the message is one word (`turnout.Attends`), which says nothing about the member's data. No round depends on
+- the message is one word (`standing.Attends`), which gives no reason from the data. No round depends on
   it, so a member that lies only misleads the others' status about itself;
 - it is repeated after 1, 2, 4, ... seconds, up to LONGEST_PAUSE, and anew when it changes or a member starts;
 - what a member has not repeated for a long time is forgotten.
@@ -21,7 +21,7 @@ from ledgerfed.node.reporting import ALL_SPENT, IN_DOUBT, NO_UPDATE, OLD_ROWS, S
 from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.runtime.turnout import Attends, Turnout
+from ledgerfed.runtime.standing import Attends, Turnout
 from ledgerfed.training.sum_task import Awaited
 
 if TYPE_CHECKING:

@@ -20,20 +20,13 @@ from ledgerfed.network import peers_note
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.replay.words import Names, namer
 from ledgerfed.runtime.chain_watch import ChainSight
-from ledgerfed.runtime.standing import Abort, NodeSight, Standing, read_sight
-from ledgerfed.runtime.turnout import (
-    Attends,
-    Turnout,
-    are_too_many_held,
-    failed_rounds,
-    lacking_since,
-    sitting_out,
-)
+from ledgerfed.runtime.standing import Abort, Attends, NodeSight, Standing, Turnout, read_sight
+from ledgerfed.runtime.turnout import are_too_many_held, failed_rounds, lacking_since, sitting_out
 from ledgerfed.store.names import read_names
 
 NODE_STOPPED, CHAIN_AWAY, QUORUM_MISSING = "node-stopped", "chain-away", "quorum-missing"
 RULES_MISSING, CHANGE_WAITS, DISK_FULL = "rules-missing", "change-waits", "disk-full"
-UPDATES_MISSING, ROUNDS_ABORT, MEMBERS_SIT_OUT = "updates-missing", "rounds-abort", "members-sit-out"
+TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT = "too-few-updates", "rounds-abort", "members-sit-out"
 NODE_SITS_OUT, DATA_UNREADABLE, TERMS_CHANGED = "node-sits-out", "data-unreadable", "terms-changed"
 FAILED_IN_A_ROW: Final = 2
 """One round may fail by accident; so many in a row stop the federation."""
@@ -46,7 +39,7 @@ TITLES: Final = {
     QUORUM_MISSING: "Too few members are heard to certify a round.",
     RULES_MISSING: "This member's node cannot follow the rules in force.",
     TERMS_CHANGED: "New terms disclose more than this member has accepted.",
-    UPDATES_MISSING: "Too few members send an update for a round to be certified.",
+    TOO_FEW_UPDATES: "Too few members send an update for a round to be certified.",
     ROUNDS_ABORT: "Rounds were given up since the last certified one.",
     MEMBERS_SIT_OUT: "Members send no update.",
     NODE_SITS_OUT: "This member sends no update.",
@@ -208,7 +201,7 @@ def _turnout(
         what += f" Not heard: {listed(silent, name)}." if (silent := away & {*standing.members}) else ""
         remedy = f"No round is certified until more members send. {_ASK_THEM}"
         yield Concern(
-            UPDATES_MISSING, what, remedy, True, names, (standing.round,), int(since) if since else None
+            TOO_FEW_UPDATES, what, remedy, True, names, (standing.round,), int(since) if since else None
         )
     if failed := failed_rounds(standing, since):
         yield _given_up(failed, seen.unsigned, name)

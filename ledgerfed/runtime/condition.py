@@ -24,8 +24,7 @@ from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.embedded_chain import BLOCK_SECONDS
 from ledgerfed.runtime.equipment import Equipment
 from ledgerfed.runtime.running import Look, Running
-from ledgerfed.runtime.standing import Standing, read_sight
-from ledgerfed.runtime.turnout import Turnout
+from ledgerfed.runtime.standing import Standing, Turnout, read_sight
 
 LOOK_SECONDS: Final = 0.5
 AWAY_SECONDS: Final = 2 * LONGEST_PAUSE

@@ -14,63 +14,15 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
-from enum import StrEnum
-from typing import TYPE_CHECKING, Any, Final
+from typing import Final
 
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.versions import CONTRACT_3
-
-if TYPE_CHECKING:
-    from ledgerfed.runtime.standing import Abort, Standing
+from ledgerfed.runtime.standing import Abort, Attends, Standing, Turnout
 
 PATIENCE_SECONDS: Final = 40.0
 """The length of a commit window at the founding. Blocks are no measure: an idle chain slows down."""
 UNSEALED_IN_A_ROW: Final = 3
-
-
-class Attends(StrEnum):
-    """All that a member tells the others about its next update."""
-
-    READY = "ready"
-    WAITING = "waiting"
-    """It has no batch for a secure sum yet."""
-    HELD = "held"
-    """It can send no update, for a reason that it keeps to itself."""
-    MISSED = "missed"
-    """Its last update failed, in an earlier round."""
-    RESTORED = "restored"
-    SPENT = "spent"
-    OLD_DATA = "old data"
-
-
-@dataclass(frozen=True, slots=True)
-class Turnout:
-    """What a running node knows of the members' updates; members are registry indices, its own too.
-
-    `said` is what they tell of themselves, and `sent` have committed in the round. It has been wanted
-    `since` that Unix time, None if it is not; `coming` are those still counted on. `unsigned` are the
-    validators whose scores or signature this node lacked when the last round was aborted.
-    """
-
-    faults: int
-    said: Mapping[int, Attends] = field(default_factory=dict)
-    sent: tuple[int, ...] = ()
-    since: float | None = None
-    coming: tuple[int, ...] = ()
-    unsigned: tuple[int, ...] = ()
-
-    @classmethod
-    def from_note(cls, noted: Mapping[str, Any]) -> Turnout:
-        """Read the JSON object that a node has noted down."""
-        said = {int(index): Attends(word) for index, word in noted["said"].items()}
-        lists = {key: tuple(noted[key]) for key in ("sent", "coming", "unsigned")}
-        return cls(noted["faults"], said, since=noted["since"], **lists)
-
-    def saying(self, *words: Attends) -> set[int]:
-        """Return the members that say one of these, and have not committed in the round."""
-        return {index for index, word in self.said.items() if word in words} - {*self.sent}
 
 
 def lacking_since(standing: Standing, turnout: Turnout, away: frozenset[int], now: float) -> float | None:

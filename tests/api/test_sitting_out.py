@@ -10,8 +10,8 @@ from fastapi.testclient import TestClient
 from support.simulated_federation import write_names
 
 from ledgerfed.network.peers_note import FILE
-from ledgerfed.runtime.standing import Abort, Standing
-from ledgerfed.runtime.turnout import Attends, Turnout, failed_rounds
+from ledgerfed.runtime.standing import Abort, Attends, Standing, Turnout
+from ledgerfed.runtime.turnout import failed_rounds
 from ledgerfed.store.privacy import keep_private
 
 NAMES = ("north", "<b>south", "east", "west")
@@ -60,11 +60,11 @@ def test_names_are_for_readers_and_the_reason_for_the_member_alone(serve) -> Non
     own = {"under_way": {"sits_out": {"round": 5, "why": "1 case was corrected"}}, "unread": "no labs.csv"}
     note(served, turnout=asdict(Turnout(1, {1: Attends.HELD, 2: Attends.HELD})), **own)
     status, found = checks(served.client)
-    assert (status, "sitting out: <b>south, east." in found["updates-missing"]) == (503, True)
+    assert (status, "sitting out: <b>south, east." in found["too-few-updates"]) == (503, True)
     metrics = served.client.get("/metrics").text
     for line in ('member_sits_out{member="east"} 1.0', 'member_sits_out{member="west"} 0.0'):
         assert line in metrics
-    for kind in ("updates_missing", "node_sits_out", "data_unreadable"):
+    for kind in ("too_few_updates", "node_sits_out", "data_unreadable"):
         assert f"ledgerfed_{kind} 1.0" in metrics
     for path in ("/", "/banner", "/v1/node/health"):
         for words in ("1 case was corrected", "no labs.csv"):

@@ -19,8 +19,8 @@ from ledgerfed.protocol.versions import CONTRACT_2
 from ledgerfed.replay.words import namer
 from ledgerfed.runtime.attendance import Attendance
 from ledgerfed.runtime.concerns import concerns
-from ledgerfed.runtime.standing import NodeSight, Standing
-from ledgerfed.runtime.turnout import PATIENCE_SECONDS, Attends, Turnout
+from ledgerfed.runtime.standing import Attends, NodeSight, Standing, Turnout
+from ledgerfed.runtime.turnout import PATIENCE_SECONDS
 from ledgerfed.training.local import Reading
 from ledgerfed.training.sum_task import Awaited
 
@@ -85,7 +85,7 @@ def test_members_that_are_held_back_are_named_before_anybody_has_news(new_world)
     instead[2] = NOTHING
     pass_blocks(world, 4)
     for index in range(NODES):
-        found = watch.concerns(index)["updates-missing"]
+        found = watch.concerns(index)["too-few-updates"]
         assert (found.stops, found.members, found.rounds) == (True, ("south", "east"), (2,))
 
     instead.clear()
@@ -96,7 +96,7 @@ def test_members_that_are_held_back_are_named_before_anybody_has_news(new_world)
     instead.update(dict.fromkeys((1, 2, 3), InvalidValueError("no such file")))
     pass_blocks(world, 4)
     found = watch.concerns()
-    assert found["updates-missing"].members == ("south", "east", "west")
+    assert found["too-few-updates"].members == ("south", "east", "west")
     assert "west (the node cannot read its data" in found["members-sit-out"].what
     assert "no such file" not in str(found)
     instead.clear()
@@ -116,8 +116,8 @@ def test_a_wanted_round_names_members_that_say_nothing_and_a_certificate_clears_
     assert watch.concerns(after=PATIENCE_SECONDS - 1) == {}
     pass_blocks(world, 40)
     found = watch.concerns(after=2)
-    assert (found["updates-missing"].members, found["updates-missing"].since) == (("south", "east"), 1)
-    assert "have come only from north, west" in found["updates-missing"].what
+    assert (found["too-few-updates"].members, found["too-few-updates"].since) == (("south", "east"), 1)
+    assert "have come only from north, west" in found["too-few-updates"].what
     assert ("rounds-abort" in found) is bool(options), "only contract 2 aborts such a round"
     del instead[1]
     run_to_certificate(world, 2)
@@ -168,7 +168,7 @@ def test_corrections_stop_a_converged_fit_and_partners_learn_no_reason(sites, ca
     )
     cases.update({1: 119, 2: 119})
     pass_blocks(sites, 2)
-    assert watch.concerns(after=3600)["updates-missing"].members == ("south", "east")
+    assert watch.concerns(after=3600)["too-few-updates"].members == ("south", "east")
     assert "corrected or removed" in sites.agents[1].under_way()["sits_out"]["why"]
     assert sent == {b"ready", b"held"}
 
@@ -178,10 +178,10 @@ def test_a_network_lacks_updates_when_clients_fail_but_not_while_they_train(new_
     slow = Sites(new_world, blocks=[(0, 0), (0, 0), (90, 0), (90, 0)])
     pass_blocks(slow.world, 30)
     assert Watch(slow.world).concerns(after=3600) == {}
-    assert Watch(slow.world, silent={2, 3}).concerns(after=3600)["updates-missing"].stops
+    assert Watch(slow.world, silent={2, 3}).concerns(after=3600)["too-few-updates"].stops
     failing = Sites(new_world, [*tiny_clients(2), Failing(2), Failing(3)])
     pass_blocks(failing.world, 2)
-    assert Watch(failing.world).concerns()["updates-missing"].members == ("east", "west")
+    assert Watch(failing.world).concerns()["too-few-updates"].members == ("east", "west")
 
 
 class Batches(Numbers):
@@ -204,7 +204,7 @@ def test_to_await_a_batch_is_no_absence_but_spent_values_are(new_world) -> None:
         world.start(1, 2)
         pass_blocks(world, 2)
         found = Watch(world).concerns(after=PATIENCE_SECONDS)
-        assert found["updates-missing"].members == ("south", "east")
+        assert found["too-few-updates"].members == ("south", "east")
         assert "count as spent" in found["members-sit-out"].what
         assert "count as spent" in world.agents[1].under_way()["sits_out"]["why"]
 

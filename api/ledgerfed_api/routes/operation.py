@@ -48,7 +48,7 @@ def get_readiness(request: Request, desk: DeskOf) -> Response:
 def get_node_health(request: Request, desk: DeskOf) -> Response:
     """200 caught up, 206 syncing, 503 failing.
 
-    The checks node-stopped, chain-away, disk-full, quorum-missing, rules-missing and updates-missing fail it.
+    The checks node-stopped, chain-away, disk-full, quorum-missing, rules-missing and too-few-updates fail it.
     So do rounds-abort from the second round in a row, and terms-changed once the terms are in force.
     The checks members-sit-out, node-sits-out, data-unreadable and change-waits do not.
     """
