@@ -10,6 +10,7 @@ import httpx
 import pytest
 from support.index_contents import indexed, is_sound, taken_back, waiting
 from support.simulated_federation import SimulatedFederation
+from support.waiting import PATIENCE
 
 from chain_devnet import DevnetServer
 from ledgerfed.ledger.challenges import TwoStatements
@@ -43,7 +44,7 @@ class Scene:
 
     def rpc(self, method: str, *params: object):
         request = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
-        return httpx.post(self.url, json=request).json()["result"]
+        return httpx.post(self.url, json=request, timeout=PATIENCE).json()["result"]
 
     def relayer(self) -> DemoSigner:
         return next(node for node in NODES if node.address == self.gateway.relayer())
