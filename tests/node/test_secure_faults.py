@@ -261,7 +261,7 @@ def test_values_that_one_committee_has_shares_of_are_not_dealt_to_the_next(watch
     watched = watch(owner=OWNER.address)
     world = watched.world
     after = replace(world.config, committee=(1, 2, 3, 4))
-    world.announce(after, {})
+    world.announce(after, {}, voters=(0, 1, 2))
     _abort_after_the_shares(watched)
     watched.run(2)
 
