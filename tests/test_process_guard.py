@@ -70,7 +70,8 @@ def _pytest(folder: Path, *options: str, **files: str) -> subprocess.CompletedPr
     own = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     own |= {"PYTHONPATH": str(Path(__file__).parent), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     command = sys.executable, "-m", "pytest", "-p", "support.process_guard", "-p", "pytest_timeout", *options
-    done = finished(command, cwd=folder, env=own)
+    # In the usual place, it would take the time to delete the directories of earlier runs.
+    done = finished([*command, f"--basetemp={folder / 'temporary'}"], cwd=folder, env=own)
     assert _noted(folder), done.stdout + done.stderr
     assert all(map(_is_over, _noted(folder)))
     return done
