@@ -12,7 +12,7 @@ from ledgerfed.audit.bundle import encode_archive
 from ledgerfed.protocol.canonical import canonical_json
 
 STORED = Path(__file__).parent / "stored"
-RELEASES = ("80fc69b", "f92c6ee")
+RELEASES = ("80fc69b", "f92c6ee", "55f9e6c")
 
 
 def unpacked(release, name, place):

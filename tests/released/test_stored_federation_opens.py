@@ -5,9 +5,9 @@ from __future__ import annotations
 import shutil
 
 import pytest
+from released.agreement import require_same, require_same_audit, require_same_forecast, run
 from released.clinics import FOUNDER, TODAY
 from released.stored_clinics import BACKED_UP, answers, relocate, served, signed, unpack
-from support.node_processes import called
 
 from ledgerfed.errors import StoreError
 from ledgerfed.store import open_store
@@ -23,36 +23,10 @@ def port(tmp_path):
     return unpack(tmp_path)
 
 
-def run(*arguments):
-    ended = called(*map(str, arguments), "--json")
-    assert ended.code == 0, ended.err
-    return ended.document
-
-
-def require_same(found, said, tolerance=1e-9, where=""):
-    """Require all that was `said`; an object may have more keys now."""
-    if isinstance(said, dict):
-        for key, value in said.items():
-            assert key in found, f"{where}/{key} is gone"
-            require_same(found[key], value, tolerance, f"{where}/{key}")
-    elif isinstance(said, list):
-        assert len(found) == len(said), where
-        for index, pair in enumerate(zip(found, said, strict=True)):
-            require_same(*pair, tolerance, f"{where}/{index}")
-    else:
-        assert found == (pytest.approx(said, rel=tolerance) if isinstance(said, float) else said), where
-
-
 def require_member(home, said):
     require_same(run("key", "show", "--dir", home), said["key"])
     require_same(run("accuracy", "--dir", home), said["accuracy"])
-    forecast = {key: value for key, value in said["forecast"].items() if key != "notes"}
-    found, then = run("forecast", "--horizon", "3", "--dir", home), forecast.pop("forecast")
-    require_same(found, forecast | {"forecast": {key: then[key] for key in ("unique_id", "ds")}})
-    # The global model is the stored one. The local models are selected today, and were fixed then.
-    today, low, high = found["forecast"], "ledgerfed-lo-80", "ledgerfed-hi-80"
-    for one, other in ((today, then), (then, today)):
-        assert all(a < y < b for a, y, b in zip(other[low], one["ledgerfed"], other[high], strict=True))
+    require_same_forecast(run("forecast", "--horizon", "3", "--dir", home), said["forecast"])
 
 
 @pytest.mark.parametrize("name", [FOUNDER, "west"])
@@ -89,11 +63,7 @@ def test_a_backup_is_restored_whole(tmp_path, port, name):
 def test_the_history_is_exported_and_verified(tmp_path, port):
     bundle = tmp_path / "bundle.zip"
     run("audit", "export", "--dir", tmp_path / FOUNDER, "-o", bundle)
-    facts = ("passed", "proved_by", "contract", "rounds", "disputes", "epochs", "members", "statements")
-    report = run("audit", "verify", bundle)
-    require_same(report, {key: SAID["verify"][key] for key in facts})
-    steps = {step["number"]: step["status"] for step in report["steps"]}
-    assert all(steps[step["number"]] == step["status"] for step in SAID["verify"]["steps"])
+    require_same_audit(run("audit", "verify", bundle), SAID["verify"])
     require_same(run("statement", "show", "--dir", tmp_path / FOUNDER), SAID["statements"])
 
 

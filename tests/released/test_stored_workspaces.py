@@ -9,7 +9,7 @@ from ledgerfed_api import Settings, create_app
 from released.archives import RELEASES, unpacked
 from released.clinics import TODAY
 from support.node_processes import called
-from support.waiting import until
+from support.waiting import PATIENCE, until
 
 from ledgerfed.audit.verify import verify_bundle
 
@@ -67,16 +67,18 @@ def test_a_first_workspace_without_an_index_is_read_from_its_chain(tmp_path):
 def test_serve_shows_the_stored_rounds(workspace):
     server = TODAY.start("serve", "--dir", workspace, "--port", "0")
     try:
-        said = server.expect(lambda line: "url" in line, 120)
+        said = server.expect(lambda line: "url" in line)
         url = f"{said['url']}/v1/federations/{said['contract']}/rounds/3/model"
-        until(lambda: httpx.get(url, trust_env=False).is_success)
-        assert stored_models(workspace)[-1] in httpx.get(url, trust_env=False).text
+        until(lambda: httpx.get(url, timeout=PATIENCE, trust_env=False).is_success)
+        assert stored_models(workspace)[-1] in httpx.get(url, timeout=PATIENCE, trust_env=False).text
     finally:
         server.end()
 
 
 @pytest.mark.parametrize(
-    "workspace", ["80fc69b", pytest.param("f92c6ee", marks=pytest.mark.slow)], indirect=True
+    "workspace",
+    [RELEASES[0], *(pytest.param(release, marks=pytest.mark.slow) for release in RELEASES[1:])],
+    indirect=True,
 )
 def test_the_demonstration_goes_on_under_its_own_rules(workspace):
     before = stored_models(workspace)
@@ -84,6 +86,14 @@ def test_the_demonstration_goes_on_under_its_own_rules(workspace):
     assert [entry["model_hash"] for entry in found["rounds"]][:3] == before
     assert (found["verified"], found["rounds"][3]["phase"]) == (True, "certified")
     assert found["rounds"][0]["gas"].keys() == {"seal", "scores", "certify"}
+
+
+@pytest.mark.slow
+def test_the_demonstration_of_risks_is_exported_with_its_stored_models(tmp_path):
+    workspace = unpacked("55f9e6c", "demo", tmp_path) / "risk"
+    (workspace / "chain.url").unlink()
+    succeeded("audit", "export", "--dir", workspace, "-o", tmp_path / "again.zip")
+    assert models(tmp_path / "again.zip") == models(workspace / "bundles" / "risk.zip")
 
 
 @pytest.mark.slow

@@ -1,0 +1,42 @@
+"""When today's program says the same about stored files as the release that made them."""
+
+import pytest
+from support.node_processes import called
+
+
+def run(*arguments):
+    ended = called(*map(str, arguments), "--json")
+    assert ended.code == 0, ended.err
+    return ended.document
+
+
+def require_same(found, said, tolerance=1e-9, where=""):
+    """Require all that was `said`; an object may have more keys now."""
+    if isinstance(said, dict):
+        for key, value in said.items():
+            assert key in found, f"{where}/{key} is gone"
+            require_same(found[key], value, tolerance, f"{where}/{key}")
+    elif isinstance(said, list):
+        assert len(found) == len(said), where
+        for index, pair in enumerate(zip(found, said, strict=True)):
+            require_same(*pair, tolerance, f"{where}/{index}")
+    else:
+        assert found == (pytest.approx(said, rel=tolerance) if isinstance(said, float) else said), where
+
+
+def require_same_forecast(found, said):
+    """The global model is the stored one. The local models are selected today, and may be others."""
+    forecast = {key: value for key, value in said.items() if key != "notes"}
+    today, then = found["forecast"], forecast.pop("forecast")
+    require_same(found, forecast | {"forecast": {key: then[key] for key in ("unique_id", "ds")}})
+    low, high = "ledgerfed-lo-80", "ledgerfed-hi-80"
+    for one, other in ((today, then), (then, today)):
+        assert all(a < y < b for a, y, b in zip(other[low], one["ledgerfed"], other[high], strict=True))
+
+
+def require_same_audit(report, said):
+    """The history is the same, and each step has the same result; their wording may change."""
+    facts = ("passed", "proved_by", "contract", "rounds", "disputes", "epochs", "members", "statements")
+    require_same(report, {key: said[key] for key in facts})
+    steps = {step["number"]: step["status"] for step in report["steps"]}
+    assert all(steps[step["number"]] == step["status"] for step in said["steps"])

@@ -1,0 +1,158 @@
+"""What 55f9e6c stored for each task and privacy mode opens, and says all that it said to that release."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import shutil
+
+import pytest
+from released.agreement import require_same, require_same_audit, require_same_forecast, run
+from released.clinics import TODAY
+from released.plans import FOUNDER, NAMES
+from released.stored_clinics import (
+    BACKED_UP,
+    PASSPHRASE,
+    TASKS,
+    answers,
+    exported,
+    questions,
+    relocate,
+    results_of,
+    served,
+    signed,
+    unpack,
+)
+from support.node_processes import called
+from support.second_verifier import refusal
+
+from ledgerfed.audit.trust import TrustInputs
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.node.spending import SPENT, Spending
+from ledgerfed.store import open_store
+
+pytestmark = pytest.mark.integration
+
+FITTED = 1e-4
+"""A member's own models are fitted anew, in floats."""
+
+
+def each(*quick):
+    """Run a test for every stored federation; those that are not named are `slow`."""
+    cases = [
+        pytest.param(stored, id=name, marks=() if name in quick else pytest.mark.slow)
+        for name, stored in TASKS.items()
+    ]
+    return pytest.mark.parametrize("stored", cases)
+
+
+@pytest.fixture
+def port(tmp_path, stored):
+    return unpack(tmp_path, stored)
+
+
+def require_member(folder, stored, name):
+    said = answers(stored)[name]
+    for what, words in questions(stored.plan, name, folder).items():
+        found = run(*words)
+        if what == "forecast":
+            require_same_forecast(found, said[what])
+        elif what == "status":  # the rest depends on the day, and on what is watched today
+            lasting = ("federation", "contract", "privacy", "task")
+            require_same(found, {key: said[what][key] for key in lasting})
+            assert found.keys() >= said[what].keys()
+        else:
+            require_same(found, {k: v for k, v in said[what].items() if k != "notes"}, FITTED, what)
+
+
+@each(*TASKS)
+def test_the_bundle_verifies_in_both_verifiers_with_the_rounds_of_its_release(tmp_path, stored, port):
+    bundle, said = tmp_path / "bundle.zip", answers(stored)["verify"]
+    genesis = read_federation_file(tmp_path / "west" / FOUNDED).genesis_transcript
+    block = bytes.fromhex(said["proved_by"][2:])
+    trusted = ("--genesis", f"0x{genesis.hex()}", "--block", f"0x{block.hex()}")
+    require_same_audit(run("audit", "verify", bundle, *trusted), said)
+    assert refusal(bundle, TrustInputs(genesis_transcript=genesis, block_hash=block)) is None
+
+
+@each("forecast", "risk", "risk-sums", "network")
+def test_a_directory_gives_the_results_of_its_release(tmp_path, stored, port):
+    require_member(tmp_path, stored, "south")
+    standing = run("status", "--dir", tmp_path / "south")["standing"]
+    require_same(standing, answers(stored)["south"]["status"]["standing"])
+
+
+@each(*TASKS)
+def test_journal_outbox_and_spent_values_are_kept(tmp_path, stored, port):
+    federation = read_federation_file(tmp_path / FOUNDER / FOUNDED).federation
+    for index, name in enumerate(NAMES):
+        said = answers(stored)[name]
+        assert bool(said["spent"]) == stored.plan.is_secure
+        with open_store(tmp_path / name) as store:
+            for place, record in enumerate(said["spent"], 1):
+                data = store.journal.recall(federation, index, place, f"{SPENT}:")
+                spans = [(span.subject, span.first, span.last) for span in Spending.from_bytes(data).spans]
+                assert spans == list(zip(record["subjects"], record["firsts"], record["lasts"], strict=True))
+            assert store.journal.restored(3) is None
+        assert signed(tmp_path / name) == said["signed"]
+
+
+@each("forecast", "risk-noise", "network")
+def test_the_settings_and_the_federation_file_say_what_they_said(tmp_path, stored, port):
+    files = ("--dir", tmp_path / FOUNDER, "--file", tmp_path / "federation.toml")
+    require_same(run("config", "show", *files), answers(stored)["config"])
+    for name in NAMES:
+        path = tmp_path / name / FOUNDED
+        require_same(read_federation_file(path).document(), json.loads(path.read_text()))
+
+
+@pytest.mark.parametrize("stored", [s for s in TASKS.values() if s.plan.is_network], ids=str)
+def test_member_and_auditor_export_the_weights_of_its_release(tmp_path, stored, port):
+    said, audited = answers(stored)["south"]["weights"], tmp_path / "audited.safetensors"
+    assert [exported(run, tmp_path / "west", number) for number in (1, 2)] == said
+    run("audit", "verify", tmp_path / "bundle.zip", "--weights", audited)
+    assert hashlib.sha256(audited.read_bytes()).hexdigest() == said[-1]
+
+
+@each("risk-sums", "network")
+@pytest.mark.parametrize("name", BACKED_UP)
+def test_a_backup_is_restored_whole(tmp_path, stored, port, name):
+    said, home, passphrase = answers(stored)[name]["backup"], tmp_path / name, tmp_path / "passphrase"
+    shutil.rmtree(home)
+    passphrase.write_text(PASSPHRASE)
+    restored = run("restore", tmp_path / f"{name}.backup", "--dir", home, "--passphrase-file", passphrase)
+    assert restored["files"] == said["files"]
+    assert restored["contract"] == answers(stored)["verify"]["contract"]
+    found = signed(home)
+    assert found["outbox"] == said["signed"]["outbox"]
+    assert set(found["journal"]) >= set(answers(stored)[name]["signed"]["journal"])
+    with open_store(home) as store:
+        assert store.journal.restored(3).with_chain == (name == FOUNDER)
+    relocate(tmp_path, port, stored)
+    require_member(tmp_path, stored, name)
+
+
+@pytest.mark.parametrize("stored", [TASKS["network"]], ids=str)
+def test_an_encrypted_backup_still_needs_its_passphrase(tmp_path, stored, port):
+    home = tmp_path / "restored"
+    arguments = ("restore", str(tmp_path / "south.backup"), "--dir", str(home))
+    ended = called(*arguments, LEDGERFED_BACKUP_PASSPHRASE="another passphrase")
+    assert (ended.code != 0, "passphrase" in ended.err, home.exists()) == (True, True, False)
+
+
+@each("risk")
+@pytest.mark.parametrize("name", [FOUNDER, pytest.param("west", marks=pytest.mark.slow)])
+def test_the_history_is_exported_again(tmp_path, stored, port, name):
+    """The founder has the chain, and a partner its copy of the blocks."""
+    bundle, said = tmp_path / "again.zip", answers(stored)
+    run("audit", "export", "--dir", tmp_path / name, "-o", bundle)
+    facts = ("passed", "contract", "rounds", "disputes", "epochs", "members", "statements")
+    require_same(run("audit", "verify", bundle), {key: said["verify"][key] for key in facts})
+    require_same(run("statement", "show", "--dir", tmp_path / FOUNDER), said["statements"])
+
+
+@each()
+def test_the_api_answers_as_it_did_and_knows_its_reader(tmp_path, stored, port):
+    said = answers(stored)
+    found = served(TODAY, tmp_path / FOUNDER, said["reader_key"], results_of(stored.plan))
+    require_same(found, said["served"], FITTED)
