@@ -215,7 +215,8 @@ test-locks: $(UV)
 	$(COMPILE) requirements/build.in --output-file $(LOCKS)/build.txt
 	$(COMPILE) requirements/analyser.in --output-file $(LOCKS)/analyser.txt
 	$(COMPILE) requirements/api-clients.in --output-file $(LOCKS)/api-clients.txt
-	$(COMPILE) pyproject.toml --resolution $(or $(RESOLUTION),highest) --output-file $(LOCKS)/demo.txt
+	$(COMPILE) pyproject.toml --resolution $(or $(RESOLUTION),highest) \
+		$(if $(RESOLUTION),--constraints requirements/lowest.in) --output-file $(LOCKS)/demo.txt
 	$(COMPILE) pyproject.toml --extra test --extra compare --extra dicom --extra noise --extra parquet \
 		--extra recordings --override requirements/overrides.txt \
 		--constraints $(LOCKS)/demo.txt --constraints $(LOCKS)/build.txt --output-file $(LOCKS)/test.txt
