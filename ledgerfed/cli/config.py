@@ -202,8 +202,9 @@ def owner_renounce(
     rpc: options.ChainFound = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """End the owner's powers, so that only a quorum of the committee changes the federation.
+    """End the owner's powers, or vote for it.
 
+    Afterwards only a quorum of the committee changes the federation.
     Run by the owner, it needs no other command: the committee's running nodes carry it out.
     Run by another member, it is a vote. Nobody can then replace a committee that has lost its quorum.
 

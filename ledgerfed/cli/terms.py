@@ -24,9 +24,9 @@ def terms(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
 ) -> None:
-    """Show the terms that this member has accepted, and changes that disclose more.
+    """Show or accept the terms of what this member discloses.
 
-    Under such a change your node sends nothing until you accept it.
+    Under a change that discloses more, your node sends nothing until you accept it.
 
     Example: ledgerfed terms
     """
@@ -61,9 +61,9 @@ def terms_accept(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     as_json: options.AsJson = False,
 ) -> None:
-    """Accept a change that discloses more; your node then sends under it, without a restart.
+    """Accept a change that discloses more.
 
-    Without an ID it shows the change, and asks.
+    Your node then sends under it, without a restart. Without an ID it shows the change, and asks.
 
     Example: ledgerfed terms accept 5c1d0e9a7b3f2468
     """

@@ -7,7 +7,7 @@ import httpx
 import pytest
 from support.consortium import FOUNDER, MEMBERS, consortium
 from support.node_processes import called
-from support.waiting import until
+from support.waiting import PATIENCE, until
 
 pytestmark = pytest.mark.integration
 
@@ -62,7 +62,10 @@ def test_operators_accept_lower_terms_without_a_restart_and_the_owner_renounces(
         (change,) = members.command("east", "terms", "--json").document["changes"]
         assert (concern["stops"], change["id"] in concern["remedy"]) == (True, True)
         page = members.nodes["east"].expect(lambda line: line["event"] == "page")["url"]
-        until(lambda: change["id"] in httpx.get(page, follow_redirects=True).text, "the dashboard to name it")
+        until(
+            lambda: change["id"] in httpx.get(page, follow_redirects=True, timeout=PATIENCE).text,
+            "the dashboard to name it",
+        )
         unread = called("terms", "accept", "--dir", str(tmp_path / "east"))
         assert (unread.code, f"ledgerfed terms accept {change['id']}" in unread.err) == (2, True)
         assert not [
