@@ -16,6 +16,7 @@ import sys
 import tarfile
 import tempfile
 import tomllib
+from contextlib import chdir
 from pathlib import Path
 
 from released.clinics import released, running
@@ -108,7 +109,8 @@ def main():
         for stored in (Stored(RELEASE, name) for name in sys.argv[1:] or ("demo", *PLANS)):
             stored.made_in.mkdir()
             try:
-                store(program, stored, Path(tempfile.mkdtemp(dir=place)))
+                with chdir(stored.made_in):  # a partner's client runs where it was named
+                    store(program, stored, Path(tempfile.mkdtemp(dir=place)))
             finally:
                 shutil.rmtree(stored.made_in)
 

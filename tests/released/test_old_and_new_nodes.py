@@ -1,12 +1,23 @@
-"""A federation of f92c6ee goes on with today's program: all at once, from backups, or node by node."""
+"""A federation of a release goes on with today's program: all at once, from backups, or node by node."""
 
 from __future__ import annotations
 
 import shutil
 
 import pytest
-from released.clinics import FOUNDER, NAMES, TODAY, released, running
-from released.stored_clinics import BACKED_UP, answers, relocate, unpack
+from released.agreement import require_same
+from released.clinics import FOUNDER, NAMES, ROUND_SECONDS, TODAY, released, running
+from released.plans import FORECAST, PLANS
+from released.stored_clinics import (
+    BACKED_UP,
+    FIRST,
+    PASSPHRASE,
+    TASKS,
+    answers,
+    relocate,
+    spendings,
+    unpack,
+)
 from support.node_processes import called
 
 import ledgerfed as lf
@@ -40,9 +51,36 @@ def audited(clinics):
     return {entry["number"]: entry for entry in report["rounds"]}
 
 
-def require_stored_rounds(rounds):
-    for before in answers()["verify"]["rounds"]:
-        assert before.items() <= rounds[before["number"]].items()
+def require_stored_rounds(rounds, stored=FIRST):
+    for before in answers(stored)["verify"]["rounds"]:
+        require_same(rounds[before["number"]], before)
+
+
+def next_round(clinics, stored):
+    """Let the nodes of a stored federation certify a further round; return its number."""
+    if stored.plan == PLANS["forecast"]:
+        return round_of_all(clinics, 2)
+    if stored.plan.inputs == FORECAST and stored.plan.is_secure:
+        for _ in range(8):  # a batch has 60 rows or more
+            clinics.pass_days(14)
+    return max(
+        node.expect(lambda line: line["event"] == "certified" and line["round"] > 2, ROUND_SECONDS)["round"]
+        for node in clinics.nodes.values()
+    )
+
+
+def require_nothing_spent_twice(home, before):
+    """The journal has its earlier records, and those of a further sum, which share no value with them."""
+    records = spendings(home)
+    assert records[: len(before)] == before
+    assert len(records) > len(before)
+    earlier, later = (
+        [span for one in part for span in zip(one["subjects"], one["firsts"], one["lasts"], strict=True)]
+        for part in (before, records[len(before) :])
+    )
+    for subject, first, last in later:
+        same = (span for span in earlier if span[0].casefold() == subject.casefold())
+        assert all(last < begun or ended < first for _, begun, ended in same), subject
 
 
 def test_the_stored_federation_goes_on(tmp_path):
@@ -72,6 +110,48 @@ def test_the_stored_federation_goes_on_from_its_backups(tmp_path):
     assert rounds[number]["admitted"] == [0, 1, 2, 3]
 
 
+EVERY_TASK = [
+    pytest.param(stored, id=name, marks=[pytest.mark.torch] * stored.plan.is_transformer)
+    for name, stored in TASKS.items()
+]
+
+
+@pytest.mark.parametrize("stored", EVERY_TASK)
+def test_every_task_of_55f9e6c_goes_on_beside_nodes_of_that_release(tmp_path, stored):
+    """With two nodes of either program, no quorum signs unless both decide alike."""
+    folder, program = tmp_path / "clinics", released("55f9e6c", tmp_path / "program")
+    unpack(folder, stored)
+    with running(folder) as clinics:
+        for name in NAMES:
+            clinics.start(name, TODAY if name in NAMES[:2] else program)
+        number = next_round(clinics, stored)
+        rounds = audited(clinics)
+    require_stored_rounds(rounds, stored)
+    assert len(rounds[number]["admitted"]) >= 3
+    assert program("audit", "verify", folder / "bundle.zip")["passed"]
+    for name in NAMES if stored.plan.is_secure else ():
+        require_nothing_spent_twice(folder / name, answers(stored)[name]["spent"])
+
+
+@pytest.mark.parametrize("stored", [TASKS[name] for name in ("forecast", "risk", "network")], ids=str)
+def test_a_federation_of_55f9e6c_goes_on_from_its_backups(tmp_path, stored):
+    port, passphrase = unpack(tmp_path, stored), tmp_path / "passphrase"
+    (tmp_path / "federation.toml").unlink()
+    passphrase.write_text(PASSPHRASE)
+    for name in BACKED_UP:
+        shutil.rmtree(tmp_path / name)
+        home = ("--dir", tmp_path / name, "--passphrase-file", passphrase)
+        TODAY("restore", tmp_path / f"{name}.backup", *home)
+    relocate(tmp_path, port, stored)
+    with running(tmp_path) as clinics:
+        for name in NAMES:
+            clinics.start(name, TODAY)
+        number = next_round(clinics, stored)
+        rounds = audited(clinics)
+    require_stored_rounds(rounds, stored)
+    assert len(rounds[number]["admitted"]) >= 3
+
+
 def test_the_stored_federation_moves_to_todays_contract(tmp_path):
     unpack(tmp_path)
     stored = {path.name: path.read_bytes() for path in (tmp_path / FOUNDER / "forecasts").iterdir()}
@@ -96,8 +176,9 @@ def test_the_stored_federation_moves_to_todays_contract(tmp_path):
     assert "contract version 3" in str(report["steps"][2])
 
 
-def test_nodes_are_upgraded_one_at_a_time(tmp_path):
-    old, folder, upgraded = released("f92c6ee", tmp_path / "program"), tmp_path / "clinics", set()
+@pytest.mark.parametrize("release", ["f92c6ee", "55f9e6c"])
+def test_nodes_are_upgraded_one_at_a_time(tmp_path, release):
+    old, folder, upgraded = released(release, tmp_path / "program"), tmp_path / "clinics", set()
     folder.mkdir()
     with running(folder) as clinics:
         clinics.found(old)
@@ -109,6 +190,7 @@ def test_nodes_are_upgraded_one_at_a_time(tmp_path):
             clinics.start(name, TODAY)
             upgraded.add(name)
             numbers.append(round_of_all(clinics, numbers[-1]))
-            assert {name for name in NAMES if (folder / name / MARKER).exists()} == upgraded
+            marked = {name for name in NAMES if (folder / name / MARKER).exists()}
+            assert marked == (upgraded if release == "f92c6ee" else set(NAMES))
         rounds = audited(clinics)
     assert [rounds[number]["admitted"] for number in numbers[1:]] == [[0, 1, 2, 3]] * 4
