@@ -92,6 +92,8 @@ def _quick_tests_start_nothing(request: pytest.FixtureRequest) -> None:
         return
 
     def refuse(event: str, _: object) -> None:
+        if event == "socket.bind" and sys._getframe(1).f_code.co_name in ("reserved_port", "free_ports"):
+            return  # they only choose a port
         if event in ("subprocess.Popen", "socket.bind"):
             raise AssertionError(f"{event}: mark this test `integration`, so that `make check` stays quick")
 
