@@ -30,7 +30,7 @@ def test_a_stored_history_verifies_with_the_rounds_that_its_release_reported(rel
     assert [{key: new[key] for key in old} for old, new in zip(then, now, strict=True)] == then
 
 
-@pytest.mark.parametrize(("release", "name"), [case for case in STORED if case[1] != "predictions"])
+@pytest.mark.parametrize(("release", "name"), STORED)
 def test_the_second_verifier_accepts_it_too(release, name, tmp_path):
     said = list(second_verifier().verify(history_file(release, name, tmp_path)))
     assert ("PASS", "each model is what the certified weights make of the updates, bit for bit") in said

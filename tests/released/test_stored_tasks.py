@@ -147,6 +147,8 @@ def test_the_history_is_exported_again(tmp_path, stored, port, name):
     bundle, said = tmp_path / "again.zip", answers(stored)
     run("audit", "export", "--dir", tmp_path / name, "-o", bundle)
     facts = ("passed", "contract", "rounds", "disputes", "epochs", "members", "statements")
+    if name != FOUNDER:  # the copy ends some blocks earlier, while the last round can still be challenged
+        del said["verify"]["rounds"][-1]["contestable_until"]
     require_same(run("audit", "verify", bundle), {key: said["verify"][key] for key in facts})
     require_same(run("statement", "show", "--dir", tmp_path / FOUNDER), said["statements"])
 
@@ -155,4 +157,8 @@ def test_the_history_is_exported_again(tmp_path, stored, port, name):
 def test_the_api_answers_as_it_did_and_knows_its_reader(tmp_path, stored, port):
     said = answers(stored)
     found = served(TODAY, tmp_path / FOUNDER, said["reader_key"], results_of(stored.plan))
-    require_same(found, said["served"], FITTED)
+    for key in ("next", "next_cursor") if "risks" in found else ():  # a cursor holds until the files move
+        assert found["risks"][key]
+        del said["served"]["risks"][key]
+    moved = json.dumps(said["served"]).replace(f"{stored.made_in}/", f"{tmp_path}/")  # notes name files
+    require_same(found, json.loads(moved), FITTED)
