@@ -74,7 +74,9 @@ def nodes(count, steps, last=None):
     blobs = SimpleNamespace(has=lambda _: True, get=lambda _: last.to_bytes())
     ports, said = SimpleNamespace(transport=Ring(), blobs=blobs), []
     reporter = SimpleNamespace(queue=lambda _, detail: said.append(detail))
-    made = [SimpleNamespace(index=i, chain=chain, ports=ports, reporter=reporter) for i in range(count)]
+    parts = {"chain": chain, "ports": ports, "reporter": reporter}
+    parts["consenting"] = SimpleNamespace(covers=lambda _: True)
+    made = [SimpleNamespace(index=i, **parts) for i in range(count)]
     return [on_nodes.Gossiping(node, Stepping(node.index)) for node in made], ports.transport, said
 
 
