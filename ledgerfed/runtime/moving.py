@@ -36,6 +36,7 @@ from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.runtime.audit_export import read_history
+from ledgerfed.runtime.directory import SEED_FILE
 from ledgerfed.runtime.workspace import connect
 from ledgerfed.store import Store
 
@@ -134,7 +135,8 @@ def follow(store: Store, url: str, old: FederationFile, new: FederationFile, giv
         return store.blobs.get(digest)
 
     require_link(url, old, new, fetch)
-    _keep_terms(store.directory, connect(url, old), old, fetch)
+    if not (store.directory / SEED_FILE).exists():  # a demonstration's workspace is no member's
+        _keep_terms(store.directory, connect(url, old), old, fetch)
     for document in (new.config.to_bytes(), encode_model(new.config.genesis_model())):
         store.blobs.put(document)
     keep_original(store.directory / FOUNDED, old)
