@@ -16,7 +16,7 @@ from ledgerfed.errors import ConflictError, NotFoundError, VerificationError, Wa
 from ledgerfed.membership.ballot_box import BallotBox, open_motions
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import fingerprint
-from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.motions import Admission, NewKey, label
 from ledgerfed.network import Peer
 from ledgerfed.runtime.directory import founded, own_signer, require_home
@@ -98,8 +98,11 @@ def _awaited(directory: Path, name: str, waiting: Callable[[str], None], timeout
     """Return the nodes that ask to join under a name, at this member's door or in the others' motions."""
     began, told = time.monotonic(), False
     may_hear = founded(directory) is not None and not unless_running(directory)
-    while not (peers := _asking(directory, name)):
-        guest, waited = GuestBook(directory).read().get(name), time.monotonic() - began
+    while True:
+        guest = GuestBook(directory).read().get(name)  # once: the invitee may ask between two readings
+        if peers := _asking(directory, name, guest):
+            return peers
+        waited = time.monotonic() - began
         is_late = timeout is not None and waited >= timeout
         if (guest is None or guest.node) and (is_late or not may_hear or waited >= HEAR_SECONDS):
             return [_settled(directory, name, None if guest is None else guest.node)]
@@ -111,7 +114,6 @@ def _awaited(directory: Path, name: str, waiting: Callable[[str], None], timeout
             waiting(name)
             told = True
         time.sleep(LOOK_SECONDS)
-    return peers
 
 
 def _settled(directory: Path, name: str, node: Peer | None) -> Peer:
@@ -125,8 +127,8 @@ def _settled(directory: Path, name: str, node: Peer | None) -> Peer:
     raise NotFoundError(f"nobody named {name!r} was invited; {remedy}")
 
 
-def _asking(directory: Path, name: str) -> list[Peer]:
-    box, file, guest = BallotBox(directory), founded(directory), GuestBook(directory).read().get(name)
+def _asking(directory: Path, name: str, guest: Guest | None) -> list[Peer]:
+    box, file = BallotBox(directory), founded(directory)
     found = list[Peer]()
     if guest is not None and guest.node is not None and (file is None or not guest.approved):
         found.append(replace(guest.node, name=name))
