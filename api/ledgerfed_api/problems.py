@@ -51,6 +51,7 @@ CATALOGUE: Mapping[str, Kind] = {
     "indexing": Kind(
         503, "The index has not caught up yet", "Try again; /v1/node/health says how far it is."
     ),
+    "busy": Kind(503, "The server is computing for other requests", "Try again later."),
     "conflict": Kind(409, "Two statements that cannot both stand", "See detail."),
     "method-not-allowed": Kind(405, "This resource is only read", "Use GET."),
     "too-large": Kind(413, "The request is too large", "Send fewer cases at a time."),
@@ -81,6 +82,12 @@ class IndexingError(LedgerFedError):
     """What was asked for may be on the chain, which has not been read yet."""
 
     code = "indexing"
+
+
+class BusyError(LedgerFedError):
+    """Too many requests wait for a computation."""
+
+    code = "busy"
 
 
 class TooLargeError(LedgerFedError):
@@ -146,7 +153,7 @@ def problem(request: Request, code: str, detail: str, errors: list[FieldProblem]
         trace_id=secrets.token_hex(8),
     )
     headers = {"Cache-Control": "no-store"}
-    if code == IndexingError.code:
+    if code in (IndexingError.code, BusyError.code):
         headers["Retry-After"] = "2"
     elif kind.status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         _log.error("%s %s: %s", document.trace_id, request.url.path, detail)

@@ -43,6 +43,18 @@ ALONE, NAIVE = "alone", "naive"
 METHODS: Final = [MODEL, ALONE, NAIVE]
 
 
+def forecast_table(found: Sequence[Forecast]) -> pd.DataFrame:
+    """Return forecasts in the columns that are stored, without those that name the round."""
+    import pandas as pd
+
+    table = pd.DataFrame(forecast_columns(found))
+    table[TIME] = np.concatenate([forecast.times for forecast in found])
+    table[ALONE] = np.concatenate([forecast.alone for forecast in found])
+    table[NAIVE] = np.concatenate([forecast.naive for forecast in found])
+    table["cutoff"] = np.concatenate([np.full(len(f.times), f.after) for f in found])
+    return table
+
+
 def keep(directory: Path, manifest: Manifest, found: Sequence[Forecast]) -> None:
     """Write the forecasts made with a round's model.
 
@@ -53,11 +65,7 @@ def keep(directory: Path, manifest: Manifest, found: Sequence[Forecast]) -> None
     """
     import pandas as pd
 
-    table = pd.DataFrame(forecast_columns(found))
-    table[TIME] = np.concatenate([forecast.times for forecast in found])
-    table[ALONE] = np.concatenate([forecast.alone for forecast in found])
-    table[NAIVE] = np.concatenate([forecast.naive for forecast in found])
-    table["cutoff"] = np.concatenate([np.full(len(f.times), f.after) for f in found])
+    table = forecast_table(found)
     table["round"], table["model"] = manifest.round, to_hex(manifest.model)
     table["manifest"] = to_hex(manifest.hash())
     path = _path(directory, manifest.round)
@@ -82,6 +90,14 @@ def is_kept(directory: Path, manifest: Manifest) -> bool:
     """Return whether the forecasts made with this round's certified model are stored."""
     path = _path(directory, manifest.round)
     return path.exists() and to_hex(manifest.hash()) in path.read_text("utf-8")
+
+
+def kept_manifest(directory: Path, number: int, model: str | None) -> str | None:
+    """Return the hash of a round's manifest; None if no forecasts by that round and model are stored."""
+    if not (path := _path(directory, number)).exists():
+        return None
+    table = _read(path)
+    return next(iter(table["manifest"][table["model"] == model]), None)
 
 
 def kept(directory: Path) -> pd.DataFrame:

@@ -2,27 +2,54 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from pydantic import BaseModel, ConfigDict, Field
+
+from ledgerfed.limits import MOST_HORIZON
+from ledgerfed_api.own_forecasts import MOST_LEVELS
+
+_LEVEL: Final = {"type": "number", "minimum": 1, "exclusiveMaximum": 100}
+PARAMETERS: Final = [
+    {"name": name, "in": "query", "required": False, "description": description, "schema": schema}
+    for name, description, schema in (
+        (
+            "horizon",
+            "How many steps ahead; default: the federation's",
+            {"type": "integer", "minimum": 1, "maximum": MOST_HORIZON},
+        ),
+        (
+            "level",
+            "A prediction interval's level in per cent; repeatable; default: 80 and 95",
+            {"type": "array", "items": _LEVEL, "maxItems": MOST_LEVELS},
+        ),
+        ("series", "Only the series of this name", {"type": "string"}),
+    )
+]
+"""Only described: `own_forecasts.Asked` reads them, and refuses a value in the words of the command line."""
 
 
 class ForecastRow(BaseModel):
-    """The forecast of one series for one time, with its prediction intervals."""
+    """The forecast of one series for one time, with its prediction intervals.
 
-    model_config = ConfigDict(serialize_by_alias=True)
+    Each `level` that is asked for gives `ledgerfed-lo-LEVEL` and `ledgerfed-hi-LEVEL`, in place of 80 and 95.
+    """
+
+    model_config = ConfigDict(serialize_by_alias=True, extra="allow")
 
     unique_id: str = Field(description="The series")
     ds: str | int = Field(description="The time, in UTC if the series has a zone; or the number of the row")
     ledgerfed: float | None = Field(description="The forecast")
-    lo_80: float | None = Field(alias="ledgerfed-lo-80", description="Lower end of the 80 % interval")
-    hi_80: float | None = Field(alias="ledgerfed-hi-80", description="Upper end of the 80 % interval")
-    lo_95: float | None = Field(alias="ledgerfed-lo-95", description="Lower end of the 95 % interval")
-    hi_95: float | None = Field(alias="ledgerfed-hi-95", description="Upper end of the 95 % interval")
+    lo_80: float | None = Field(None, alias="ledgerfed-lo-80", description="Lower end of the 80 % interval")
+    hi_80: float | None = Field(None, alias="ledgerfed-hi-80", description="Upper end of the 80 % interval")
+    lo_95: float | None = Field(None, alias="ledgerfed-lo-95", description="Lower end of the 95 % interval")
+    hi_95: float | None = Field(None, alias="ledgerfed-hi-95", description="Upper end of the 95 % interval")
     alone: float | None = Field(description="The forecast of the member's own models")
     naive: float | None = Field(description="The seasonal naive forecast")
     cutoff: str | int = Field(description="The last time that was known, written as ds is")
     round: int = Field(description="The round that certified the global model")
     model: str = Field(description="Hash of that model")
-    manifest: str = Field(description="Hash of that round's manifest")
+    manifest: str = Field("", description="Hash of that round's manifest; absent until the node has forecast")
 
 
 class Forecasts(BaseModel):
@@ -30,6 +57,9 @@ class Forecasts(BaseModel):
 
     target: str = Field(description="What is forecast")
     unit: str
+    round: int | None = Field(description="The round that certified the global model; null without rows")
+    model: str | None = Field(description="Hash of that model")
+    notes: list[str] = Field(description="What was not used, and which series have no forecast")
     forecasts: list[ForecastRow]
 
 

@@ -13,6 +13,7 @@ import numpy as np
 
 from ledgerfed.display.numbers import readable
 from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed_api.own_forecasts import Asked, forecasts_json
 from ledgerfed_api.pages.figures import Axis, Band, Curve, figure
 
 if TYPE_CHECKING:
@@ -173,16 +174,7 @@ def newest_rows(directory: Path) -> str:
     Raises:
         NotFoundError: it is no node's directory, or no round has been certified since it started.
     """
-    from ledgerfed.forecasting.accuracy import newest_forecasts
-    from ledgerfed.forecasting.frame import TIME
-    from ledgerfed.runtime.member import open_node
-    from ledgerfed.series.frequency import Rule
-
-    basis, found = open_node(directory).basis, newest_forecasts(directory)
-    if basis.rule is Rule.STEPS:
-        found = found.assign(**{name: basis.frequency.ticks(found[name]) for name in (TIME, "cutoff")})
-    rows = found.to_json(orient="records", date_format="iso")
-    return f'{{"target":{json.dumps(basis.target)},"unit":{json.dumps(basis.unit)},"forecasts":{rows}}}'
+    return forecasts_json(directory, Asked())
 
 
 def _dates(walls: Times, frequency: Frequency) -> list[str]:

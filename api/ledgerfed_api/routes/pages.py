@@ -14,8 +14,9 @@ from fastapi.responses import HTMLResponse, JSONResponse, Response
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed_api.access import is_at_home, require_home, require_reader
 from ledgerfed_api.event_names import event_place
+from ledgerfed_api.own_forecasts import Asked, forecasts_json
 from ledgerfed_api.pages.contexts import Page
-from ledgerfed_api.pages.forecast_schemas import ForecastModels, Forecasts
+from ledgerfed_api.pages.forecast_schemas import PARAMETERS, ForecastModels, Forecasts
 from ledgerfed_api.pages.reference import resources
 from ledgerfed_api.pages.rendering import HEADERS, KINDS, PageRoute, banner, rendered, static_file
 from ledgerfed_api.pages.risks import ranked_list
@@ -149,13 +150,23 @@ def show_forecasts(request: Request, desk: DeskOf) -> Response:
         return _rendered(request, page, "forecasts.html", newest(desk.settings.workspace))
 
 
-@router.get("/v1/forecasts", response_model=Forecasts, summary="The member's newest forecasts", **_OWN)
+@router.get(
+    "/v1/forecasts",
+    response_model=Forecasts,
+    summary="The member's newest forecasts",
+    responses={422: {"description": "A value is not allowed"}},
+    openapi_extra={"parameters": PARAMETERS},
+    **_OWN,
+)
 def get_forecasts(request: Request, desk: DeskOf) -> Response:
-    """A row for each series and time. Only on the member's machine, or with a reader's key."""
-    from ledgerfed_api.pages.forecasts import newest_rows
+    """A row for each series and time. Only on the member's machine, or with a reader's key.
 
+    Without parameters, these are the node's stored forecasts. With any, they are made now, as
+    `ledgerfed forecast` makes them.
+    """
     require_reader(request, desk.settings.workspace, "forecasts")
-    return Response(newest_rows(desk.settings.workspace), media_type=JSON, headers=HEADERS)
+    asked = Asked.of(request.query_params.multi_items())
+    return Response(forecasts_json(desk.settings.workspace, asked), media_type=JSON, headers=HEADERS)
 
 
 @router.get("/v1/forecasts/models", response_model=ForecastModels, summary="The models behind them", **_OWN)

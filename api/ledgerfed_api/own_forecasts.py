@@ -1,0 +1,150 @@
+"""A member's own forecasts for programs: the stored ones, or new ones as `ledgerfed forecast` makes them.
+
+Rules:
+- without `horizon`, `level` and `series`, the answer is what the node has stored, and nothing is fitted;
+- a request is refused before any fit if it asks for more than MOST_SERIES, MOST_ROWS or MOST_LEVELS;
+- one request is computed at a time, in this process, and at most MOST_WAITING wait for their turn.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from threading import BoundedSemaphore, Lock
+from typing import TYPE_CHECKING, Final
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.limits import checked_horizon, require_at_most, some_of
+from ledgerfed_api.problems import BusyError
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from ledgerfed.exchange import Basis
+
+MOST_SERIES: Final = 200
+MOST_ROWS: Final = 20_000
+"""Series times horizon."""
+MOST_LEVELS: Final = 10
+MOST_WAITING: Final = 3
+"""Each holds one of the threads that the other resources need."""
+_STORED_DECIMALS, _ALL_DECIMALS = 10, 15
+_ELSEWHERE: Final = "name one with series=, or run `ledgerfed forecast` on the member's machine"
+_turn: Final = Lock()
+_places: Final = BoundedSemaphore(1 + MOST_WAITING)
+
+
+@dataclass(frozen=True, slots=True)
+class Asked:
+    """The options of a request, and the names of its parameters that are none."""
+
+    horizon: int | None = None
+    levels: tuple[float, ...] = ()
+    series: str | None = None
+    unknown: tuple[str, ...] = ()
+
+    @classmethod
+    def of(cls, query: Sequence[tuple[str, str]]) -> Asked:
+        """Read a query's names and values; InvalidValueError: a value is not allowed."""
+        from ledgerfed.forecasting.predict import checked_levels
+
+        horizon, series = _single(query, "horizon"), _single(query, "series")
+        levels = checked_levels(_level(text) for name, text in query if name == "level")
+        require_at_most("there are {} levels", len(levels), MOST_LEVELS, "ask for fewer")
+        unknown = sorted({name for name, _ in query} - {"horizon", "level", "series"})
+        return cls(None if horizon is None else _horizon(horizon), levels, series, tuple(unknown))
+
+    @property
+    def notes(self) -> list[str]:
+        """A note on unknown parameters; they are no error, since clients add some to get past caches."""
+        names = some_of([repr(name) for name in self.unknown])
+        return [f"ignored: {names}; the parameters are horizon, level and series"] if names else []
+
+
+def forecasts_json(directory: Path, asked: Asked) -> str:
+    """Return the answer of /v1/forecasts; times with a zone are in UTC, and counted rows are their numbers.
+
+    Raises:
+        NotFoundError: it is no node's directory, or there is no certified round or no such series.
+        InvalidValueError: the request is beyond the limits, or no series can be forecast.
+        BusyError: too many requests are waiting.
+    """
+    from ledgerfed.forecasting.accuracy import newest_forecasts
+    from ledgerfed.runtime.member import open_node
+
+    if asked.horizon is None and not asked.levels and asked.series is None:
+        return _json(open_node(directory).basis, newest_forecasts(directory), asked.notes, _STORED_DECIMALS)
+    with _in_turn():
+        return _computed(directory, asked)
+
+
+def _computed(directory: Path, asked: Asked) -> str:
+    from ledgerfed.forecasting.accuracy import LEVELS, forecast_table, kept_manifest
+    from ledgerfed.runtime.member import open_node
+
+    member = open_node(directory)
+    member.global_model()  # before a large table is read, say if there is none
+    data, rows = member.data, member.read()
+    count, steps = len(rows.panels) if asked.series is None else 1, asked.horizon or data.horizon
+    require_at_most("the request is for {} series", count, MOST_SERIES, _ELSEWHERE)
+    what = f"{count:,} series, {steps:,} rows ahead, make {{}} forecasts"
+    require_at_most(what, count * steps, MOST_ROWS, f"choose a shorter horizon, {_ELSEWHERE}")
+    found = member.forecasts_from(rows, steps, asked.levels or LEVELS, asked.series)
+    table = forecast_table(found.found).assign(round=data.round, model=data.model)
+    if data.round is not None and (manifest := kept_manifest(directory, data.round, data.model)):
+        table["manifest"] = manifest
+    return _json(member.basis, table, [*asked.notes, *rows.notes, *found.notes], _ALL_DECIMALS)
+
+
+def _json(basis: Basis, table: pd.DataFrame, notes: Sequence[str], decimals: int) -> str:
+    from ledgerfed.forecasting.frame import TIME
+    from ledgerfed.series.frequency import Rule
+
+    if basis.rule is Rule.STEPS:
+        table = table.assign(**{name: basis.frequency.ticks(table[name]) for name in (TIME, "cutoff")})
+    rows = json.loads(table.to_json(orient="records", date_format="iso", double_precision=decimals))
+    source = {name: rows[0][name] if rows else None for name in ("round", "model")}
+    document = {"target": basis.target, "unit": basis.unit, **source, "notes": notes, "forecasts": rows}
+    return json.dumps(document, separators=(",", ":"))
+
+
+@contextmanager
+def _in_turn() -> Iterator[None]:
+    if not _places.acquire(blocking=False):
+        raise BusyError(
+            f"{1 + MOST_WAITING} requests for new forecasts are under way; ask again later, or without "
+            "parameters for the stored forecasts"
+        )
+    try:
+        with _turn:
+            yield
+    finally:
+        _places.release()
+
+
+def _single(query: Sequence[tuple[str, str]], wanted: str) -> str | None:
+    values = [*dict.fromkeys(text for name, text in query if name == wanted)]
+    if len(values) > 1:
+        shown = some_of([repr(value) for value in values])
+        raise InvalidValueError(f"{wanted} takes one value, got {shown}; send a request for each")
+    return values[0] if values else None
+
+
+def _horizon(text: str) -> int:
+    try:
+        steps: int | str = int(text)
+    except ValueError:
+        steps = text
+    return checked_horizon(steps)
+
+
+def _level(text: str) -> float:
+    try:
+        return float(text)
+    except ValueError as error:
+        raise InvalidValueError(
+            f"a level is a percentage between 1 and 100, got {text!r}; write several as level=80&level=95"
+        ) from error

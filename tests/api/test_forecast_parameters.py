@@ -1,0 +1,129 @@
+"""/v1/forecasts gives for horizon, level and series what `ledgerfed forecast` gives, within limits."""
+
+import json
+from dataclasses import replace
+from threading import BoundedSemaphore
+
+import numpy as np
+import pandas as pd
+import pytest
+from fastapi.testclient import TestClient
+from ledgerfed_api import Settings, create_app, own_forecasts
+from ledgerfed_api.pages.forecast_schemas import Forecasts
+from ledgerfed_api.readers import admit
+from support.forecasting_member import forecasting_member
+from support.node_processes import called
+
+from ledgerfed.forecasting.accuracy import newest_forecasts
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.runtime.member import Member, remembered
+from ledgerfed.store import open_store
+
+
+@pytest.fixture(scope="module")
+def home(tmp_path_factory):
+    """The directory of a member with two generated series, after two rounds."""
+    directory = tmp_path_factory.mktemp("member")
+    with open_store(directory) as store:
+        last = forecasting_member(store, rounds=2, horizon=2).now.certified[-1]
+    north = pd.read_csv(directory / "visits.csv")
+    south = north.assign(clinic="S&üd", visits=north["visits"] / 3 + np.sin(np.arange(len(north))))
+    pd.concat([north, south]).to_csv(directory / "visits.csv", index=False)
+    replace(remembered(directory), round=last.round, model=to_hex(last.model), family="ar").write(directory)
+    return directory
+
+
+@pytest.fixture(scope="module")
+def client(home):
+    key = {"Authorization": f"Bearer {admit(home, 'planner')}"}
+    with TestClient(create_app(Settings(workspace=home)), headers=key) as found:
+        yield found
+
+
+@pytest.fixture
+def no_fit(monkeypatch):
+    monkeypatch.setattr(Member, "forecasts_from", lambda *_: pytest.fail("a model was fitted"))
+
+
+@pytest.mark.parametrize(
+    ("query", "rows", "levels"),
+    [
+        ([("horizon", 9), ("level", 50), ("level", 97.5), ("series", "S&üd")], 9, ["50", "97.5"]),
+        ([("horizon", 1)], 2, ["80", "95"]),
+        ([("level", 90)], 4, ["90"]),
+        ([("series", "North")], 2, ["80", "95"]),
+    ],
+)
+def test_parameters_give_what_the_command_gives(home, client, query, rows, levels):
+    answer = client.get("/v1/forecasts", params=query).json()
+    options = [f"--{name}={value}" for name, value in query]
+    said = called("forecast", "--dir", str(home), "--jobs=1", "--json", *options).document
+    found, expected = pd.DataFrame(answer["forecasts"]), pd.DataFrame(said["forecast"])
+    Forecasts.model_validate(answer)
+    assert len(found) == rows
+    assert [name.rpartition("-")[2] for name in found if "-lo-" in name] == levels
+    assert [*found["unique_id"]] == [*expected.pop("unique_id")]
+    assert [*pd.to_datetime(found["ds"])] == [*pd.to_datetime(expected.pop("ds"))]
+    np.testing.assert_allclose(found[expected.columns], expected, rtol=1e-12)
+    assert all(answer[key] == said[key] for key in ("target", "unit", "round", "model", "notes"))
+    assert {*found["manifest"]} == {*newest_forecasts(home)["manifest"]}
+
+
+def test_without_parameters_the_stored_rows_come_with_their_round_and_model(home, client, no_fit):
+    answer, data = client.get("/v1/forecasts").json(), remembered(home)
+    stored = newest_forecasts(home).to_json(orient="records", date_format="iso")
+    assert answer["forecasts"] == json.loads(stored)
+    assert (answer["round"], answer["model"], answer["notes"]) == (2, data.model, [])
+
+
+def test_an_unknown_parameter_is_named(client, no_fit):
+    (note,) = client.get("/v1/forecasts?h=3&round=1").json()["notes"]
+    assert note.startswith("ignored: 'h', 'round'")
+
+
+@pytest.mark.parametrize(
+    ("query", "words"),
+    [
+        ("horizon=0", "1 or more, got 0"),
+        ("horizon=week", "1 or more, got 'week'"),
+        ("horizon=", "1 or more, got ''"),
+        ("horizon=1001", "1,001 rows, and the limit is 1,000; ask for fewer"),
+        ("level=0.8", "such as 80, got 0.8"),
+        ("level=nan", "got nan"),
+        ("level=80,95", "got '80,95'; write several as level=80&level=95"),
+        ("&".join(f"level={k}" for k in range(50, 61)), "11 levels, and the limit is 10"),
+        ("series=a&series=b", "got 'a', 'b'; send a request for each"),
+    ],
+)
+def test_a_bad_value_is_named_with_its_remedy(client, no_fit, query, words):
+    answer = client.get(f"/v1/forecasts?{query}")
+    assert (answer.status_code, answer.headers["content-type"]) == (422, "application/problem+json")
+    assert words in answer.json()["detail"]
+
+
+def test_an_unknown_series_is_told_the_known_ones_and_a_stranger_nothing(client):
+    answer = client.get("/v1/forecasts?series=East")
+    assert (answer.status_code, answer.json()["detail"]) == (404, "no series 'East'; there are North, S&üd")
+    answer = client.get("/v1/forecasts?series=East&horizon=0", headers={"Authorization": "Bearer wrong"})
+    assert answer.status_code == 404
+    assert "North" not in answer.text
+
+
+@pytest.mark.parametrize(
+    ("limit", "most", "words"),
+    [("MOST_SERIES", 1, "for 2 series, and the limit is 1"), ("MOST_ROWS", 5, "make 6 forecasts")],
+)
+def test_too_much_work_is_refused_before_any_fit(client, no_fit, monkeypatch, limit, most, words):
+    monkeypatch.setattr(own_forecasts, limit, most)
+    detail = client.get("/v1/forecasts?horizon=3").json()["detail"]
+    assert words in detail
+    assert "series=" in detail
+
+
+def test_with_a_full_queue_only_stored_forecasts_are_served(client, monkeypatch):
+    monkeypatch.setattr(own_forecasts, "_places", places := BoundedSemaphore(1))
+    assert client.get("/v1/forecasts?series=East").status_code == 404
+    assert places.acquire(blocking=False), "a refused request gives its place back"
+    answer = client.get("/v1/forecasts?horizon=1")
+    assert (answer.status_code, answer.json()["code"], answer.headers["retry-after"]) == (503, "busy", "2")
+    assert client.get("/v1/forecasts").status_code == 200
