@@ -151,6 +151,7 @@ class Risk(Schema):
     baseline: Real
     contributions: dict[str, Real] = Field(description="By modality; 0 for one that the case lacks")
     reasons: str = Field(description="The variables that raise the risk most, with values and log odds")
+    doubts: str = Field("", description="Values far from the model's range, and what was done with them")
 
 
 class RankedRisk(Risk):

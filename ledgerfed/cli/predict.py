@@ -73,7 +73,8 @@ def predict(
         else [risk_text.written_risks(risks, output)]
     )
     document |= {"notes": list(found.notes), "risks": risk_text.json_columns(risks)}
-    emit(document, as_json=as_json, lines=[heading, *found.notes, *shown, risk_text.NO_DEVICE])
+    lines = [heading, *found.notes, *shown, *risk_text.doubt_lines(every), risk_text.NO_DEVICE]
+    emit(document, as_json=as_json, lines=lines)
 
 
 def model(

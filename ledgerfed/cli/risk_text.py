@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from itertools import zip_longest
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
 
 SHOWN: Final = 20
 """So many cases or terms are printed, unless --top says otherwise."""
+_NAMED: Final = 10
 NO_DEVICE: Final = "a statistical estimate, not a diagnosis; ledgerfed is no certified medical device"
 
 
@@ -58,12 +60,22 @@ def risk_lines(risks: pd.DataFrame, level: float, top: int | None) -> Iterator[s
     if "reasons" in first:
         band = zip(first[f"risk-lo-{level:g}"], first[f"risk-hi-{level:g}"], strict=True)
         shown[f"{level:g}% interval"] = [f"{low:.1%} to {high:.1%}" for low, high in band]
-        for line, reasons in zip(aligned(shown), ["reasons", *first["reasons"]], strict=True):
-            yield f"{line}  {reasons or ''}".rstrip()
-    else:
-        yield from aligned(shown)
+    reasons = ["reasons", *first["reasons"]] if "reasons" in first else []
+    for line, why, doubts in zip_longest(aligned(shown), reasons, ["", *first.get("doubts", ())]):
+        yield f"{line}  {why or ''}".rstrip() + (f"  DOUBTFUL: {doubts}" if doubts else "")
     if len(risks) > len(first["risk"]):
         yield f"the highest {len(first['risk'])} of {len(risks)} risks; --output FILE writes all"
+
+
+def doubt_lines(risks: pd.DataFrame) -> Iterator[str]:
+    """Yield how many of all cases have a doubtful value; a wrong unit can move one out of the highest."""
+    ids = risks.loc[risks["doubts"] != ""].iloc[:, 0]
+    if len(ids):
+        named = ", ".join(map(str, ids.unique()[:_NAMED])) + (", ..." if ids.nunique() > _NAMED else "")
+        yield (
+            f"doubtful values in {len(ids)} of {len(risks)} cases ({named}): check them and their units; "
+            "the column `doubts` of --output names them"
+        )
 
 
 def ratio_lines(ratios: pd.DataFrame, level: float, top: int) -> list[str]:

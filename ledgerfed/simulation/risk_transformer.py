@@ -29,6 +29,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.checks import leaks, without
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.data import RiskData, notes_of
+from ledgerfed.risk.doubtful_values import doubtful_values
 from ledgerfed.risk.founding import basis_of, survey
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import doubts
@@ -189,12 +190,11 @@ class RiskTransformerSimulation:
         with sites.progress.work() as work:
             waveforms = self.network.waveforms(tables, asked, work)
         for member, chosen in sites.by_member(members, len(frame)):
-            ensemble = self._ensemble(member)
-            own = without(encoded_of(encoded, chosen), ensemble.left_out)
-            columns = ensemble.columns(
-                design_of(sites.basis, own, int(chosen.sum())), selected(waveforms, chosen)
-            )
-            parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)))
+            ensemble, own, count = self._ensemble(member), encoded_of(encoded, chosen), int(chosen.sum())
+            design = design_of(sites.basis, without(own, ensemble.left_out), count)
+            columns = ensemble.columns(design, selected(waveforms, chosen))
+            doubtful = doubtful_values(sites.basis, own, count, ensemble.left_out)
+            parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)).assign(doubts=doubtful))
         if members is not None:
             frame = frame.assign(**{sites.member_col: members})
         return frame.assign(

@@ -35,6 +35,7 @@ def ranked_list(own: OwnRisks, search: str, start: int, *, everybody: bool) -> d
         "rows": shown[start : start + ROWS],
         "count": len(shown),
         "left_out": len(found) - len(shown),
+        "doubtful": [risk.unique_id for risk in shown if risk.doubts],
         "timed": any(risk.ds is not None for risk in shown),
         "higher": link(max(0, start - ROWS)) if start else None,
         "lower": link(start + ROWS) if start + ROWS < len(shown) else None,
