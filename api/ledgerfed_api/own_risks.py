@@ -75,7 +75,7 @@ class OwnRisks:
         cases = asked.cases and pd.DataFrame([case.model_dump(exclude_none=True) for case in asked.cases])
         with _as_invalid(ConfigurationError, NotFoundError):
             found = predictor.predict(cases, frames, asked.level)
-        items = [Risk(**row) for row in _rows(found.frame, predictor.basis, asked.level)]
+        items = [Risk(**row, **now.named) for row in _rows(found.frame, predictor.basis, asked.level)]
         return RiskAnswer(**now.source(asked.level, [*notes, *found.notes]), items=items)
 
     def _present(self) -> _Snapshot:
@@ -98,6 +98,7 @@ class _Snapshot:
 
     def __init__(self, member: RiskMember, version: str) -> None:
         self.version, self._member, self._last = version, member, member.certified()
+        self.named: dict[str, Any] = {"round": self._last.round, "model": to_hex(self._last.model.hash())}
 
     @cached_property
     def predictor(self) -> tuple[Predictor, list[str]]:
@@ -124,13 +125,16 @@ class _Snapshot:
         found = predictor.predict(None, data.modalities, LEVEL, work, data.id_col, data.time_col)
         frame = found.frame.sort_values("risk", ascending=False, kind="stable")
         rows = zip(_rows(frame, member.basis, LEVEL), _outcome_known(member, frame), strict=True)
-        risks = [RankedRisk(**row, rank=k, outcome_known=known) for k, (row, known) in enumerate(rows, 1)]
+        risks = [
+            RankedRisk(**row, **self.named, rank=k, outcome_known=known)
+            for k, (row, known) in enumerate(rows, 1)
+        ]
         return Ranking(self.version, self.source(LEVEL, [*notes, *found.notes]), risks)
 
     def source(self, level: float, notes: Sequence[str]) -> dict[str, Any]:
         """Return the fields of a `RiskSource`."""
         last, basis = self._last, self._member.basis
-        model = {"round": last.round, "model": to_hex(last.model.hash()), "converged": last.fit.converged}
+        model = {**self.named, "converged": last.fit.converged}
         return {**model, "outcome": basis.outcome, "horizon": basis.horizon, "level": level, "notes": notes}
 
 

@@ -152,6 +152,8 @@ class Risk(Schema):
     contributions: dict[str, Real] = Field(description="By modality; 0 for one that the case lacks")
     reasons: str = Field(description="The variables that raise the risk most, with values and log odds")
     doubts: str = Field("", description="Values far from the model's range, and what was done with them")
+    round: int | None = Field(None, description="The round whose model gave this risk")
+    model: Hash | None = Field(None, description="The hash of that model")
 
 
 class RankedRisk(Risk):

@@ -161,6 +161,15 @@ class Predictor:
         return terms, baseline
 
 
+def traced(frame: pd.DataFrame, number: int, model: str) -> pd.DataFrame:
+    """Return predictions with the `round` and the hash of the `model` that they come from in every row.
+
+    Where the cases have a column of such a name, it stays, and the new one begins with "ledgerfed-".
+    """
+    source = {"round": number, "model": model}
+    return frame.assign(**{f"ledgerfed-{k}" if k in frame else k: value for k, value in source.items()})
+
+
 def asked_cases(
     cases: Data | None, modalities: Mapping[str, Data], id_col: str, time_col: str
 ) -> tuple[Tables, Cases, pd.DataFrame]:

@@ -162,7 +162,7 @@ class RiskMember:
         last: Certified | None = None,
     ) -> Predictions:
         """Return what `predict` does with its notes beside it, by the model `last` if one is given."""
-        from ledgerfed.risk.predict import Predictions, Predictor
+        from ledgerfed.risk.predict import Predictions, Predictor, traced
         from ledgerfed.runtime.cohort_files import risk_data
 
         last, data, own, notes = last or self.certified(), self.data, None, []
@@ -183,13 +183,14 @@ class RiskMember:
             id_col=tables.id_col,
             time_col=tables.time_col,
         )
-        return Predictions(found.frame, (*notes, *found.notes))
+        return Predictions(traced(found.frame, last.round, to_hex(last.model.hash())), (*notes, *found.notes))
 
     def predict(
         self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None, level: float = 95
     ) -> pd.DataFrame:
         """Return each case's risk, its interval, each modality's contribution in log odds, and the reasons.
 
+        `doubts` names values far from the model's range; `round` and `model` say which model answered.
         Without `cases`, they are all units at their newest times. Without `modalities`, the member's own
         files are read. Warns of what was not used.
         """

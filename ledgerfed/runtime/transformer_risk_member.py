@@ -19,7 +19,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.checks import without
 from ledgerfed.risk.data import encode_asked
 from ledgerfed.risk.doubtful_values import doubtful_values
-from ledgerfed.risk.predict import Predictions, asked_cases, doubts
+from ledgerfed.risk.predict import Predictions, asked_cases, doubts, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.runtime.cohort_files import cohort_in_words, own_cohort, risk_data
 from ledgerfed.runtime.encoding_work import work_in
@@ -97,9 +97,8 @@ class TransformerRiskMember:
         design = design_of(self.basis, without(encoded, last.ensemble.left_out), len(asked))
         columns = last.ensemble.columns(design, self._network.waveforms(tables, asked, work))
         doubtful = doubtful_values(self.basis, encoded, len(asked), last.ensemble.left_out)
-        return Predictions(
-            frame.assign(**columns, doubts=doubtful), (*notes, *doubts(self.basis, tables, encoded))
-        )
+        frame = traced(frame.assign(**columns, doubts=doubtful), last.round, last.model)
+        return Predictions(frame, (*notes, *doubts(self.basis, tables, encoded)))
 
     def predict(
         self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None

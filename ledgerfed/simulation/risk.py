@@ -23,7 +23,7 @@ from ledgerfed.risk.data import RiskData, notes_of
 from ledgerfed.risk.disclosure import shortage
 from ledgerfed.risk.founding import basis_of, survey
 from ledgerfed.risk.options import RiskOptions
-from ledgerfed.risk.predict import doubts
+from ledgerfed.risk.predict import doubts, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.played import absences
 from ledgerfed.simulation.risk_comparison import HeldOut, cross_validated, on_test_cases
@@ -174,7 +174,7 @@ class RiskSimulation:
 
         A case with a member gets that member's personal model, any other the global one. Without `cases`,
         every unit is predicted at its newest time; without `modalities`, those of the training are read.
-        `risk.predict.Predictor.columns` explains the columns.
+        `risk.predict.Predictor.columns` explains the columns; `round` and `model` name the last model.
         """
         normal_quantile(level)
         tables, _, encoded, members, frame = self._sites.encoded(cases, modalities)
@@ -187,9 +187,8 @@ class RiskSimulation:
             parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)))
         if members is not None:
             frame = frame.assign(**{self._sites.member_col: members})
-        return frame.assign(
-            **{name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
-        )
+        found = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
+        return traced(frame.assign(**found), self._federation.rounds.decided[-1].round, self.model_hash)
 
     def compare(
         self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None

@@ -32,7 +32,7 @@ from ledgerfed.risk.data import RiskData, notes_of
 from ledgerfed.risk.doubtful_values import doubtful_values
 from ledgerfed.risk.founding import basis_of, survey
 from ledgerfed.risk.options import RiskOptions
-from ledgerfed.risk.predict import doubts
+from ledgerfed.risk.predict import doubts, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
 from ledgerfed.simulation.played import absences
@@ -197,9 +197,9 @@ class RiskTransformerSimulation:
             parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)).assign(doubts=doubtful))
         if members is not None:
             frame = frame.assign(**{sites.member_col: members})
-        return frame.assign(
-            **{name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
-        )
+        joined = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
+        last = self._played.decided[-1]
+        return traced(frame.assign(**joined), last.round, to_hex(last.model))
 
     @one_thread()
     def compare(

@@ -14,6 +14,7 @@ from support.node_processes import called
 from support.risk_walk import LABS, converged_walk, index
 
 import ledgerfed as lf
+from ledgerfed.risk.predict import traced
 from ledgerfed.store import open_store
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
@@ -52,3 +53,20 @@ def test_a_doubtful_value_is_named_in_its_row_alone(node, home, tmp_path):
     assert "doubtful values in 1 of 5 cases (9)" in written.out
     rows = pd.read_csv(tmp_path / "risks.csv", dtype=str, keep_default_na=False)
     assert dict(rows[["unique_id", "doubts"]].to_numpy()) == expected
+
+
+def test_every_prediction_names_its_round_and_model(node, home, tmp_path):
+    last = lf.open(node).manifests()[-1]
+    expected = {(last.round, f"0x{last.model.hex()}")}
+    assert called("predict", "--dir", str(node), "-o", str(tmp_path / "risks.csv")).code == 0
+    for frame in (lf.open(node).predict(), pd.read_csv(tmp_path / "risks.csv")):
+        assert [*frame][-4:] == ["reasons", "doubts", "round", "model"]
+        assert {*zip(frame["round"], frame["model"], strict=True)} == expected
+    for answer in (home.get("/v1/risks"), home.post("/v1/risks", json=SENT)):
+        assert {(one["round"], one["model"]) for one in answer.json()["items"]} == expected
+    assert last.model.hex() in home.get("/risks").text
+
+
+def test_the_cases_own_column_of_such_a_name_stays():
+    found = traced(pd.DataFrame({"model": ["pump A"]}), 3, "0xab")
+    assert found.to_dict("records") == [{"model": "pump A", "round": 3, "ledgerfed-model": "0xab"}]

@@ -54,7 +54,9 @@ def test_scores_and_public_ranges_get_more_room():
 def test_albumin_in_grams_a_litre_is_named_in_every_case_and_real_values_seldom_are():
     outcomes, tables = lf.load_liver()
     fed, cases = lf.simulate_risk(outcomes, tables, member_col="clinic"), outcomes[["unique_id", "ds"]]
-    assert (fed.predict(cases)["doubts"] != "").mean() < 0.04
+    found = fed.predict(cases)
+    assert (found["doubts"] != "").mean() < 0.04
+    assert ({*found["round"]}, {*found["model"]}) == ({fed.rounds()["round"].max()}, {fed.model_hash})
     labs = tables["labs"].copy()
     labs.loc[labs["variable"] == "albumin", "value"] *= 10
     wrong = tables | {"labs": labs}
