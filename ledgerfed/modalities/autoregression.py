@@ -13,6 +13,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.categories import pin_variables
+from ledgerfed.modalities.code_settings import chosen_codes, pin_codes
 from ledgerfed.modalities.durations import duration_text
 from ledgerfed.modalities.encoder import Cases, Encoded, Feature, ModalityTable, Scale, Work
 from ledgerfed.modalities.history import History
@@ -23,7 +24,7 @@ from ledgerfed.modalities.variables import variables_of
 from ledgerfed.protocol.encoding import Settings
 from ledgerfed.series.arrays import Floats
 
-_SETTINGS: Final = ("variables", "order", "window", "delay")
+_SETTINGS: Final = ("variables", "order", "window", "delay", "missing")
 _ORDER, _HIGHEST_ORDER = 2, 16
 _VALUES_A_PARAMETER: Final = 3
 
@@ -40,7 +41,8 @@ class Autoregression:
         """Return all settings; InvalidValueError: one is malformed, or the table has no times or numbers."""
         options = Options(self.name, _SETTINGS, chosen, table)
         _plan(options)
-        variables, levels = pin_variables(variables_of(table), options)
+        found = variables_of(table, options.names("variables"))
+        variables, levels = pin_variables(found, options)
         numbers = [name for name in variables if name not in levels]
         if not numbers or (levels and "variables" in chosen):
             raise InvalidValueError(
@@ -50,6 +52,7 @@ class Autoregression:
             "variables": numbers,
             "order": options.whole("order", _ORDER, _HIGHEST_ORDER),
             **{key: duration_text(chosen.get(key, "")) for key in ("window", "delay")},
+            **pin_codes(found, numbers, options),
         }
 
     def weights(self, settings: Settings) -> str:  # noqa: ARG002
@@ -59,7 +62,7 @@ class Autoregression:
     def encode(self, table: ModalityTable, cases: Cases, settings: Settings, work: Work) -> Encoded:
         """Return the parameters; InvalidValueError: a variable holds something else than numbers."""
         plan = _plan(Options(self.name, _SETTINGS, settings, table))
-        return encode_variables(variables_of(table), cases, plan, work)
+        return encode_variables(variables_of(table, plan.variables), cases, plan, work)
 
 
 def _plan(options: Options) -> Plan:
@@ -72,6 +75,7 @@ def _plan(options: Options) -> Plan:
         lambda history: [history.spread(parameter) for parameter in _parameters(history, order)],
         window=options.duration("window"),
         delay=options.duration("delay", zero=True) or 0.0,
+        codes=chosen_codes(options),
     )
 
 

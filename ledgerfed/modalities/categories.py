@@ -58,7 +58,7 @@ def flag_features(name: str, levels: Sequence[str]) -> list[Feature]:
 
 def level_numbers(variable: Variable, levels: Sequence[str]) -> tuple[Floats, list[str]]:
     """Return each row's place in `levels`, NaN if it is empty and -1 for another level; a note on those."""
-    codes, names = variable.levels()
+    codes, names = variable.levels(levels)
     places = {level.casefold(): float(at) for at, level in enumerate(levels)} | {"": np.nan}
     known = np.array([places.get(name.casefold(), -1.0) for name in names])
     values = known[codes]

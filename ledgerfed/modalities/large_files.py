@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.modalities.cells import has_stand_ins
 from ledgerfed.tables.delimited import TextTable, read_text
 from ledgerfed.tables.numbers import MISSING, read_numbers
 from ledgerfed.tables.table import UNNAMED
@@ -118,6 +119,8 @@ def _numbers(head: TextTable, texts: Collection[str | None]) -> tuple[list[str],
     signs = {column.decimal for column in read.values()} or {"."}
     if len(signs) > 1 or any(column.note for column in read.values()):
         return [], None
+    if signs != {"."} and any(has_stand_ins(column.cells) for column in read.values()):
+        return [], None  # as text, the column would lose the file's decimal sign
     sure = [
         n for n, column in read.items() if n not in texts and not column.doubt and not has_codes(column.cells)
     ]

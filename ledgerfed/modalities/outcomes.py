@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.modalities.answers import answers_of
 from ledgerfed.modalities.cells import read_cells
 from ledgerfed.modalities.clocks import require_same_clock, time_column, time_text
 from ledgerfed.modalities.encoder import Cases, Clock, Flags, ModalityTable, Texts
@@ -56,7 +57,7 @@ def read_outcomes(
     log: bool = False,
     query: str | None = None,
 ) -> Outcomes:
-    """Return a table's outcomes: 0 or 1, true or false, yes or no. Rows without one are left out with a note.
+    """Return a table's outcomes: 0 or 1, or what `answers` reads. Rows without one are left out with a note.
 
     A `log` has a row for each event (1) and for the end of observation (0), see `event_log.at_risk`; without
     the column `outcome`, all its rows are events. Of a database, `query` is read, by default "outcomes".
@@ -71,9 +72,10 @@ def read_outcomes(
     if member_col is not None:
         source.require(member_col, "the member")
     events_only = log and source.find(outcome) is None
-    y = np.ones(len(source.frame)) if events_only else _answers(source, outcome)
+    y, read_as = (np.ones(len(source.frame)), []) if events_only else _answers(source, outcome)
     known = ~np.isnan(y)
     cases, members, notes = _cases(source, known, member_col, id_col, time_col)
+    notes += read_as
     if not known.all():
         rows = counted(int((~known).sum()), "row")
         notes.append(f"{source.origin}: left out {rows} without {outcome!r}, first row {known.argmin() + 1}")
@@ -148,13 +150,23 @@ def observed(tables: Iterable[ModalityTable]) -> pd.DataFrame:
     return pd.concat(spans).groupby(level=0, sort=False).agg({"min": "min", "max": "max"})
 
 
-def _answers(source: Source, outcome: str) -> Floats:
+def _answers(source: Source, outcome: str) -> tuple[Floats, list[str]]:
+    """Return each row's outcome, NaN if it is unknown, and a note on how words were read."""
     outcome = source.require(outcome, "the outcome, 0 or 1")
     cells = read_cells(source.frame[outcome])
-    y = cells.numbers
+    y, said = cells.numbers.copy(), list[str]()
     wrong = ~np.isnan(y) & (y != 0) & (y != 1)
-    if cells.words is not None:
-        wrong |= cells.words[cells.codes]
+    if cells.words is not None and cells.texts is not None and cells.marks is not None:
+        answers = answers_of(cells.texts[cells.words])
+        read = np.array([text in answers for text in cells.texts])
+        y = np.where(
+            read[cells.codes], np.array([answers.get(t, np.nan) for t in cells.texts])[cells.codes], y
+        )
+        wrong |= (cells.words & ~read)[cells.codes]
+        answers |= dict.fromkeys(cells.texts[cells.marks & ~cells.words], np.nan)
+        said = [
+            f"{text!r} as {'unknown' if np.isnan(one) else int(one)}" for text, one in sorted(answers.items())
+        ]
     if wrong.any():
         others = dict.fromkeys(map(label, source.frame[outcome][wrong]))
         raise InvalidValueError(
@@ -163,7 +175,7 @@ def _answers(source: Source, outcome: str) -> Floats:
         )
     if np.isnan(y).all():
         raise InvalidValueError(f"{source.origin}: {outcome!r} is empty in every row; fill in 1 or 0")
-    return y
+    return y, [f"{source.origin}, {outcome!r}: read {', '.join(said)}"] if said else []
 
 
 def _cases(

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.modalities.cells import sign_in_doubt
 from ledgerfed.modalities.clocks import Times, read_clock
 from ledgerfed.modalities.durations import DAY
 from ledgerfed.modalities.encoder import Clock
@@ -175,6 +176,7 @@ def _from_table(table: Table, folder: Path, texts: Collection[str | None], time_
     columns = {name: _cells(c) if name in kept else _typed(c) for name, c in table.columns.items()}
     notes = table.notes_on(name for name in columns if name == time or name not in kept)
     doubts = {name: c.doubt for name, c in table.columns.items() if c.doubt and _spells_numbers(c)}
+    doubts |= {name: doubt for name, c in table.columns.items() if (doubt := sign_in_doubt(c))}
     return Source(table.place, pd.DataFrame(columns), folder, (*table.notes, *notes), doubts)
 
 

@@ -10,6 +10,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.categories import pin_variables
+from ledgerfed.modalities.code_settings import chosen_codes, pin_codes, without_codes
 from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Scale, Work
 from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.options import Options
@@ -17,7 +18,7 @@ from ledgerfed.modalities.tabular import Plan, encode_variables
 from ledgerfed.modalities.variables import Variable, variables_of
 from ledgerfed.protocol.encoding import Settings
 
-_SETTINGS: Final = ("variables", "categories", "levels", "flags")
+_SETTINGS: Final = ("variables", "categories", "levels", "flags", "missing")
 
 
 class StaticAttributes:
@@ -27,13 +28,20 @@ class StaticAttributes:
 
     def settle(self, table: ModalityTable, chosen: Settings) -> Settings:
         """Return all settings; InvalidValueError: one is malformed, or the table has no variable."""
-        options, found = Options(self.name, _SETTINGS, chosen, table), variables_of(table)
+        options = Options(self.name, _SETTINGS, chosen, table)
+        found = variables_of(
+            table, [*options.names("variables"), *options.names("categories"), *options.levels()]
+        )
         variables, levels = pin_variables(found, options)
         numbers = [name for name in variables if name not in levels]
-        flags = options.names("flags", [name for name in numbers if _is_flag(found.find(name))])
+        missing = pin_codes(found, numbers, options)
+        codes = chosen_codes(replace(options, given=missing))
+        flags = options.names(
+            "flags", [name for name in numbers if _is_flag(found.find(name), codes.get(name))]
+        )
         if not set(flags) <= set(numbers):
             options.refuse("flags", "variables that hold 0 and 1", flags)
-        return {"variables": variables, "levels": levels, "flags": flags}
+        return {"variables": variables, "levels": levels, "flags": flags, **missing}
 
     def weights(self, settings: Settings) -> str:  # noqa: ARG002
         """Return "": there are no weights."""
@@ -41,8 +49,9 @@ class StaticAttributes:
 
     def encode(self, table: ModalityTable, cases: Cases, settings: Settings, work: Work) -> Encoded:
         """Return the attributes; InvalidValueError: a unit has two values of one, and no times."""
-        options, found = Options(self.name, _SETTINGS, settings, table), variables_of(table)
+        options = Options(self.name, _SETTINGS, settings, table)
         variables, flags = options.names("variables"), options.names("flags")
+        found = variables_of(table, variables)
         if table.clock is Clock.NONE and len(set(table.units)) < len(table.units):
             for variable in filter(None, map(found.find, variables)):
                 _require_one_value(variable)
@@ -52,15 +61,16 @@ class StaticAttributes:
             lambda history: [history.spread(history.last())],
             options.levels(),
             keep_empty=True,
+            codes=chosen_codes(options),
         )
         encoded = encode_variables(found, cases, plan, work)
         return replace(encoded, notes=(*encoded.notes, *_cleared(encoded, flags, table.origin)))
 
 
-def _is_flag(variable: Variable | None) -> bool:
+def _is_flag(variable: Variable | None, codes: Sequence[float] | None) -> bool:
     if variable is None:
         return False
-    values = variable.numbers()
+    values, _ = without_codes(variable, codes)
     known = values[~np.isnan(values)]
     return bool(len(known) and np.isin(known, (0, 1)).all())
 
@@ -88,5 +98,6 @@ def _require_one_value(variable: Variable) -> None:
         one, other, *_ = pairs["value"][pairs["unit"] == unit]
         raise InvalidValueError(
             f"{variable.table.origin}: {unit!r} has rows with the {variable.name!r} {one!r} and {other!r}; "
-            "keep one, or add the column 'ds' with the time from which each holds"
+            "keep one, or add the column 'ds' with the time from which each holds; a long table needs the "
+            "columns 'variable' and 'value'"
         )

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from ledgerfed.modalities.categories import flag_features, flags, level_numbers
+from ledgerfed.modalities.code_settings import without_codes
 from ledgerfed.modalities.encoder import Cases, Encoded, Feature, Work
 from ledgerfed.modalities.history import Alignment, History, Series
 from ledgerfed.modalities.variables import Variables
@@ -19,7 +20,8 @@ class Plan:
     """What to compute for the `variables`, of which those with `levels` are categories.
 
     `features` returns those of a variable with numbers, and `statistics` their values for a history, each as
-    [variables, cases]. With `keep_empty`, an empty cell replaces an older value.
+    [variables, cases]. With `keep_empty`, an empty cell replaces an older value. `codes` are the
+    numbers that stand for a missing value, by variable.
     """
 
     variables: Sequence[str]
@@ -29,6 +31,7 @@ class Plan:
     window: float | None = None
     delay: float = 0.0
     keep_empty: bool = False
+    codes: Mapping[str, Sequence[float]] = field(default_factory=dict)
 
 
 def encode_variables(found: Variables, cases: Cases, plan: Plan, work: Work) -> Encoded:
@@ -38,7 +41,7 @@ def encode_variables(found: Variables, cases: Cases, plan: Plan, work: Work) -> 
     values, present = np.full((len(features), len(cases)), np.nan), np.zeros(len(cases), dtype=np.bool_)
     notes = found.differences(plan.variables)
     alignment, done = Alignment(found.table, cases, plan.window, plan.delay), 0
-    for history in alignment.histories(_numbers(found, plan), keep_empty=plan.keep_empty):
+    for history in alignment.histories(_numbers(found, plan, notes), keep_empty=plan.keep_empty):
         for offset, statistic in enumerate(plan.statistics(history)):
             values[[places[name].start + offset for name in history.names]] = statistic
         present |= history.known
@@ -64,7 +67,7 @@ def _layout(plan: Plan) -> tuple[tuple[Feature, ...], dict[str, slice]]:
     return tuple(features), places
 
 
-def _numbers(found: Variables, plan: Plan) -> Iterator[Series]:
+def _numbers(found: Variables, plan: Plan, notes: list[str]) -> Iterator[Series]:
     """Yield the variables with numbers.
 
     A long table without a row of a variable has measured it zero times. Were the count unknown instead, a
@@ -74,7 +77,9 @@ def _numbers(found: Variables, plan: Plan) -> Iterator[Series]:
         if name in plan.levels:
             continue
         if (variable := found.find(name)) is not None:
-            yield Series(name, variable.rows, variable.numbers())
+            values, on_codes = without_codes(variable, plan.codes.get(name))
+            notes += [*variable.stand_ins(), *on_codes]
+            yield Series(name, variable.rows, values)
         elif found.is_long:
             yield Series(name, slice(0), np.empty(0))
 
@@ -83,5 +88,5 @@ def _levels(found: Variables, plan: Plan, notes: list[str]) -> Iterator[Series]:
     for name in plan.variables:
         if name in plan.levels and (variable := found.find(name)) is not None:
             places, unknown = level_numbers(variable, plan.levels[name])
-            notes += unknown
+            notes += [*unknown, *variable.stand_ins(plan.levels[name])]
             yield Series(name, variable.rows, places)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -12,12 +12,16 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.cells import NO_LEVEL, Cells, read_cells
 from ledgerfed.modalities.encoder import ModalityTable, Texts
 from ledgerfed.modalities.labels import Codes, coded, counted, label, listed
+from ledgerfed.modalities.long_tables import long_columns, seems_long
 from ledgerfed.modalities.source import find_name, plain
 from ledgerfed.series.arrays import Floats
+from ledgerfed.tables.numbers import DOTS
 from ledgerfed.tables.table import UNNAMED
 
 _LARGEST: Final = 1e100
 """Beyond this a number is no measurement, and its square is near overflow."""
+_FEW_COLUMNS: Final = 4
+"""A table with more columns of numbers, or of words, is not suspected of being long."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -44,7 +48,11 @@ class Variable:
         cells, values = self.cells, self.cells.numbers[self.rows]
         if cells.codes is not None and cells.words is not None and cells.texts is not None:
             codes = cells.codes[self.rows]
-            if (wrong := cells.words[codes]).any():
+            unread = cells.words.copy()
+            for read in (cells.marks, cells.limits):
+                if read is not None:
+                    unread &= ~read
+            if (wrong := unread[codes]).any():
                 remedy = (
                     "write a number or leave the cell empty; a category is named in the setting 'categories'"
                 )
@@ -55,14 +63,42 @@ class Variable:
             raise self._error(int(huge.argmax()), f"is {values[huge.argmax()]}; leave a missing cell empty")
         return values
 
-    def levels(self) -> tuple[Codes, Texts]:
-        """Return each row's place among the different levels, and those; the level "" is an empty cell."""
+    def stand_ins(self, pinned: Collection[str] | None = None) -> list[str]:
+        """Return notes on the cells that are not read as they stand: as numbers, or as `pinned` levels."""
+        cells, place = self.cells, f"{self.table.origin}, {self.name!r}"
+        if cells.codes is None or cells.texts is None or cells.marks is None or cells.limits is None:
+            return []
+        texts, marks, limits = cells.texts, cells.marks, cells.limits
+        if pinned is not None:
+            marks, limits = np.isin(texts, _dots(texts[marks], pinned)), np.zeros_like(limits)
+        if not (marks | limits).any():
+            return []
+        counts, notes = np.bincount(cells.codes[self.rows], minlength=len(texts)), []
+        if rows := int(counts[marks].sum()):
+            some = listed(texts[marks & (counts > 0)])
+            notes.append(f"{place}: {some} stands for a missing value in {counted(rows, 'row')}")
+        if rows := int(counts[limits].sum()):
+            used = np.flatnonzero(limits & (counts > 0))
+            limit = cells.numbers[np.argmax(cells.codes == used[0])]
+            notes.append(
+                f"{place}: the limit stands in for a value beyond it in {counted(rows, 'row')} with "
+                f"{listed(texts[used])}; so {texts[used[0]]!r} counts as {label(limit)}"
+            )
+        return notes
+
+    def levels(self, pinned: Collection[str] = ()) -> tuple[Codes, Texts]:
+        """Return each row's place among the different levels, and those; the level "" is an empty cell.
+
+        So is a dot of SAS or Stata, unless it is a `pinned` level.
+        """
         import pandas as pd
 
         if self.cells.codes is None or self.cells.texts is None:
             return coded(pd.Series(self.cells.numbers[self.rows]))
         codes, used = pd.factorize(self.cells.codes[self.rows])
-        names = ["" if text.lower() in NO_LEVEL else text for text in self.cells.texts[used]]
+        texts = self.cells.texts[used]
+        dots = _dots(texts, pinned)
+        names = ["" if text.lower() in NO_LEVEL or text in dots else text for text in texts]
         return codes, np.array(names, dtype=object)
 
     def _error(self, at: int, what: str) -> InvalidValueError:
@@ -108,12 +144,11 @@ class Variables:
             )
 
 
-def variables_of(table: ModalityTable) -> Variables:
-    """Return the variables of a wide or a long table."""
+def variables_of(table: ModalityTable, pinned: Collection[str] = ()) -> Variables:
+    """Return the variables of a wide or a long table; `pinned` are those that the settings name."""
     frame = table.frame
-    names, values = (find_name(frame.columns, name) for name in ("variable", "value"))
-    if names is not None and values is not None:
-        return _long(table, names, values)
+    if columns := long_columns(table, pinned):
+        return _long(table, *columns)
     others = [n for n in frame.columns if frame[n].dtype.kind in "Mm" or plain(n).startswith(UNNAMED)]
     cells = {name: read_cells(frame[name], table.doubts.get(name)) for name in frame if name not in others}
     named = {
@@ -123,7 +158,21 @@ def variables_of(table: ModalityTable) -> Variables:
     notes = [f"{table.origin}, {name!r}: {read.note}" for name, read in cells.items() if read.note]
     if others:
         notes.append(f"{table.origin}: left out {listed(others)}; times and unnamed columns are no variables")
+    categories = [name for name in cells if named[label(name)].is_category()]
+    if 0 < len(cells) - len(categories) <= _FEW_COLUMNS and len(categories) <= _FEW_COLUMNS:
+        notes += [
+            f"{table.origin}: rows of one unit and time differ in {name!r}. If it names what was measured, "
+            "all measurements are now mixed in one variable; a long table needs the columns 'variable' and "
+            "'value'"
+            for name in categories
+            if seems_long(table, name)
+        ][:1]
     return Variables(table, named, False, tuple(notes))
+
+
+def _dots(texts: Texts, pinned: Collection[str]) -> list[str]:
+    levels = {level.lower() for level in pinned}
+    return [text for text in texts if text.lower() in DOTS and text.lower() not in levels]
 
 
 def _long(table: ModalityTable, name_column: str, value_column: str) -> Variables:
@@ -139,6 +188,11 @@ def _long(table: ModalityTable, name_column: str, value_column: str) -> Variable
         for name, meant in zip(names, names[usual], strict=True)
         if name != meant
     ]
+    if (plain(name_column), plain(value_column)) != ("variable", "value"):
+        notes.append(
+            f"{table.origin} is read as a long table, with a variable for each {name_column!r} and its "
+            f"values in {value_column!r}; if these are two variables, name them in the setting 'variables'"
+        )
     if nameless := len(rows.pop("")):
         notes.append(f"{table.origin}: left out {counted(nameless, 'row')} without {name_column!r}")
     if others := [name for name in table.frame.columns if name not in (name_column, value_column)]:

@@ -9,6 +9,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.modalities.categories import pin_variables
+from ledgerfed.modalities.code_settings import chosen_codes, pin_codes
 from ledgerfed.modalities.durations import DAY, duration_text
 from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Scale, Work
 from ledgerfed.modalities.history import History
@@ -20,7 +21,7 @@ from ledgerfed.protocol.encoding import Settings
 from ledgerfed.series.arrays import Floats
 
 DEFAULT_STATISTICS: Final = ("last", "recent", "change", "count", "recent_std", "std")
-_SETTINGS: Final = ("variables", "statistics", "window", "recent", "delay", "categories", "levels")
+_SETTINGS: Final = ("variables", "statistics", "window", "recent", "delay", "categories", "levels", "missing")
 _RECENT, _MOST_RECENT = 10, 1_000_000
 
 
@@ -84,13 +85,17 @@ class WindowStatistics:
         """Return all settings; InvalidValueError: one is malformed, or the table has no times or values."""
         options = Options(self.name, _SETTINGS, chosen, table)
         _plan(options)
-        variables, levels = pin_variables(variables_of(table), options)
+        found = variables_of(
+            table, [*options.names("variables"), *options.names("categories"), *options.levels()]
+        )
+        variables, levels = pin_variables(found, options)
         return {
             "variables": variables,
             "levels": levels,
             "statistics": options.names("statistics", DEFAULT_STATISTICS),
             "recent": options.whole("recent", _RECENT, _MOST_RECENT),
             **{key: duration_text(chosen.get(key, "")) for key in ("window", "delay")},
+            **pin_codes(found, [name for name in variables if name not in levels], options),
         }
 
     def weights(self, settings: Settings) -> str:  # noqa: ARG002
@@ -100,7 +105,7 @@ class WindowStatistics:
     def encode(self, table: ModalityTable, cases: Cases, settings: Settings, work: Work) -> Encoded:
         """Return the statistics; InvalidValueError: a variable of numbers holds something else."""
         plan = _plan(Options(self.name, _SETTINGS, settings, table))
-        return encode_variables(variables_of(table), cases, plan, work)
+        return encode_variables(variables_of(table, plan.variables), cases, plan, work)
 
 
 def _plan(options: Options) -> Plan:
@@ -119,7 +124,8 @@ def _plan(options: Options) -> Plan:
         return [history.spread(_STATISTICS[n](window), 0.0 if n == "count" else np.nan) for n in names]
 
     window, delay = options.duration("window"), options.duration("delay", zero=True) or 0.0
-    return Plan(options.names("variables"), features, statistics, options.levels(), window, delay)
+    variables, levels = options.names("variables"), options.levels()
+    return Plan(variables, features, statistics, levels, window, delay, codes=chosen_codes(options))
 
 
 def _ratio(above: Floats, below: Floats) -> Floats:

@@ -33,24 +33,43 @@ _FEWEST: Final = 4
 _MIDDLES: Final = (CODES[1:] + CODES[:-1]) / 2
 
 
-def coded(values: Floats) -> Booleans:
-    """Return which values [T] of one column of a series are codes for a missing value."""
-    nearest = CODES[np.searchsorted(_MIDDLES, values)]
-    suspect: Booleans = np.abs(values - nearest) <= _DIGITS * np.abs(nearest)
+def coded(values: Floats, fewest: int = _FEWEST) -> Booleans:
+    """Return which values [T] of one column of a series are codes for a missing value.
+
+    A positive code below 9999 needs at least `fewest` different values beside it.
+    """
+    nearest = _nearest(values)
+    suspect = is_code(values, nearest)
     if not suspect.any():
         return suspect
     real = values[~suspect & ~np.isnan(values)]
     for code in np.unique(nearest[suspect]).tolist():
         same = suspect & (nearest == code)
-        if not (_far_above if code > 0 else _far_below)(code, int(same.sum()), real):
+        count = int(same.sum())
+        if not (_far_above(code, count, real, fewest) if code > 0 else _far_below(code, count, real)):
             suspect &= ~same
     return suspect
 
 
-def _far_above(code: float, count: int, real: Floats) -> bool:
+def codes_among(values: Floats, fewest: int = _FEWEST) -> list[float]:
+    """Return the different codes that `coded` finds, ascending."""
+    return [float(code) for code in np.unique(_nearest(values[coded(values, fewest)]))]
+
+
+def is_code(values: Floats, code: float | Floats) -> Booleans:
+    """Return which values are this code, also in single precision."""
+    same: Booleans = np.abs(values - code) <= _DIGITS * np.abs(code)
+    return same
+
+
+def _nearest(values: Floats) -> Floats:
+    return CODES[np.searchsorted(_MIDDLES, values)]
+
+
+def _far_above(code: float, count: int, real: Floats, fewest: int) -> bool:
     if not real.size or code < _ABOVE * np.abs(real).max():
         return False
-    return bool(real.any()) if code >= _LARGE else count < len(real) and len(np.unique(real)) >= _FEWEST
+    return bool(real.any()) if code >= _LARGE else count < len(real) and len(np.unique(real)) >= fewest
 
 
 def _far_below(code: float, count: int, real: Floats) -> bool:

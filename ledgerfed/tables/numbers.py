@@ -14,6 +14,7 @@ from collections.abc import Mapping, Sequence
 from decimal import Decimal
 from itertools import repeat
 from math import isclose
+from string import ascii_lowercase
 from typing import Any, Final
 
 import numpy as np
@@ -23,8 +24,11 @@ from ledgerfed.tables.table import Column, Kind
 
 MISSING: Final = frozenset({"", "na", "n/a", "nan", "null", "none", "<na>", "#n/a", "#na"})
 """What people and programs write, in any letter case, where they have no number."""
+DOTS: Final = frozenset({".", "._", *(f".{letter}" for letter in ascii_lowercase)})
+"""The missing values of SAS and Stata."""
 NOT_AVAILABLE: Final = MISSING | {
-    *(".", "..", "...", "....", "…", ":", "-", "--", "---", "–", "—", "?", "*", "**", "***", "/", "x", "(x)"),
+    *DOTS,
+    *("..", "...", "....", "…", ":", "-", "--", "---", "–", "—", "?", "*", "**", "***", "/", "x", "(x)"),
     *("n.a.", "n.a", "n/d", "n.d.", "nd", "k.a.", "(na)", "(d)", "[x]", "[z]", "[c]", "missing", "\\n"),
     *("#n/a n/a", "#nv", "#n/d", "#n/b", "-nan", "nat"),
 }
@@ -34,6 +38,7 @@ _ROUNDED: Final = 1e-4
 _NAMED: Final = 5
 """The most malformed cells that a message names."""
 _WORDS: Final = {"true": 1.0, "false": 0.0, "yes": 1.0, "no": 0.0}
+_BEYOND: Final = re.compile(r"(?:[<>]=?|=[<>]|[≤≥≦≧＜＞])\s*(?P<limit>.*\d)")
 
 
 class Exact(str):
@@ -85,6 +90,18 @@ def cells_of(values: np.ndarray[Any, Any] | Sequence[object]) -> list[str]:
 def is_number(cell: str) -> bool:
     """Return whether a cell is a number, with either decimal sign."""
     return any(_value(cell, decimal) is not None for decimal in _PATTERNS)
+
+
+def limit_of(cell: str) -> str | None:
+    """Return the number in a cell such as <0.01 or > 89, which says only that the value lies beyond it."""
+    found = _BEYOND.fullmatch(cell)
+    return found["limit"] if found and is_number(found["limit"]) else None
+
+
+def fits_both_signs(cell: str) -> bool:
+    """Return whether a cell is one number with a decimal point and another with a comma, as 1.234 is."""
+    point, comma = _value(cell, "."), _value(cell, ",")
+    return point is not None and comma is not None and point != comma
 
 
 def is_sum(cell: str, cells: Sequence[str]) -> bool:

@@ -172,7 +172,7 @@ def test_a_missing_column_is_unknown_and_an_extra_one_is_noted():
 @pytest.mark.parametrize(
     ("x", "chosen", "said"),
     [
-        (["1", "2", "<0.01"], {}, "'x' of 'a' is '<0.01'; write a number"),
+        (["1", "2", "0.o1"], {}, "'x' of 'a' is '0.o1'; write a number"),
         ([1, 2, np.inf], {}, "'x' of 'a' is inf"),
         ([1, 2, 3], {"windw": 3}, "no setting 'windw', only variables"),
         ([1, 2, 3], {"window": "2 days"}, "window is '2 days', but the times are plain numbers"),
