@@ -17,7 +17,7 @@ from ledgerfed.modalities import image_network
 from ledgerfed.modalities.cache import Cache
 from ledgerfed.modalities.encoder import Cases, Encoded, Feature, ModalityTable, Scale, Work
 from ledgerfed.modalities.file_table import FileTable, file_table, mean_by_case, newest, require_file, unused
-from ledgerfed.modalities.image_files import SUFFIXES, read_image
+from ledgerfed.modalities.image_files import SUFFIXES, shown
 from ledgerfed.modalities.network_folders import CONFIG, WEIGHTS, folder_with, keep
 from ledgerfed.modalities.network_folders import DEFAULT_NETWORK as DEFAULT_NETWORK
 from ledgerfed.modalities.options import Options
@@ -28,7 +28,7 @@ _OF_THE_NETWORK: Final = ("architecture", "size", "mean", "std")
 _ALWAYS_SET: Final = ("column", "network", "width", "seed", *_OF_THE_NETWORK)
 _SETTINGS: Final = (*_ALWAYS_SET, "revision")
 _WIDTH, _MOST_WIDTH, _MOST_SIZE = 128, 512, 2048
-_RECIPE: Final = "image 1"
+_RECIPE: Final = "image 2"
 """Changes whenever an image's embedding does, so that no cache holds old ones."""
 
 
@@ -88,20 +88,24 @@ class ImageEmbedding:
                 require_file(files.path(row))
         network, length = image_network.load(_folder(settings), plan.architecture, plan.size)
         recipe = _RECIPE, self.weights(settings), plan.architecture, plan.size, plan.mean, plan.std
-        cache, directions = Cache(work.cache, recipe, length + 1), projection(plan.seed, length, plan.width)
-        parts, films = [], []
+        cache, directions = Cache(work.cache, recipe, length + 2), projection(plan.seed, length, plan.width)
+        parts, films, defective = [], [], []
         for done, (row, at) in enumerate(used.items()):
             work.on_progress(f"images of {files.origin}", done, len(used))
-            embedding, frames = _embedded(files, row, network, plan, cache)
+            embedding, frames, clipped = _embedded(files, row, network, plan, cache)
             parts.append((at, embedding @ directions))
             films += [row] * (frames > 1)
+            defective += [row] * (clipped > 0)
         work.on_progress(f"images of {files.origin}", len(used), len(used))
         values = mean_by_case(parts, len(cases), plan.width)
         features = tuple(Feature("embedding", str(k + 1), Scale.EMBEDDING) for k in range(plan.width))
         several = files.note(
             films, "several frames, of which one is used: the middle one of DICOM, else the first"
         )
-        notes = (*files.notes, *several, *unused(files, used, cases), *cache.notes)
+        defects = files.note(
+            defective, "hot or dead pixels, which are clipped so that they do not set the brightness"
+        )
+        notes = (*files.notes, *several, *defects, *unused(files, used, cases), *cache.notes)
         return Encoded(features, values, ~np.isnan(values[:, 0]), notes)
 
 
@@ -123,16 +127,17 @@ def _folder(settings: Settings) -> str:
 
 def _embedded(
     files: FileTable, row: int, network: image_network.Network, plan: _Plan, cache: Cache
-) -> tuple[Floats, int]:
-    """Return the embedding of a row's image, and the number of frames in its file."""
+) -> tuple[Floats, int, int]:
+    """Return the embedding of a row's image, the number of frames in its file, and that of clipped pixels."""
 
     def compute(_: object) -> Floats:
-        image, frames = read_image(files.path(row), plan.size)
-        return np.append(network(((image - plan.mean) / plan.std).astype(np.float32)), frames)[None]
+        image = shown(files.path(row), plan.size)
+        embedding = network(((image.pixels - plan.mean) / plan.std).astype(np.float32))
+        return np.append(embedding, (image.frames, image.clipped))[None]
 
     with files.blaming(row):
         (found,) = cache.rows([files.path(row)], np.zeros(1, np.int64), compute)
-    return found[:-1], int(found[-1])
+    return found[:-2], int(found[-2]), int(found[-1])
 
 
 def _plan(options: Options) -> _Plan:

@@ -15,6 +15,7 @@ from support.media_tables import cases, encoded, listed, notes
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.modalities import image_network, images
+from ledgerfed.modalities.cache import Cache
 from ledgerfed.modalities.encode import settle
 from ledgerfed.modalities.encoder import Scale, Work
 from ledgerfed.modalities.image_files import read_image
@@ -101,6 +102,29 @@ def test_the_middle_frame_of_a_film_is_used_with_a_note(tmp_path) -> None:
     assert "such as film.dcm: several frames" in notes(found)
 
 
+def test_a_clipped_hot_pixel_gets_a_note_also_from_the_cache(tmp_path) -> None:
+    hot = WIDE * 16
+    hot[3, 4] = 65535
+    rows = ("a", picture(tmp_path / "a.png", WIDE * 16)), ("b", picture(tmp_path / "hot.png", hot))
+    table, work = listed(tmp_path, *rows), Work(tmp_path / "cache")
+    for _ in range(2):
+        assert "such as hot.png: hot or dead pixels" in notes(encoded(table, cases("a", "b"), work=work))
+    assert "hot or dead" not in notes(encoded(table, cases("a"), work=work))
+
+
+def test_an_embedding_that_release_55f9e6c_cached_is_not_used(tmp_path, network) -> None:
+    table, work = listed(tmp_path, ("a", picture(tmp_path / "a.png", WIDE * 16))), Work(tmp_path / "cache")
+    by = settle("media", table)
+    given = by.settings
+    colours = [list(map(float, given[key])) for key in ("mean", "std")]
+    recipe = "image 1", by.weights, given["architecture"], given["size"], *colours
+    _, length = image_network.load(str(network), given["architecture"], given["size"])
+    old = Cache(work.cache, recipe, length + 1)
+    old.rows([tmp_path / "a.png"], np.zeros(1, np.int64), lambda _: np.ones((1, length + 1)))
+    found = encoded(table, cases("a"), by, work).values
+    np.testing.assert_array_equal(found, encoded(table, cases("a"), by).values)
+
+
 def test_the_projection_is_fixed_by_its_seed_and_keeps_distances() -> None:
     assert "".join("-+"[int(sign > 0)] for sign in images.projection(0, 8, 2).T.ravel()) == "+-+++---+-+----+"
     points = np.random.default_rng(0).normal(size=(20, 512))
@@ -115,7 +139,7 @@ def test_other_weights_are_refused_and_get_no_cached_embeddings(tmp_path, networ
     assert by.weights == hashlib.sha256((network / "model.safetensors").read_bytes()).hexdigest()
     first = encoded(table, cases("a"), by, work).values
     with monkeypatch.context() as patch:
-        patch.delattr(images, "read_image")
+        patch.delattr(images, "shown")
         np.testing.assert_allclose(encoded(table, cases("a"), work=work, width=5).values, first[:, :5])
     write_network(network, "resnet18", generated_weights("resnet18", 1))
     with pytest.raises(ConfigurationError, match="the federation pinned"):
