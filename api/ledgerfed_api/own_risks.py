@@ -57,19 +57,19 @@ class OwnRisks:
 
     def __init__(self, directory: Path) -> None:
         self._directory, self._lock = directory, Lock()
-        self._kept: _Snapshot | None = None
+        self._kept: dict[bool, _Snapshot] = {}
 
-    def ranking(self) -> Ranking:
-        """Return every unit of the member's files, at its newest time."""
+    def ranking(self, number: int | None = None) -> Ranking:
+        """Return every unit of the member's files at its newest time, by a round's model or the last."""
         with self._lock, _as_invalid(ConfigurationError):
-            return self._present().ranking
+            return self._present(number).ranking
 
-    def predict(self, asked: RiskRequest) -> RiskAnswer:
+    def predict(self, asked: RiskRequest, number: int | None = None) -> RiskAnswer:
         """Return the risks of a caller's cases; InvalidValueError: its rows cannot be used."""
         import pandas as pd
 
         with self._lock:
-            now = self._present()
+            now = self._present(number)
             predictor, notes = now.predictor
         frames = _frames(predictor.basis, asked)
         cases = asked.cases and pd.DataFrame([case.model_dump(exclude_none=True) for case in asked.cases])
@@ -78,7 +78,8 @@ class OwnRisks:
         items = [Risk(**row, **now.named) for row in _rows(found.frame, predictor.basis, asked.level)]
         return RiskAnswer(**now.source(asked.level, [*notes, *found.notes]), items=items)
 
-    def _present(self) -> _Snapshot:
+    def _present(self, number: int | None) -> _Snapshot:
+        """Return the snapshot of a round; those of the last model and of one chosen round are kept."""
         from ledgerfed.runtime.directory import require_own_data
         from ledgerfed.runtime.member import FILE
         from ledgerfed.runtime.risk_member import open_risk
@@ -87,17 +88,18 @@ class OwnRisks:
             require_own_data(self._directory)
             raise NotFoundError("risks are a member's own; serve the directory of its node with --dir")
         member = open_risk(self._directory)
-        version = _version(member)
-        if self._kept is None or self._kept.version != version:
-            self._kept = _Snapshot(member, version)
-        return self._kept
+        is_chosen = number is not None
+        version = _version(member) + (f"-{number}" if is_chosen else "")
+        if is_chosen not in self._kept or self._kept[is_chosen].version != version:
+            self._kept[is_chosen] = _Snapshot(member, version, number)
+        return self._kept[is_chosen]
 
 
 class _Snapshot:
-    """A member's files and its last certified model; what follows from them is computed once."""
+    """A member's files and a certified model; what follows from them is computed once."""
 
-    def __init__(self, member: RiskMember, version: str) -> None:
-        self.version, self._member, self._last = version, member, member.certified()
+    def __init__(self, member: RiskMember, version: str, number: int | None) -> None:
+        self.version, self._member, self._last = version, member, member.certified(number)
         self.named: dict[str, Any] = {"round": self._last.round, "model": to_hex(self._last.model.hash())}
 
     @cached_property

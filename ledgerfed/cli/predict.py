@@ -37,10 +37,14 @@ def predict(
         typer.Option("--output", "-o", help="Write them to this file: .csv, .xlsx, .json or .parquet."),
     ] = None,
     as_json: options.AsJson = False,
+    round_number: Annotated[
+        int | None, typer.Option("--round", min=0, help="Use the model of this round; default: the last.")
+    ] = None,
 ) -> None:
     """Rank a member's patients or machines by risk, with reasons.
 
-    It uses the last certified model, and the files that --modality names, or else the member's own.
+    It uses the last certified model or that of --round, and the files that --modality names, or else the
+    member's own. A value far from the model's range is named in its row.
 
     Run it where the member's node runs, or ran; it needs neither the node nor the chain.
 
@@ -58,12 +62,12 @@ def predict(
         checked_ending(output)
     member = open_any_risk(directory, Teller(as_json=False))
     if isinstance(member, RiskMember):
-        last = member.certified()
+        last = member.certified(round_number)
         found, (document, heading) = member.predictions(cases, places, level, last), _about(member, last)
     elif level != _USUAL_LEVEL:
         raise ConfigurationError(f"the Transformer's risks have no intervals; leave out --level {level:g}")
     else:
-        blended = member.blended()
+        blended = member.blended(round_number)
         found, (document, heading) = member.predictions(cases, places, blended), _of_blend(member, blended)
     every = risk_text.ranked(found.frame)
     risks = every if top is None else every.head(top)
@@ -154,6 +158,6 @@ def _about(member: RiskMember, last: Certified) -> tuple[dict[str, Any], str]:
     line = f"the risk of {risk_text.outcome_in_words(basis)}, by the model of round {last.round} ({digest})"
     unfinished = "has not converged yet"
     if member.privacy is not None:
-        done = sum(manifest.fit is not None for manifest in member.manifests())
+        done = sum(one.fit is not None and one.round <= last.round for one in member.manifests())
         unfinished = f"has {done} of its {member.privacy.batches} planned sums"
     return keys | {"converged": converged}, line + ("" if converged else f", which {unfinished}")

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
+from ledgerfed.errors import NotFoundError
 from ledgerfed.measures.odds_ratios import normal_quantile
 from ledgerfed.modalities.encoder import Cases, Encoded, Work
 from ledgerfed.modalities.labels import counted
@@ -159,6 +160,15 @@ class Predictor:
             terms[known] += design.X[known] * (pattern.slopes @ filled)
             baseline[pattern.cases] += pattern.intercepts @ filled
         return terms, baseline
+
+
+def require_round(number: int, rounds: Collection[int]) -> None:
+    """Raise NotFoundError unless `number` is one of the `rounds` that have a certified model."""
+    if number not in rounds:
+        known = f"the first is of round {min(rounds)} and the last of round {max(rounds)}" if rounds else ""
+        raise NotFoundError(
+            f"round {number!r} has no certified risk model here; {known or 'wait for the first model'}"
+        )
 
 
 def traced(frame: pd.DataFrame, number: int, model: str) -> pd.DataFrame:

@@ -85,7 +85,7 @@ def open_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Certified:
-    """The last certified model; `weight` is that of the member's own update in it, from 0 to 1."""
+    """A certified model; `weight` is that of the member's own update in it, from 0 to 1."""
 
     round: int
     model: GlobalModel
@@ -140,9 +140,11 @@ class RiskMember:
         """Return the manifests of the certified rounds, oldest first."""
         return tuple(Manifest.from_bytes(self._blob(digest)) for digest in self.data.manifests.values())
 
-    def certified(self) -> Certified:
-        """Return the last certified model."""
-        index, last = self.data.index, self._last()
+    def certified(self, number: int | None = None) -> Certified:
+        """Return the model of a certified round, by default the last; NotFoundError: it is not here."""
+        if number is not None:
+            return self._of_round(number)
+        last = self._last()
         if last is not None and is_totals(last):
             raise NotFoundError(
                 f"there is no model yet: round {last.round} opened the totals for the shared units; the "
@@ -150,9 +152,7 @@ class RiskMember:
             )
         if last is None or last.fit is None:
             raise NotFoundError("no round has been certified yet; the first risks come with the first model")
-        weight = own_weight([last] if last.sums is None else self.manifests()[::-1], index, self.privacy)
-        model = adopt_model(self._blob(to_hex(last.model)), last.model)
-        return Certified(last.round, model, last.fit, weight)
+        return self._with_model(last, last.fit)
 
     def predictions(
         self,
@@ -186,15 +186,20 @@ class RiskMember:
         return Predictions(traced(found.frame, last.round, to_hex(last.model.hash())), (*notes, *found.notes))
 
     def predict(
-        self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None, level: float = 95
+        self,
+        cases: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        level: float = 95,
+        round: int | None = None,  # noqa: A002 (the ledger's word)
     ) -> pd.DataFrame:
         """Return each case's risk, its interval, each modality's contribution in log odds, and the reasons.
 
         `doubts` names values far from the model's range; `round` and `model` say which model answered.
         Without `cases`, they are all units at their newest times. Without `modalities`, the member's own
-        files are read. Warns of what was not used.
+        files are read. Warns of what was not used. `round` chooses that round's global model in place of
+        the last; the personal part is fitted to the member's outcomes as they are now.
         """
-        found = self.predictions(cases, modalities, level)
+        found = self.predictions(cases, modalities, level, self.certified(round))
         for note in found.notes:
             warnings.warn(note, stacklevel=2)
         return found.frame
@@ -251,6 +256,25 @@ class RiskMember:
     @property
     def _founding(self) -> RiskBasis:
         return basis_in_force(self._config, None)
+
+    def _of_round(self, number: int) -> Certified:
+        from ledgerfed.risk.predict import require_round
+
+        fitted = {one.round: (one, one.fit) for one in self.manifests() if one.fit is not None}
+        require_round(number, fitted)
+        try:
+            return self._with_model(*fitted[number])
+        except NotFoundError as error:
+            raise NotFoundError(
+                f"the model of round {number} is not in {self.directory}; a backup holds only the last "
+                "model, so choose a later round or ask a member that has this one"
+            ) from error
+
+    def _with_model(self, manifest: Manifest, fit: Fit) -> Certified:
+        so_far = [manifest] if manifest.sums is None else self.manifests()[::-1]
+        weight = own_weight((m for m in so_far if m.round <= manifest.round), self.data.index, self.privacy)
+        model = adopt_model(self._blob(to_hex(manifest.model)), manifest.model)
+        return Certified(manifest.round, model, fit, weight)
 
     def _last(self) -> Manifest | None:
         data = self.data

@@ -19,12 +19,12 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.checks import without
 from ledgerfed.risk.data import encode_asked
 from ledgerfed.risk.doubtful_values import doubtful_values
-from ledgerfed.risk.predict import Predictions, asked_cases, doubts, traced
+from ledgerfed.risk.predict import Predictions, asked_cases, doubts, require_round, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.runtime.cohort_files import cohort_in_words, own_cohort, risk_data
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.member import MemberData, remembered
-from ledgerfed.runtime.network_member import NetworkMember, open_network
+from ledgerfed.runtime.network_member import NetworkMember, certified_in, open_network
 from ledgerfed.runtime.progress import Reporter
 
 if TYPE_CHECKING:
@@ -69,9 +69,13 @@ class TransformerRiskMember:
         """Messages on what of the member's files is used, and what is not."""
         return tuple(cohort_in_words(self._examples().cohort, self.data.modalities, self.basis, hidden=True))
 
-    def blended(self) -> Blended:
-        """Return the ensemble; the Transformer alone, with a note, if the outcomes cannot be read."""
-        number = self._weights.last_round()
+    def blended(self, number: int | None = None) -> Blended:
+        """Return the ensemble with a round's model, by default the last; NotFoundError: it is not here.
+
+        If the outcomes cannot be read, it is the Transformer alone, with a note.
+        """
+        number = self._weights.last_round() if number is None else number
+        require_round(number, certified_in(self.directory))
         vector = np.concatenate([tensor.ravel() for tensor in self._weights.parameters(number)])
         model = to_hex(self._weights.model(number).hash())
         try:
@@ -101,14 +105,17 @@ class TransformerRiskMember:
         return Predictions(frame, (*notes, *doubts(self.basis, tables, encoded)))
 
     def predict(
-        self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None
+        self,
+        cases: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        round: int | None = None,  # noqa: A002 (the ledger's word)
     ) -> pd.DataFrame:
         """Return each case's `risk`, beside `risk-transformer`, `risk-linear` and the Transformer's `weight`.
 
         Without `cases`, they are all units at their newest times. Without `modalities`, the member's own
-        files are read. Warns of what was not used.
+        files are read. Warns of what was not used. `round` chooses that round's model in place of the last.
         """
-        found = self.predictions(cases, modalities)
+        found = self.predictions(cases, modalities, self.blended(round))
         for note in found.notes:
             warnings.warn(note, stacklevel=2)
         return found.frame

@@ -168,27 +168,34 @@ class RiskSimulation:
 
     @one_thread()
     def predict(
-        self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None, level: float = 95
+        self,
+        cases: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        level: float = 95,
+        round: int | None = None,  # noqa: A002 (the ledger's word)
     ) -> pd.DataFrame:
         """Return a row for each case, in their order: risk, its interval, contributions and reasons.
 
         A case with a member gets that member's personal model, any other the global one. Without `cases`,
         every unit is predicted at its newest time; without `modalities`, those of the training are read.
-        `risk.predict.Predictor.columns` explains the columns; `round` and `model` name the last model.
+        `risk.predict.Predictor.columns` explains the columns; `round` chooses that round's model in place of
+        the last; a simulation in a `workspace` has only the last.
         """
+        federation = self._federation if round is None else self._federation.after_round(round)
         normal_quantile(level)
         tables, _, encoded, members, frame = self._sites.encoded(cases, modalities)
         warn(doubts(self.basis, tables, encoded))
         parts = []
         for member, chosen in self._sites.by_member(members, len(frame)):
-            columns = self._federation.predictor(member).columns(
+            columns = federation.predictor(member).columns(
                 encoded_of(encoded, chosen), int(chosen.sum()), level
             )
             parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)))
         if members is not None:
             frame = frame.assign(**{self._sites.member_col: members})
         found = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
-        return traced(frame.assign(**found), self._federation.rounds.decided[-1].round, self.model_hash)
+        rounds = federation.rounds
+        return traced(frame.assign(**found), rounds.decided[-1].round, to_hex(rounds.model.hash()))
 
     def compare(
         self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None

@@ -25,7 +25,7 @@ from ledgerfed.risk.local import LocalFit, fit_alone
 from ledgerfed.risk.newton import newton_step
 from ledgerfed.risk.noise_task import NoisySums
 from ledgerfed.risk.own_weight import own_weight
-from ledgerfed.risk.predict import Predictor
+from ledgerfed.risk.predict import Predictor, require_round
 from ledgerfed.risk.ridge import choose_ridge, first_ridge
 from ledgerfed.risk.shared_model import SharedModel, penalty_matrix, solved, total
 from ledgerfed.risk.sum_choice import sums_of
@@ -113,6 +113,15 @@ class RiskFederation:
         basis = basis_in_force(config, rounds.decided[-1])
         cohorts = {name: in_units(cohort, basis) for name, cohort in cohorts.items()}
         return cls(basis, cohorts, {name: RiskTask(c, basis) for name, c in cohorts.items()}, rounds, config)
+
+    def after_round(self, number: int) -> RiskFederation:
+        """Return the federation with the model of an earlier round; NotFoundError: it has none such."""
+        rounds = self.rounds
+        models = {model.hash(): model for model in (*rounds.models, rounds.model)}
+        kept = {m.round: (models[m.model], m.fit) for m in rounds.decided if m.fit and m.model in models}
+        require_round(number, kept)
+        (model, fit), decided = kept[number], tuple(m for m in rounds.decided if m.round <= number)
+        return replace(self, rounds=replace(rounds, model=model, fit=fit, decided=decided), _predictors={})
 
     def predictor(self, member: str | None) -> Predictor:
         """Return what a member predicts with; for None, the global model."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import shutil
+from dataclasses import replace
 from html import unescape
 
 import pandas as pd
@@ -14,7 +15,9 @@ from support.node_processes import called
 from support.risk_walk import LABS, converged_walk, index
 
 import ledgerfed as lf
+from ledgerfed.errors import NotFoundError
 from ledgerfed.risk.predict import traced
+from ledgerfed.runtime.member import remembered
 from ledgerfed.store import open_store
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
@@ -70,3 +73,41 @@ def test_every_prediction_names_its_round_and_model(node, home, tmp_path):
 def test_the_cases_own_column_of_such_a_name_stays():
     found = traced(pd.DataFrame({"model": ["pump A"]}), 3, "0xab")
     assert found.to_dict("records") == [{"model": "pump A", "round": 3, "ledgerfed-model": "0xab"}]
+
+
+def test_an_earlier_round_gives_what_it_gave_when_it_was_the_last(node, home, tmp_path):
+    then, data = shutil.copytree(node, tmp_path / "then"), remembered(node)
+    replace(data, round=1, manifests={"1": data.manifests["1"]}).write(then)
+    expected = lf.open(then).predict()
+    assert lf.open(node).predict(round=1).equals(expected)
+    risks = sorted(expected["risk"], reverse=True)
+    assert risks != pytest.approx(sorted(lf.open(node).predict()["risk"], reverse=True), rel=1e-3)
+    printed = called("predict", "--dir", str(node), "--round", "1", "--json").document
+    assert (printed["round"], printed["risks"]["risk"]) == (1, pytest.approx(risks))
+    first = home.get("/v1/risks?round=1&limit=3").json()
+    assert home.get("/v1/risks").json()["round"] == data.round > 1
+    items = first["items"] + home.get(first["next"]).json()["items"]
+    assert [one["risk"] for one in items] == pytest.approx(risks, rel=1e-5)
+    assert home.post("/v1/risks?round=1", json=SENT).json()["model"] == expected["model"][0]
+    assert expected["model"][0] in home.get("/risks?round=1").text
+    for name in ("2", "latest", "finalized"):
+        assert home.get(f"/v1/risks?round={name}").json()["round"] == (2 if name == "2" else data.round)
+
+
+@pytest.mark.parametrize("number", [0, 99])
+def test_a_round_that_is_not_there_is_refused(node, home, number):
+    said = f"round {number} has no certified risk model here; the first is of round 1 and the last of"
+    with pytest.raises(NotFoundError, match=said):
+        lf.open(node).predict(round=number)
+    ended = called("predict", "--dir", str(node), "--round", str(number))
+    assert (ended.code != 0, ended.out, said in ended.err, ended.err.count("\n")) == (True, "", True, 1)
+    for answer in (home.get(f"/v1/risks?round={number}"), home.post(f"/v1/risks?round={number}", json=SENT)):
+        assert (answer.status_code, said in answer.json()["detail"]) == (404, True)
+    assert said in home.get(f"/risks?round={number}").text
+
+
+def test_a_round_whose_model_was_not_restored_is_refused(node, tmp_path):
+    restored = shutil.copytree(node, tmp_path / "restored")
+    next((restored / "blobs").rglob(lf.open(node).manifests()[0].model.hex())).unlink()
+    with pytest.raises(NotFoundError, match="the model of round 1 is not in"):
+        lf.open(restored).predict(round=1)

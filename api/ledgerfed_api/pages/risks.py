@@ -12,25 +12,30 @@ from ledgerfed_api.own_risks import OwnRisks
 ROWS: Final = 50
 
 
-def ranked_list(own: OwnRisks, search: str, start: int, *, everybody: bool) -> dict[str, Any]:
+def ranked_list(
+    own: OwnRisks, search: str, start: int, *, everybody: bool, of_round: int | None = None
+) -> dict[str, Any]:
     """Return ROWS risks from the place `start` on, of the ids that contain `search`, or why there are none.
 
     Units whose outcome is known are left out, unless they are asked for or there are no others.
     """
     try:
-        ranking = own.ranking()
+        ranking = own.ranking(of_round)
     except LedgerFedError as error:
         return {"problem": str(error)}
     found = [risk for risk in ranking.risks if search.casefold() in risk.unique_id.casefold()]
     shown = found if search or everybody else [risk for risk in found if not risk.outcome_known] or found
 
+    pinned = {} if of_round is None else {"round": of_round}
+
     def link(to: int) -> str:
-        return "/risks?" + urlencode({"search": search, "everybody": int(everybody), "start": to})
+        return "/risks?" + urlencode({"search": search, "everybody": int(everybody), "start": to, **pinned})
 
     return {
         "problem": None,
         "ranking": ranking,
         "search": search,
+        "pinned": "" if of_round is None else f"&round={of_round}",
         "start": start,
         "rows": shown[start : start + ROWS],
         "count": len(shown),

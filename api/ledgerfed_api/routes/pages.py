@@ -206,10 +206,15 @@ def show_risks(
     search: Annotated[str, Query(max_length=200)] = "",
     everybody: bool = False,
     start: Annotated[int, Query(ge=0, lt=1 << 32)] = 0,
+    of_round: Annotated[
+        int | None, Query(alias="round", ge=0, lt=1 << 32, description="By its model; default: the last")
+    ] = None,
 ) -> Response:
     """The member's own patients or machines, highest risk first; for whoever sits at its node's machine."""
     require_home(request, "risks")
-    context = ranked_list(request.app.state.risks, search.strip(), start, everybody=everybody)
+    context = ranked_list(
+        request.app.state.risks, search.strip(), start, everybody=everybody, of_round=of_round
+    )
     with _page(desk) as page:
         answer = _rendered(request, page, "risks.html", context)
     answer.headers["Cache-Control"] = "no-store"

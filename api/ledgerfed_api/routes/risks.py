@@ -18,7 +18,7 @@ from ledgerfed_api.paging import Key, PageAsked, cut
 from ledgerfed_api.problems import CursorStaleError, TooLargeError
 from ledgerfed_api.replies import JSON
 from ledgerfed_api.risk_schemas import MOST_BYTES, RankedRisk, RiskAnswer, RiskList, RiskRequest
-from ledgerfed_api.routes.parameters import DeskOf
+from ledgerfed_api.routes.parameters import DeskOf, RoundQuery
 
 EXAMPLE: Final = {
     "cases": [{"unique_id": "007", "ds": "2026-03-02T08:00"}],
@@ -63,6 +63,19 @@ router = APIRouter(prefix="/v1/risks", tags=["risk"], route_class=_Private)
 Own = Annotated[OwnRisks, Depends(_own)]
 
 
+def _round(desk: DeskOf, name: RoundQuery = "latest") -> int | None:
+    """Return the number of the round whose model is asked for; None for the member's last."""
+    if name == "latest":
+        return None
+    if name.isdecimal():
+        return int(name)
+    with desk.newest() as view:
+        return view.round(name).number
+
+
+Round = Annotated[int | None, Depends(_round)]
+
+
 @router.get("", response_model=RiskList, summary="The member's own risks, highest first; POST: of new cases")
 def list_risks(
     desk: DeskOf,
@@ -70,9 +83,10 @@ def list_risks(
     asked: PageAsked,
     unique_id: Annotated[list[str] | None, Query(description="Only this unit; may be repeated")] = None,
     outcome_known: Annotated[bool | None, Query(description="Only units with, or without, one")] = None,
+    number: Round = None,
 ) -> Response:
     """Each unit of the member's files at its newest time. Only on its machine, or with a reader's key."""
-    ranking = own.ranking()
+    ranking = own.ranking(number)
 
     def behind(after: Key | None, limit: int) -> Sequence[RankedRisk]:
         if after is not None and after[0] != ranking.version:
@@ -96,9 +110,11 @@ def list_risks(
 
 
 @router.post("", response_model=RiskAnswer, summary="The risks of cases that are sent with their rows")
-def predict_risks(own: Own, asked: Annotated[RiskRequest, Body(examples=[EXAMPLE])]) -> Response:
+def predict_risks(
+    own: Own, asked: Annotated[RiskRequest, Body(examples=[EXAMPLE])], number: Round = None
+) -> Response:
     """Nothing is stored, and no file can be named. Only on the member's machine, or with a reader's key."""
-    return _private(own.predict(asked))
+    return _private(own.predict(asked, number))
 
 
 def _private(document: BaseModel) -> Response:
