@@ -15,6 +15,7 @@ from ledgerfed.cli.jobs import default_jobs, pool
 from ledgerfed.cli.network_models import is_network, show_network
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.risk_export import export_risk_model
 from ledgerfed.cli.simulation_input import Asked, Country, Ignored, Jobs, Members, countries, trained
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
 from ledgerfed.limits import checked_horizon, some_of
@@ -64,7 +65,9 @@ def models(
     sheet: options.Sheet = None,
     export: Annotated[
         Path | None,
-        typer.Option(help="Network: write the certified weights to this safetensors file.", dir_okay=False),
+        typer.Option(
+            help="Write the certified model: a risk model as JSON, a network as safetensors.", dir_okay=False
+        ),
     ] = None,
     round_number: Annotated[
         int | None, typer.Option("--round", min=0, help="With --export: that round's; default: the last.")
@@ -74,7 +77,7 @@ def models(
 
     For a node's directory or for tables, it shows each series' models with their weights, validation errors
     and parameters. The node may be running. The options from --family on are for tables. For a network it
-    lists the certified models, and exports their weights.
+    lists the certified models, and exports their weights. For risks it exports the global model.
 
     Example: ledgerfed models
 
@@ -83,6 +86,8 @@ def models(
     Example: ledgerfed models shops.csv --horizon 14
 
     Example: ledgerfed models --export weights.safetensors
+
+    Example: ledgerfed models --export model.json --round 5
     """
     from ledgerfed.membership.modality_tables import named_places
 
@@ -93,7 +98,7 @@ def models(
     if round_number is not None and export is None:
         raise ConfigurationError("--round belongs to --export; add --export FILE")
     if files and export is not None:
-        raise ConfigurationError("--export writes the weights of a node's network; name --dir, and no tables")
+        raise ConfigurationError("--export writes the certified model of a node; name --dir, and no tables")
     if files and directory is None:
         settings = {"keep_unusual": keep_unusual, "modalities": named_places(modality), "n_members": members}
         read = files, (target, time, series_col), sheet, member_col, steps or 7, jobs, timing
@@ -109,9 +114,15 @@ def models(
     node = directory or here or options.DEFAULT_NODE
     if export is not None:
         from ledgerfed.files import require_spared
+        from ledgerfed.runtime.directory import is_risk
         from ledgerfed.runtime.inputs import node_inputs
 
         require_spared(node_inputs(node), [export])
+        if is_risk(node) and not is_network(node):
+            if series is not None or steps is not None:
+                raise ConfigurationError("--series and --horizon are for forecasts; leave them out")
+            export_risk_model(node, export, round_number, as_json=as_json)
+            return
     if export is not None or (series is None and steps is None and is_network(node)):
         show_network(node, export, round_number, as_json=as_json)
     elif directory is not None or series is not None or steps is not None:

@@ -1,0 +1,35 @@
+"""What `ledgerfed models --export` does for the linear risk task: it writes a global model as JSON."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+from ledgerfed.cli.output import emit
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.files import write_whole
+
+
+def export_risk_model(directory: Path, path: Path, number: int | None, *, as_json: bool) -> None:
+    """Write the model of the round `number`, by default the last certified one, and say what it is not.
+
+    Raises:
+        NotFoundError: the round has no certified model.
+        InvalidValueError, ConfigurationError: the file has another ending, or cannot be written.
+    """
+    from ledgerfed.risk.export import exported
+    from ledgerfed.runtime.risk_member import open_risk
+
+    if path.suffix.lower() != ".json":
+        raise InvalidValueError(f"a risk model is written as JSON, and {path} must end in .json")
+    member = open_risk(directory)
+    certified = member.certified(number)
+    found = exported(member.basis, certified.model, certified.fit, certified.round)
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        write_whole(path, (json.dumps(found, indent=1) + "\n").encode())
+    except OSError as error:
+        raise ConfigurationError(f"cannot write {path}: {error.strerror or error}") from error
+    document = {"file": str(path), **{key: found[key] for key in ("round", "model", "notes")}}
+    wrote = f"wrote {path}: the global risk model of round {found['round']}, model {found['model']}"
+    emit(document, as_json=as_json, lines=[wrote, *found["notes"]])

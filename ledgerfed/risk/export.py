@@ -1,0 +1,69 @@
+"""A certified global risk model as a JSON document that is used without ledgerfed (docs/risk-export.md).
+
+Rules:
+- the document holds all that `risk.predict.Predictor` computes a global risk from, and nothing of a member's
+  own; so every member gets the same one for a round;
+- a change that makes the documented script give other risks needs a new VERSION.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+import numpy as np
+
+from ledgerfed.measures.odds_ratios import MEAN_DEVIATION
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.risk_basis import Column, RiskBasis
+from ledgerfed.risk.likelihood import intercepts
+from ledgerfed.risk.shared_model import in_floats
+
+FORMAT: Final = "ledgerfed-risk-model"
+VERSION: Final = 1
+NOTES: Final = (
+    "This is the federation's global model, not a member's personal model. `ledgerfed predict` blends it "
+    "with the member's own model and base rate, so its risks differ.",
+    "The encoders are not included: the input is their features, such as a laboratory value's last result, "
+    "in the federation's units of measurement. No value is checked for its unit or range.",
+)
+_OWN_BASE_RATES: Final = (
+    "Each member of this federation has its own base rate, which is not included; recalibrate the "
+    "intercepts for your site."
+)
+_UNFINISHED: Final = "The fit had not converged in this round."
+
+
+def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dict[str, Any]:
+    """Return the document of the model of the round `number`; `basis` has the units of that round."""
+    shared, features = in_floats(model), len(basis.columns)
+    kept = [*range(features), basis.width - 1]
+    return {
+        "format": FORMAT,
+        "version": VERSION,
+        "round": number,
+        "model": to_hex(model.hash()),
+        "converged": fit.converged,
+        "notes": [*NOTES, *[_OWN_BASE_RATES] * basis.site_intercepts, *[_UNFINISHED] * (not fit.converged)],
+        "outcome": basis.outcome,
+        "horizon": basis.horizon or None,
+        "encoders": [encoding.document() for encoding in basis.encodings],
+        "limit": basis.limit or None,
+        "mean_deviation": MEAN_DEVIATION,
+        "columns": [*map(_column, basis.columns, shared.theta[:features].tolist())],
+        "intercepts": intercepts(shared.theta[features:]).tolist(),
+        "precision": shared.precision[np.ix_(kept, kept)].tolist(),
+    }
+
+
+def _column(column: Column, coefficient: float) -> dict[str, Any]:
+    return {
+        "modality": column.modality,
+        "feature": column.feature,
+        "log_shift": None if column.log_shift is None else float(column.log_shift),
+        "centre": float(column.centre),
+        "scale": float(column.scale),
+        "shape": column.shape.value,
+        "coefficient": coefficient,
+    }
