@@ -16,8 +16,8 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.tables.annotations import is_value
 from ledgerfed.tables.month_names import month_named
-from ledgerfed.tables.numbers import is_number
 from ledgerfed.tables.periods import is_period, period_of
 from ledgerfed.tables.spellings import Spelling
 from ledgerfed.tables.table import UNNAMED, free_name
@@ -60,7 +60,7 @@ def turned(
     """
     names, across = list(columns), set(times)
     later = [name for name in names[names.index(times[0]) :] if name not in across]
-    unused = [name for name in later if any(map(is_number, sample(columns[name], 20)))]
+    unused = [name for name in later if any(map(is_value, sample(columns[name], 20)))]
     labels = [name for name in names if name not in across and name not in unused]
     measured = [name for name in labels if any(_FRACTION.fullmatch(cell) for cell in columns[name])]
     unused += measured if len(measured) < len(labels) else []

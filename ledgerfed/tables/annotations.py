@@ -14,6 +14,8 @@ import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from ledgerfed.tables.numbers import is_number
+
 _UNIT: Final = re.compile(r"[$€£¥₹₩₽₺%]")
 _FLAG: Final = re.compile(r"(?<=\d) ?[(\[][PREpre][)\]]$")
 _EUROSTAT: Final = re.compile(r"(?:(?<=\d) [bcdefinprsuz]{1,4}|(?<=^:) ?@?[A-Za-z]{1,4})$")
@@ -24,6 +26,16 @@ class Bare(NamedTuple):
 
     cells: list[str]
     note: str
+
+
+def is_value(cell: str) -> bool:
+    """Return whether a cell is a number, be it with a unit or a flag."""
+    return is_number(cell) or is_number(_UNIT.sub("", _EUROSTAT.sub("", _FLAG.sub("", cell))).strip())
+
+
+def has_flags(cells: Sequence[str]) -> bool:
+    """Return whether some cells have a flag in brackets."""
+    return any(map(_FLAG.search, set(cells)))
 
 
 def bare_numbers(cells: Sequence[str], *, turned: bool) -> Bare | None:

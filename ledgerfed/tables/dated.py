@@ -21,11 +21,11 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Integers
 from ledgerfed.tables.across import YEAR, is_part_of_year, names_months, times_across, turned
-from ledgerfed.tables.annotations import bare_numbers
+from ledgerfed.tables.annotations import bare_numbers, has_flags, is_value
 from ledgerfed.tables.headers import Body
 from ledgerfed.tables.numbers import NOT_AVAILABLE, is_number, read_numbers
 from ledgerfed.tables.periods import is_longer, is_period
-from ledgerfed.tables.table import Column, Kind, Places, Table, find_name, text_column
+from ledgerfed.tables.table import UNNAMED, Column, Kind, Places, Table, find_name, free_name, text_column
 from ledgerfed.tables.time_axis import Axis, find_axis
 from ledgerfed.tables.time_columns import too_many
 from ledgerfed.tables.times import is_time, read_times
@@ -66,6 +66,7 @@ def dated_table(body: Body, name: str, said: Said, separator: str = "", word: st
     body = body.without(lost.tolist())
     body.require_widths(short=True)
     typed = _typed(columns, axis, kept, Places(word, where.numbers[kept]), separator, labels, said.target)
+    typed = _with_labels(typed, axis)
     notes = [*body.notes(), *_short(body), *notes, *_times_lost(body, axis, columns, across)]
     return Table(body.rows.place, name, typed, tuple(notes), axis.name, separator)
 
@@ -73,7 +74,7 @@ def dated_table(body: Body, name: str, said: Said, separator: str = "", word: st
 def _without_footer(body: Body) -> Body:
     """Return the body without the last rows that have neither a time nor a number."""
     end = len(body.rows)
-    while end and not any(is_number(c) or is_time(c) or is_period(c) for c in body.rows.row(end - 1)):
+    while end and not any(is_value(c) or is_time(c) or is_period(c) for c in body.rows.row(end - 1)):
         end -= 1
     return body.without(range(end, len(body.rows))) if end else body
 
@@ -87,7 +88,10 @@ def _across(body: Body, said: Said) -> list[int]:
 def _without_empty(body: Body, across: Sequence[int]) -> Body:
     """Return the body without the rows that have no value at any time."""
     cells = body.rows.cells[:, list(across)]
-    return body.without([at for at, row in enumerate(cells) if not any(map(is_number, filter(None, row)))])
+    empty = [at for at, row in enumerate(cells) if not any(map(is_number, filter(None, row)))]
+    if empty and (bare := bare_numbers(cells.ravel().tolist(), turned=True)):
+        cells = np.array(bare.cells, dtype=object).reshape(cells.shape)
+    return body.without([at for at in empty if not any(map(is_number, filter(None, cells[at])))])
 
 
 def _long(
@@ -127,7 +131,7 @@ def _is_remark(columns: Mapping[str, Sequence[str]], at: int, time: str, axis: A
     row = [cells[at] for cells in columns.values()]
     values = [cell for name, cell in zip(columns, row, strict=True) if cell and name not in axis.sources]
     return (
-        not any(map(is_number, values))
+        not any(map(is_value, values))
         or any(map(TOTAL.match, row))
         or _WHOLE_YEAR.search(time) is not None
         or is_longer(time, axis.column.spelling)
@@ -161,10 +165,10 @@ def _typed(
         read_numbers, where=where, separator=separator, year_first=year_first, missing=NOT_AVAILABLE
     )
     found |= read(others)
-    for name in _annotated({name: found[name] for name in others}, target):
+    for name in _annotated({name: found[name] for name in others}, cells, target):
         if bare := bare_numbers(cells[name], turned=bool(labels)):
             column = read({name: bare.cells}).get(name)
-            if column is not None and column.unreadable is None:
+            if column is not None:
                 found[name] = replace(column, note="; ".join(filter(None, (bare.note, column.note))))
     typed = {name: found.get(name) or text_column(column) for name, column in cells.items()}
     names = (
@@ -173,14 +177,25 @@ def _typed(
     return {name: typed.get(name, times) for name in names}
 
 
-def _annotated(columns: Mapping[str, Column | None], target: str | None) -> list[str]:
-    """Return the columns with cells that are no numbers; of those of text, only what could be the target."""
+def _with_labels(columns: dict[str, Column], axis: Axis) -> dict[str, Column]:
+    """Return the columns with a name for unnamed text, which may name series beside an unnamed date."""
+    if len(axis.sources) < 2 or not any(name.startswith(UNNAMED) for name in axis.sources):
+        return columns
+    texts = (name for name, column in columns.items() if column.kind is Kind.TEXT)
+    names = {n: free_name(n.replace(UNNAMED, "label"), columns) for n in texts if n.startswith(UNNAMED)}
+    return {names.get(name, name): column for name, column in columns.items()}
+
+
+def _annotated(
+    columns: Mapping[str, Column | None], cells: Mapping[str, Sequence[str]], target: str | None
+) -> list[str]:
+    """Return the columns with cells that are no numbers; of those of text, flagged ones and the target."""
     named = find_name(columns, target) if target else None
     numbers = any(column and column.kind is Kind.NUMBER and not column.empty for column in columns.values())
     return [
         name
         for name, column in columns.items()
-        if (column.unreadable if column else name == named or not numbers)
+        if (column.unreadable if column else name == named or not numbers or has_flags(cells[name]))
     ]
 
 

@@ -47,6 +47,10 @@ _SEPARATORS: Final = ";\t|,"
 _LINE: Final = re.compile(r"[^\r\n]+")
 _WORD: Final = re.compile(r"\S+")
 _QUOTED: Final = re.compile(r'"[^"]*"?')
+_AS_IN_R: Final = re.compile(
+    r'(?:"[^"\n]*"[ ,;\t|])*"[^"\n]*"\r?\n"[^"\n]*"(?P<sign>[ ,;\t|])(?:"[^"\n]*"(?P=sign))*[^"\s]'
+)
+"""How R's `write.table` begins: names and row names have quotes, numbers have none."""
 _AT_ONCE: Final = 1 << 16
 """So many letters are split at a time."""
 _REMEMBERED: Final = 100_000
@@ -57,11 +61,12 @@ _BEGINNING: Final = 1 << 20
 
 @dataclass(frozen=True, slots=True)
 class Dialect:
-    """How a text file is written; `notes` say what of that is a guess."""
+    """How a text file is written; `notes` say what of that is a guess. It may be `quoted` as R does it."""
 
     separator: str = ""
     encoding: str = ""
     notes: tuple[str, ...] = ()
+    quoted: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,6 +112,8 @@ def split_text(place: str, data: bytes, *, series: bool = False) -> tuple[Sheet,
     require_shape(place, lines - 1, 1, series=series)
     text, encoding, notes = _decoded(place, data)
     separator, declared = _separator(text[:_BEGINNING])
+    as_in_r = _AS_IN_R.match(text[:_BEGINNING]) if series else None
+    separator = as_in_r["sign"] if as_in_r else separator
     spaced = _spaced_width(text[:_BEGINNING], separator) if series and not declared else 0
     require_shape(place, lines - 1, spaced or _width(text, separator), series=series)
     del text
@@ -116,7 +123,7 @@ def split_text(place: str, data: bytes, *, series: bool = False) -> tuple[Sheet,
     blocks = (
         blocks_of(_words(place, file, spaced)) if spaced else _blocks(place, file, separator, int(declared))
     )
-    dialect = Dialect("," if spaced else separator, encoding, notes)
+    dialect = Dialect("," if spaced or separator == " " else separator, encoding, notes, as_in_r is not None)
     return sheet_of(place, _shared(blocks), series=series), dialect
 
 

@@ -5,6 +5,7 @@ Rules:
 - in a table of series a time may also be a period or a number, and the names may be times themselves;
 - of several rows that could be it, the fullest counts; in a table of series, first one that names a time,
   however full the others are if it names all columns with values;
+- of rows that are as full, a title in the first cell yields to a name above the values;
 - a first row of nothing but numbers holds values, unless they count the columns;
 - a line between the names and the values, such as one of units, is left out unless it holds a number.
 """
@@ -20,6 +21,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.tables.across import times_across
+from ledgerfed.tables.annotations import is_value
 from ledgerfed.tables.numbers import is_number
 from ledgerfed.tables.periods import is_period
 from ledgerfed.tables.sheets import Sheet
@@ -91,7 +93,10 @@ class Body:
             count = rows.widths[at]
             remedy = "Complete or remove it" if count < width else "Put cells with a separator in quotes"
             if len(rows) > 2 and count > width and (rows.widths == count).all():
-                remedy = "All rows have as many: add the missing names, or quote cells with a separator"
+                remedy = (
+                    "All rows have as many: add the missing names (for row names, an empty one in front), "
+                    "or quote cells with a separator"
+                )
             raise InvalidValueError(
                 f"{rows.place}, line {rows.lines[at]} has {count} cells, not {width} as the column names: "
                 f"{' '.join(rows.row(at))[:60]!r}. {remedy}"
@@ -122,7 +127,7 @@ def has_times(head: Head) -> bool:
         return bool(head) and _across(head) is not None
     first, time = down
     named = any(role_of(cell) for cells in head[:first] for cell in cells)
-    valued = sum(any(map(is_number, [*cells[:time], *cells[time + 1 :]])) for cells in head[first:]) > 1
+    valued = sum(any(map(is_value, [*cells[:time], *cells[time + 1 :]])) for cells in head[first:]) > 1
     return (valued and (named or _is_dated(head[first][time]))) or _across(head) is not None
 
 
@@ -135,7 +140,11 @@ def _below(sheet: Sheet, head: Head, first: int, likely: Callable[[Sequence[str]
     filled = [sum(map(bool, cells)) for cells in head[:first]]
     width = max((sum(map(bool, cells)) for cells in head[first:]), default=0)
     timed = [count > 1 and likely(cells) for count, cells in zip(filled, head, strict=False)]
-    at = max(range(first), key=lambda n: (timed[n] and filled[n] >= width, filled[n] + 1.5 * timed[n]))
+
+    def merits(row: int) -> tuple[bool, float, bool]:
+        return timed[row] and filled[row] >= width, filled[row] + 1.5 * timed[row], any(head[row][1:])
+
+    at = max(range(first), key=merits)
     unused = [row for row in range(first) if row < at or (row > at and not any(map(is_number, head[row])))]
     rows = slice(first, None) if len(unused) == first - 1 else np.delete(np.arange(len(sheet)), [*unused, at])
     lines = tuple((int(sheet.lines[row]), sheet.text(row)) for row in unused)

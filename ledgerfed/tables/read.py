@@ -26,6 +26,7 @@ from ledgerfed.tables.dialect import DIGITS, PLAIN, Writing
 from ledgerfed.tables.headers import Body, series_body
 from ledgerfed.tables.numbers import cells_of, read_numbers
 from ledgerfed.tables.parquet import read_columns
+from ledgerfed.tables.row_names import with_row_names
 from ledgerfed.tables.sheets import Sheet, require_size
 from ledgerfed.tables.table import Column, Kind, Places, Table, text_column
 from ledgerfed.tables.time_parts import with_clock
@@ -186,8 +187,9 @@ def _read(place: str, name: str, text: TextTable) -> Table:
 
 
 def _dated(sheet: Sheet, dialect: Dialect, name: str, said: Said) -> Table:
-    table = dated_table(series_body(sheet), name, said, dialect.separator)
-    return replace(table, notes=(*dialect.notes, *table.notes), encoding=dialect.encoding)
+    body, notes = with_row_names(series_body(sheet), quoted=dialect.quoted)
+    table = dated_table(body, name, said, dialect.separator)
+    return replace(table, notes=(*dialect.notes, *notes, *table.notes), encoding=dialect.encoding)
 
 
 def _whole(path: Path) -> bytes:

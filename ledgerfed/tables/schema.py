@@ -26,7 +26,7 @@ from ledgerfed.tables.numbers import NOT_AVAILABLE, is_number
 from ledgerfed.tables.series_keys import Keys, find_keys, groups_of, repeats_within
 from ledgerfed.tables.series_rows import LongRows, SeriesRows, by_series
 from ledgerfed.tables.spellings import Spelling
-from ledgerfed.tables.table import JOIN, Kind, Table, columns_named
+from ledgerfed.tables.table import JOIN, UNNAMED, Kind, Table, columns_named
 from ledgerfed.tables.time_names import PARTS, Role, role_of
 from ledgerfed.tables.times import BELOW_A_SECOND
 
@@ -195,6 +195,12 @@ def _require_one_row_a_time(table: Table, time: str, keys: Keys | None, free: Se
     if keys is None:
         groups = groups_of(table, free)
         named = f"--series {groups[0]}" if groups else "--series"
+        unnamed = [name for name in free if name.startswith(UNNAMED)]
+        if unnamed and time.startswith(UNNAMED):
+            raise InvalidValueError(
+                f"{table.place} has several rows for a time, and no name above {time!r} and {unnamed[0]!r}; "
+                "write what they hold into the header, such as year and month, or year and shop"
+            )
         raise InvalidValueError(
             f"{table.place} has several rows for a time. If they are transactions, add them up with "
             f"--agg sum (and --freq D for days); if not, which column names the series? Say so with {named}"

@@ -3,6 +3,7 @@
 Rules:
 - the columns that are named count. Else one of dates does; else the finest of: a column of periods, a year
   with its parts, numbers under a name that means time; else numbers that count the rows;
+- parts of a date without a name are told from their cells (`tables.unnamed_parts`);
 - a column with the same date in all rows, or with a date in few, is used only if there is no other;
 - days that repeat are joined with a column of hours or of times of day, if most days have most of them.
 """
@@ -25,6 +26,7 @@ from ledgerfed.tables.time_columns import read_spans, read_time_column
 from ledgerfed.tables.time_names import PARTS, Role, role_of
 from ledgerfed.tables.time_parts import clock_of, from_parts, with_clock
 from ledgerfed.tables.times import REGULAR, different_times, is_clock, read_dates, regularity, sample
+from ledgerfed.tables.unnamed_parts import parts_by_cells
 
 Cells = Mapping[str, Sequence[str]]
 
@@ -75,7 +77,10 @@ def _of_several(place: str, columns: Cells, where: Sequence[str]) -> Axis:
     order = [role for role in PARTS if role not in (Role.QUARTER, Role.WEEK)]
     order = order[order.index(Role.HOUR) :] if dates else order
     named = zip(others if dates else columns, order, strict=False)
-    roles = {name: said if (said := role_of(name)) in PARTS else role for name, role in named}
+    roles: dict[str, Role] = {
+        name: said if (said := role_of(name)) in PARTS else role for name, role in named
+    }
+    roles |= {} if dates else parts_by_cells(columns)
     axis = Axis(first, dates, (first,)) if dates else _parts(columns, roles)
     axis = axis and _with_hours(axis, columns, where, roles)
     if axis is None:
@@ -145,12 +150,14 @@ def _roles(columns: Cells) -> dict[str, Role]:
 
 
 def _parts(columns: Cells, roles: Mapping[str, Role] | None = None) -> Axis | None:
-    names = {role: name for name, role in (roles or _roles(columns)).items()}
+    shown = {} if roles else parts_by_cells(columns)
+    names = {role: name for name, role in (roles or shown | _roles(columns)).items()}
     found = from_parts({role: columns[name] for role, name in names.items()})
     if found is None:
         return None
     sources = tuple(names[role] for role in found[1])
-    column = replace(found[0], note=f"made of {', '.join(map(repr, sources))}")
+    said = (repr(n) + (f" (read as {shown[n].name.lower()}s)" if n in shown else "") for n in sources)
+    column = replace(found[0], note=f"made of {', '.join(said)}")
     return Axis(free_name("date", set(columns) - set(sources)), column, sources)
 
 

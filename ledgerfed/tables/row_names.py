@@ -1,0 +1,50 @@
+"""Recognises row names: R's `write.table` gives each row one cell more than there are column names.
+
+    "day","flow"
+    "1","2026-01-31",101.9
+
+A lost last name or a decimal comma makes rows as long. So the first cells are row names only if all differ,
+and if the names of times then stand above times. Where no name tells, R's quotes do, or a single name.
+Any other such table stays as it is, and `Body.require_widths` refuses it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from ledgerfed.tables.across import YEAR, times_across
+from ledgerfed.tables.headers import Body
+from ledgerfed.tables.numbers import is_number
+from ledgerfed.tables.periods import is_period
+from ledgerfed.tables.time_names import Role, role_of
+from ledgerfed.tables.times import is_time
+
+
+def with_row_names(body: Body, *, quoted: bool) -> tuple[Body, tuple[str, ...]]:
+    """Return the body with an unnamed first column and a note, if it has row names; else as it is.
+
+    `quoted` says that the file has its quotes where R puts them.
+    """
+    rows, width = body.rows, len(body.names)
+    if len(rows) < 2 or (rows.widths != width + 1).any() or not any(rows.column(width)):
+        return body, ()
+    first, cells = rows.column(0), rows.row(0)
+    if not all(first) or len(set(first)) < len(first):
+        return body, ()
+    moved = replace(body, names=["", *body.names])
+    gain = _named_times(moved.names, cells) - _named_times(body.names, cells)
+    labelled = not is_number(cells[0]) and times_across(moved.names, [cells])[:1] == [1]
+    if gain < 0 or not (gain or labelled or quoted or width == 1):
+        return body, ()
+    note = f"each row has one cell more than there are column names; the first, such as {cells[0]!r}"
+    return moved, (f"{rows.place}: {note}, is read as a row name",)
+
+
+def _named_times(names: Sequence[str], cells: Sequence[str]) -> int:
+    """Return how many of a row's times stand below a name that means time."""
+    named = ((role, cell) for role, cell in zip(map(role_of, names), cells, strict=False) if role)
+    return sum(
+        is_time(cell) or is_period(cell) or (role is Role.YEAR and YEAR.fullmatch(cell) is not None)
+        for role, cell in named
+    )
