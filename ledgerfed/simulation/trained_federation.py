@@ -205,7 +205,8 @@ class Simulation:
         known = set(self._table.doubts)
         doubts = condensed([doubt for doubt in table.doubts if doubt not in known])
         found = replace(found, notes=(*doubts, *found.notes))
-        unused = [] if X_df is None else sorted(self._frames.others(X_df) - set(self._table.known))
+        used = {*self._table.known, *self._table.with_levels}
+        unused = [] if X_df is None else sorted(self._frames.others(X_df) - used)
         if not unused:
             return found
         note = f"{', '.join(unused)}: not used, since the federation trained without; give X_df to simulate"
@@ -418,7 +419,7 @@ class Simulation:
             table = read_series(
                 *(rows, steps, self._names, known),
                 keep_unusual=self._keep_unusual,
-                ignore=frames.others(rows) - {*known, *self._table.past},
+                ignore=frames.others(rows) - {*known, *self._table.past, *self._table.with_levels},
                 timing=self._grouping.by_series(self._timing, frames, series),
                 frequency=self.frequency,
             )

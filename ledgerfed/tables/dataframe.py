@@ -10,6 +10,7 @@ Rules:
 - another column of numbers is known ahead if a series has it for most of the rows to be forecast, and each
   beside most of its values; one of text that is mostly empty, such as the names of holidays, if it says
   something there: it counts as 1 where it does;
+- other text with a few levels is known ahead as numbers are, with an indicator for each (`tables.levels`);
 - any other column of numbers that varies may be an observed covariate, which `exchange.screening` decides.
   The rest are left out, and `SeriesTable.notes` says so;
 - a column that is known ahead may lack values for some rows to be forecast: `exchange.future_covariates`
@@ -34,6 +35,7 @@ from ledgerfed.series.panel import Panel
 from ledgerfed.tables.frame_columns import Columns as Columns
 from ledgerfed.tables.frame_columns import (
     holds_numbers,
+    holds_text,
     names_in,
     numbers_in,
     require_columns,
@@ -44,9 +46,11 @@ from ledgerfed.tables.frame_times import read_frame_times
 from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
 from ledgerfed.tables.joining import joined as joined
 from ledgerfed.tables.keys import distinct
+from ledgerfed.tables.levels import MOST_LEVELS, Levels, levels_of
 from ledgerfed.tables.panels import KNOWN as KNOWN
 from ledgerfed.tables.panels import Covariate, TablePanels, Wanted, all_covariates, to_panels
 from ledgerfed.tables.series_rows import LongRows, SeriesRows
+from ledgerfed.tables.table import UNNAMED
 from ledgerfed.tables.timing import Timing
 
 _USUAL: Final = Columns()
@@ -59,7 +63,8 @@ class SeriesTable:
     `step` is the mean seconds between rows; `known` are the columns that are known ahead, `flags` those of
     them that hold only 0 and 1; `notes` say what was used and what was not. `doubts` are the notes on values
     and series that were left out; `newest` is the instant of the table's newest value, even if it is a slip.
-    `past` are the columns that the panels have as observed covariates.
+    `past` are the columns that the panels have as observed covariates. `with_levels` are the columns of text
+    whose indicators are among the `known`.
     """
 
     panels: tuple[Panel, ...]
@@ -70,6 +75,7 @@ class SeriesTable:
     newest: np.datetime64
     doubts: tuple[str, ...]
     past: tuple[str, ...] = ()
+    with_levels: tuple[str, ...] = ()
 
     @property
     def frequency(self) -> Frequency:
@@ -104,28 +110,39 @@ def read_series(
     require_numbers(table, names.target)
     others = [name for name in table.columns if name not in (*names.roles, *ignore)]
     numbers = {name: numbers_in(table, name) for name in others if holds_numbers(table, name)}
-    kinds = (nw.String, nw.Object, nw.Categorical)
-    texts = {name: _marks(table, name) for name in others if table[name].dtype in kinds}
+    texts = {name: _marks(table, name) for name in others if holds_text(table, name)}
     numbers |= {name: said for name, said in texts.items() if name in (known or ()) or are_marks(said)}
+    marked = numbers if known is None else known  # newer rows do not change how a column is read
+    levels = _levels(table, names, [name for name in texts if name not in marked], known)
+    indicators = {name: values for one in levels for name, values in one.indicators.items()}
+    numbers |= indicators
     rows, said = _long_rows(table, names, numbers)
     wanted = Wanted(names.target, "", horizon, frequency, timing, keep_unusual)
-    found = to_panels(rows, wanted, partial(_covariates, known, texts, horizon))
+    found = to_panels(rows, wanted, partial(_covariates, known, texts, indicators, horizon))
     used = tuple(c.column for c in found.covariates if c.known_ahead)
     past = tuple(c.column for c in found.covariates if not c.known_ahead)
-    idle = [name for name in others if name not in (*used, *past)]
+    levels = [one for one in levels if one.indicators.keys() <= set(used)]
+    with_levels = tuple(one.column for one in levels)
+    idle = [name for name in others if name not in (*used, *past, *with_levels)]
     static = _static(table, names.series, idle)
+    unnamed = [name for name in idle if name.lower().startswith(UNNAMED) and name not in static]
+    idle = [name for name in idle if name not in (*static, *unnamed)]
+    doubts = (*found.doubts, *(doubt for one in levels for doubt in one.doubts()))
     flags = frozenset(name for name in used if is_flag(numbers[name]))
     notes = (
-        *_notes(found, len(table), used, [n for n in idle if n not in static], names.target),
+        *_notes(found, len(table), used, [n for n in idle if n not in texts], names.target),
+        *_unused_text([name for name in idle if name in texts], names.target),
+        *([f"not used: {', '.join(unnamed)}, without a name in the header"] if unnamed else []),
         *([of_no_use(", ".join(static))] if static else []),
         *(counted(name) for name in used if name in texts),
+        *(one.note() for one in levels),
         *said,
         *found.notes,
         *found.closed,
-        *found.doubts,
+        *doubts,
     )
     step = found.frequency.period
-    return SeriesTable(found.panels, step, used, flags, notes, found.newest, found.doubts, past)
+    return SeriesTable(found.panels, step, used, flags, notes, found.newest, doubts, past, with_levels)
 
 
 def require_size(table: nw.DataFrame[Any]) -> None:
@@ -153,6 +170,27 @@ def _marks(table: nw.DataFrame[Any], name: str) -> Floats:
     return marks(cells)[codes]
 
 
+def _levels(
+    table: nw.DataFrame[Any], names: Columns, texts: Sequence[str], known: Collection[str] | None
+) -> list[Levels]:
+    """Return those columns of text that have a few levels, and change within a series."""
+    valued = ~np.isnan(numbers_in(table, names.target))
+    own = None if known is None else [name for name in known if name not in table.columns]
+    found = [one for name in texts if (one := levels_of(name, *distinct(table[name]), valued, own))]
+    static = _static(table, names.series, [one.column for one in found]) if known is None else []
+    return [
+        one for one in found if one.column not in static and one.indicators.keys().isdisjoint(table.columns)
+    ]
+
+
+def _unused_text(columns: Sequence[str], target: str) -> Iterator[str]:
+    if columns:
+        yield (
+            f"not used: {', '.join(columns)}. Text is used if it marks some rows or has 2 to {MOST_LEVELS} "
+            f"levels that recur, both in the rows so far and in those to come, which have an empty {target!r}"
+        )
+
+
 def of_no_use(static: str) -> str:
     """Return a sentence on why static attributes are not used."""
     return (
@@ -176,6 +214,7 @@ def _static(table: nw.DataFrame[Any], series: str, columns: Sequence[str]) -> li
 def _covariates(
     known: Collection[str] | None,
     texts: Collection[str],
+    indicators: Collection[str],
     horizon: int,
     series: Sequence[SeriesRows],
     frequency: Frequency,
@@ -183,12 +222,12 @@ def _covariates(
 ) -> list[Covariate]:
     """Return the future covariates, by default all that can be, and the observed ones.
 
-    `texts` were read from text.
+    `texts` were read from text as marks, `indicators` as levels.
     """
     if known is None:
         ahead = partial(_to_forecast, frequency, newest, horizon)
         known = [name for name in series[0].columns if _is_known(series, name, ahead, newest, name in texts)]
-    return all_covariates(series, known, texts)
+    return all_covariates(series, known, {*texts, *indicators})
 
 
 def _to_forecast(frequency: Frequency, newest: np.datetime64, horizon: int, rows: SeriesRows) -> Times:

@@ -70,6 +70,11 @@ def holds_numbers(table: nw.DataFrame[Any], name: str) -> bool:
     return bool(table[name].dtype.is_numeric() or table[name].dtype == nw.Boolean)
 
 
+def holds_text(table: nw.DataFrame[Any], name: str) -> bool:
+    """Return whether a column has strings, categories or other objects."""
+    return table[name].dtype in (nw.String, nw.Object, nw.Categorical, nw.Enum)
+
+
 def numbers_in(table: nw.DataFrame[Any], name: str) -> Floats:
     """Return a column as float64, NaN where it is missing or infinite."""
     values = np.array(table[name].cast(nw.Float64).to_numpy(), dtype=np.float64)

@@ -20,6 +20,7 @@ from ledgerfed.series.zones import Zone
 from ledgerfed.tables.frame_columns import (
     Columns,
     holds_numbers,
+    holds_text,
     names_in,
     numbers_in,
     opened,
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
 
 
 def joined(names: Columns, *frames: Any, zone: Zone | None = None) -> pd.DataFrame:
-    """Return one frame with the series, the times and all columns of numbers of the frames.
+    """Return one frame with the series, the times and all columns of numbers or text of the frames.
 
     None is ignored. `zone` is the clock of times without an offset, where other frames have times with one.
     Raises:
@@ -48,7 +49,8 @@ def joined(names: Columns, *frames: Any, zone: Zone | None = None) -> pd.DataFra
     if not tables:
         raise InvalidValueError("the table has no rows")
     times = _times([read_frame_times(table, names.time) for table in tables], names.time, zone)
-    rows = pd.concat([_part(table, names) for table in tables], ignore_index=True)
+    numeric = {n for table in tables for n in table.columns if _has_numbers(table, n)}
+    rows = pd.concat([_part(table, names, numeric) for table in tables], ignore_index=True)
     key = rows.groupby([rows[names.series], times.times.astype(np.int64)], sort=False).ngroup()
     part = pd.Series(np.repeat(np.arange(len(tables)), [len(table) for table in tables]))
     valued = rows[names.target].notna() if names.target in rows else pd.Series(False, rows.index)
@@ -63,14 +65,21 @@ def joined(names: Columns, *frames: Any, zone: Zone | None = None) -> pd.DataFra
     return rows.iloc[order[kept.to_numpy()[order]]].reset_index(drop=True)
 
 
-def _part(table: nw.DataFrame[Any], names: Columns) -> pd.DataFrame:
+def _has_numbers(table: nw.DataFrame[Any], name: str) -> bool:
+    return holds_numbers(table, name) and table[name].null_count() < len(table)
+
+
+def _part(table: nw.DataFrame[Any], names: Columns, numeric: set[str]) -> pd.DataFrame:
+    """Return a frame's series, numbers and text, but no text in columns that are `numeric` elsewhere."""
     import pandas as pd
 
     if names.target in table.columns and table[names.target].null_count() < len(table):
         require_numbers(table, names.target)
-    others = (name for name in table.columns if name not in (names.series, names.time, *names.keys))
+    others = [name for name in table.columns if name not in (names.series, names.time, *names.keys)]
     numbers = {name: numbers_in(table, name) for name in others if holds_numbers(table, name)}
-    return pd.DataFrame({names.series: names_in(table, names.series), **numbers})
+    worded = (name for name in others if name not in (*numeric, names.target) and holds_text(table, name))
+    texts = {name: pd.Series(table[name].to_list(), dtype=object) for name in worded}
+    return pd.DataFrame({names.series: names_in(table, names.series), **numbers, **texts})
 
 
 def _times(parts: list[FrameTimes], name: str, zone: Zone | None) -> FrameTimes:

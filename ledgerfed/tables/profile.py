@@ -157,13 +157,20 @@ def _notes(
 ) -> tuple[str, ...]:
     others = (*known, *(covariate.column for covariate in observed if covariate.modality == PAST))
     target, used = layout.target, (*layout.columns, *others)
+    texts = [name for name in table.of(Kind.TEXT) if name not in used]
+    worded = [name for name in texts if marks(table.columns[name].cells).mean() > 0.5]
+    why = f"not known where {target!r} is still to come" + " or text with levels" * bool(worded)
     return (
         f"{target!r}, one row every {step}",
-        usage(table, layout, others, series, f"not known where {target!r} is still to come"),
+        usage(table, layout, others, series, why),
         *([f"known ahead: {', '.join(known)}"] if known else []),
         *([f"observed: {', '.join(map(str, observed))}"] if observed else []),
         *(counted(name) for name in known if name in table.of(Kind.TEXT)),
         *_remedies(table, used, target),
+        *(
+            f"{name!r} is text, whose levels nodes do not use; give each a column of 0 and 1"
+            for name in worded
+        ),
         *table.notes,
         *layout.notes,
         *table.notes_on(used),
