@@ -84,7 +84,7 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
             if output is None
             else [risk_text.written_risks(risks, output)]
         )
-        lines = ["", *shown, risk_text.NO_DEVICE]
+        lines = ["", *shown, *risk_text.doubt_lines(risks), risk_text.NO_DEVICE]
     document = {"notes": notes, **{name: risk_text.json_columns(frame) for name, frame in found.items()}}
     document["gain"] = federation.held_out().gain().document()
     compared = [
