@@ -26,16 +26,23 @@ def with_row_names(body: Body, *, quoted: bool) -> tuple[Body, tuple[str, ...]]:
 
     `quoted` says that the file has its quotes where R puts them.
     """
-    rows, width = body.rows, len(body.names)
-    if len(rows) < 2 or (rows.widths != width + 1).any() or not any(rows.column(width)):
+    rows = body.rows
+    width = max((at for at, name in enumerate(body.names, 1) if name), default=0)
+    if len(rows) < 2 or (rows.widths <= width).any() or (rows.cells[:, width + 1 :] != "").any():
         return body, ()
     first, cells = rows.column(0), rows.row(0)
     if not all(first) or len(set(first)) < len(first):
         return body, ()
-    moved = replace(body, names=["", *body.names])
+    moved = replace(body, names=["", *body.names[:width]])
     gain = _named_times(moved.names, cells) - _named_times(body.names, cells)
     labelled = not is_number(cells[0]) and times_across(moved.names, [cells])[:1] == [1]
-    if gain < 0 or not (gain or labelled or quoted or width == 1):
+    if not any(rows.column(width)):  # rows may just end with a separator
+        shown = gain > 0 and is_time(cells[width - 1])
+    elif len(body.names) > width:  # the last column may just lack its name
+        shown = gain > 0
+    else:
+        shown = gain > 0 or (gain == 0 and (labelled or quoted or width == 1))
+    if not shown:
         return body, ()
     note = f"each row has one cell more than there are column names; the first, such as {cells[0]!r}"
     return moved, (f"{rows.place}: {note}, is read as a row name",)

@@ -28,6 +28,8 @@ def rows(header, form):
         ('"day" "flow"', '"{n}" {t:%F} {v}'),
         ('"when";"flow"', '"{n}";"{t:%F}";{v},0'),
         ("flow\tdate", "r{n}\t{v}\t{t:%F}"),
+        ("day,flow,", "{n},{t:%F},{v}"),
+        ("day,flow,", "{n},{t:%F},{v},"),
         ("date flow", "{n} {t:%F} {v}"),
         ("year,month,flow", "{n},{t.year},{t.month},{v}"),
         ('"flow"', '"{t:%F}" {v}'),
@@ -65,6 +67,11 @@ def test_the_row_names_of_a_matrix_name_its_series(read):
 def test_what_may_be_a_decimal_comma_or_a_lost_name_is_refused(read, header, form):
     with pytest.raises(InvalidValueError, match="for row names, an empty one in front"):
         read(rows(header, form))
+
+
+def test_row_names_are_not_forecast_in_place_of_an_empty_column(read):
+    with pytest.raises(InvalidValueError, match="has no column of numbers beside 'day'"):
+        read(rows("day,flow", "{n},{t:%F},"))
 
 
 def test_a_separator_at_the_end_of_each_row_makes_no_row_names(read):
