@@ -59,7 +59,7 @@ def _decoded(data: Any, frame: int, pydicom: Any) -> Values:
 
 def _grey(stored: Values, bits: int, data: Any, frame: int) -> Levels:
     """Apply the rescale and the first VOI transformation; a window counts as linear."""
-    groups = [] if bits == _BYTE else _functional_groups(data, frame)
+    groups = _functional_groups(data, frame)
     rescale = _first(groups, "PixelValueTransformationSequence", data)
     voi = _first(groups, "FrameVOILUTSequence", data)
     values = _rescaled(stored, rescale, data)

@@ -169,6 +169,12 @@ def test_the_frame_is_shown_by_its_rescale_and_window(tmp_path, name, kind, phot
     np.testing.assert_allclose(found, expected if photometric == "MONOCHROME2" else 1 - expected, atol=0.003)
 
 
+def test_an_enhanced_file_of_8_bits_has_its_window_too(tmp_path) -> None:
+    film = np.stack([CT - 1024] * 3).astype(np.uint8)
+    found = grey(written(tmp_path / "a.dcm", film, **{SHARED: [groups(None, BRAIN)]}))
+    np.testing.assert_allclose(found, (CT - 1024) / 79, atol=0.003)
+
+
 @pytest.mark.parametrize(
     ("syntax", "packages"),
     [
