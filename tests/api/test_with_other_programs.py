@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -47,7 +48,8 @@ def _said(directory: Path, *command: str) -> str:
 def test_a_fuzzer_finds_no_answer_that_differs_from_the_description(url: str, tmp_path: Path) -> None:
     options = ["--checks", "all", "--max-examples", "20", "--seed", "1", "--exclude-path-regex", "/events$"]
     said = _said(tmp_path, str(INSTALLED / "st"), "run", f"{url}/openapi.json", *options)
-    assert "Selected: 56/57" in said
+    selected, described = map(int, re.search(r"Selected: (\d+)/(\d+)", said).groups())
+    assert selected == described - 1 > 50  # all but the stream of events
 
 
 def test_a_generated_client_learns_who_was_refused_and_the_newest_model(url: str, tmp_path: Path) -> None:

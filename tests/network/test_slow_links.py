@@ -14,7 +14,7 @@ import pytest
 from support.ports import reserved_port
 from support.waiting import PATIENCE, until
 
-from ledgerfed.network import wire
+from ledgerfed.network import stalls, wire
 from ledgerfed.network.web_server import listen
 from ledgerfed.network.wire import Plan, Wire
 from ledgerfed.runtime.directory import bound, listening
@@ -108,6 +108,9 @@ def star(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
         )
         made.other = stack.enter_context(closing(Wire(ROOT, 3)))
         narrow = stack.enter_context(_narrow(far, made))
+        # On a busy machine a sound neighbour's reader can starve for half a second, and would lose its link.
+        full = stalls._full
+        monkeypatch.setattr(stalls, "_full", lambda of: {k for k in full(of) if of[k].there[1] == narrow})
         made.hub.follow(Plan(f"tcp://127.0.0.1:{port}", (f"tcp://127.0.0.1:{narrow}",)))
         for one in (made.near, made.other):
             one.follow(Plan(None, (f"tcp://127.0.0.1:{port}",)))
@@ -135,7 +138,6 @@ def test_a_neighbour_that_takes_no_shards_holds_up_no_messages(star: SimpleNames
         for _ in range(40):
             getattr(star, sender).put(bytes(200_000), b"")
 
-    star.other._stalls.close()  # on a busy machine it might give up on the hub first
     threading.Thread(target=send, daemon=True).start()
     until(lambda: star.heard.count(200_000) >= 40)
     assert star.hub.neighbours() == {star.near.identity, star.other.identity}
