@@ -27,7 +27,7 @@ from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.same_ids import plain
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.units import Design, modality_of_columns
+from ledgerfed.risk.masking import masked as masked
 
 _CASE: Final = struct.Struct("<8s8s8s?")
 _Case = tuple[bytes, bytes, bytes, bool]
@@ -98,18 +98,6 @@ def sendable(cohort: Cohort, basis: RiskBasis, before: Sequence[Behind]) -> tupl
         None,
         f"{changed} cases of the last update were corrected or removed; nothing is sent until {limit}",
     )
-
-
-def masked(design: Design, basis: RiskBasis) -> Design:
-    """Return the design without the values of a modality or column that only a few cases have."""
-    present = design.present & (design.present.sum(0) >= basis.min_events)
-    X, owner = np.zeros_like(design.X), modality_of_columns(basis)
-    for m in np.flatnonzero(present.any(0)):
-        block = np.ix_(present[:, m], owner == m)
-        values = design.X[block]
-        common = np.median(values, 0)
-        X[block] = np.where((values != common).sum(0) < basis.min_events, common, values)
-    return Design(X, present)
 
 
 def _changes(

@@ -17,9 +17,10 @@ from ledgerfed.protocol.payload import BITS_MAX, BITS_MIN, Update
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.disclosure import masked, shortage
+from ledgerfed.risk.disclosure import shortage
 from ledgerfed.risk.imputation import completed
 from ledgerfed.risk.local import LocalFit, fit_alone
+from ledgerfed.risk.masking import masked
 from ledgerfed.risk.newton import newton_step, square_root
 from ledgerfed.risk.personal import blend
 from ledgerfed.risk.ridge import choose_ridge, first_ridge
