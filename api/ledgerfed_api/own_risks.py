@@ -192,7 +192,7 @@ def _rows(frame: pd.DataFrame, basis: RiskBasis, level: float) -> Iterator[dict[
             "lower": row[f"risk-lo-{level:g}"],
             "upper": row[f"risk-hi-{level:g}"],
             "contributions": {name: row[f"contribution-{name}"] for name in basis.modalities},
-            **{name: row[name] for name in ("risk", "baseline", "reasons", "doubts")},
+            **{name: row[name] for name in ("risk", "baseline", "reasons", "doubts", "clipped")},
         }
 
 

@@ -152,6 +152,7 @@ class Risk(Schema):
     contributions: dict[str, Real] = Field(description="By modality; 0 for one that the case lacks")
     reasons: str = Field(description="The variables that raise the risk most, with values and log odds")
     doubts: str = Field("", description="Values far from the model's range, and what was done with them")
+    clipped: str = Field("", description="Other extreme values, each with the value that it was cut to")
     round: int | None = Field(None, description="The round whose model gave this risk")
     model: Hash | None = Field(None, description="The hash of that model")
 

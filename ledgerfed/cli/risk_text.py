@@ -68,13 +68,18 @@ def risk_lines(risks: pd.DataFrame, level: float, top: int | None) -> Iterator[s
 
 
 def doubt_lines(risks: pd.DataFrame) -> Iterator[str]:
-    """Yield how many of all cases have a doubtful value; a wrong unit can move one out of the highest."""
+    """Yield how many of all cases have a doubtful or a clipped value, which the highest may not show."""
     ids = risks.loc[risks["doubts"] != ""].iloc[:, 0]
     if len(ids):
         named = ", ".join(map(str, ids.unique()[:_NAMED])) + (", ..." if ids.nunique() > _NAMED else "")
         yield (
             f"doubtful values in {len(ids)} of {len(risks)} cases ({named}): check them and their units; "
             "the column `doubts` of --output names them"
+        )
+    if clipped := int((risks["clipped"] != "").sum()):
+        yield (
+            f"extreme values in {clipped} of {len(risks)} cases were cut to the model's range; the column "
+            "`clipped` of --output names them"
         )
 
 

@@ -5,7 +5,8 @@ The range is RANGE scales to both sides of a column's centre. Rules:
   under a tenth of a centre that is clearly above zero; or negative where the model takes its logarithm;
 - a variable is judged by the statistics that are values of it, and named once. Changes and spreads have long
   tails, so they are judged only where it has no others, and only by FAR_OUT. So are scores;
-- a public range is right only within a factor of two, so a value must be twice as far out.
+- a public range is right only within a factor of two, so a value must be twice as far out;
+- a value that the model cuts although it is not doubtful is named apart, so that doubts stay rare.
 """
 
 from __future__ import annotations
@@ -25,6 +26,8 @@ from ledgerfed.series.arrays import Floats
 
 RANGE: Final = 4.0
 FAR_OUT: Final = 8.0
+MOST_NAMED: Final = 3
+"""Of a case's clipped variables; an embedding can have dozens."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -39,34 +42,52 @@ class _Checked:
     def is_level(self) -> bool:
         return self.feature.scale is Scale.MEASUREMENT and self.feature.statistic in LEVELS
 
+    @property
+    def has_range(self) -> bool:
+        return self.feature.scale in (Scale.MEASUREMENT, Scale.SCORE) and self.feature.statistic != "count"
 
-def doubtful_values(
+
+def checked_values(
     basis: RiskBasis, encoded: Mapping[str, Encoded], cases: int, left_out: Collection[Variable] = ()
-) -> list[str]:
-    """Return a text for each case, empty if nothing is doubtful; variables `left_out` count as missing.
+) -> dict[str, list[str]]:
+    """Return the columns `doubts` and `clipped`, with a text for each case that is empty if all is well.
 
-    One is "albumin.last 29 is outside the expected 1.53 to 5.13 and was cut to 5.13".
+    A doubt is "albumin.last 29 is outside the expected 1.53 to 5.13 and was cut to 5.13", and another value
+    that was cut "sodium.min 120 to 124". Variables `left_out` count as missing.
     """
     said: list[list[str]] = [[] for _ in range(cases)]
+    clipped: list[list[str]] = [[] for _ in range(cases)]
     for variable, features in _by_variable(basis, encoded).items():
-        judged, named = [one for one in features if one.is_level] or features, np.zeros(cases, np.bool_)
+        ranged = [one for one in features if one.has_range]
+        judged, named = [one for one in ranged if one.is_level] or ranged, np.zeros(cases, np.bool_)
         for one in judged:
             found = ~np.isnan(one.values) if variable in left_out else _doubtful(one, judged)
             for case in np.flatnonzero(found & ~named):
                 value = float(one.values[case])
                 said[case].append(_in_words(one.column, value, basis.limit, unused=variable in left_out))
             named |= found
-    return ["; ".join(texts) for texts in said]
+        for one in features if basis.limit and variable not in left_out else ():
+            found = np.abs(standardised(one.column, one.values)) > basis.limit
+            for case in np.flatnonzero(found & ~named):
+                value = float(one.values[case])
+                clipped[case].append(
+                    f"{one.column.feature} {value:.6g} to {_cut(one.column, value, basis.limit):.4g}"
+                )
+            named |= found
+    return {"doubts": ["; ".join(texts) for texts in said], "clipped": [_first(texts) for texts in clipped]}
+
+
+def _first(texts: Sequence[str]) -> str:
+    more = [f"{len(texts) - MOST_NAMED} more"] if len(texts) > MOST_NAMED else []
+    return "; ".join([*texts[:MOST_NAMED], *more])
 
 
 def _by_variable(basis: RiskBasis, encoded: Mapping[str, Encoded]) -> dict[Variable, list[_Checked]]:
-    """Return the model's features that have a range: no flags, embeddings or numbers of measurements."""
     columns = {(c.modality, c.feature): c for c in basis.columns if c.shape is Shape.LINEAR}
     found: dict[Variable, list[_Checked]] = defaultdict(list)
     for name, modality in encoded.items():
         for feature, values in zip(modality.features, modality.values.T, strict=True):
-            has_range = feature.scale in (Scale.MEASUREMENT, Scale.SCORE) and feature.statistic != "count"
-            if has_range and (column := columns.get((name, feature.name))) is not None:
+            if (column := columns.get((name, feature.name))) is not None:
                 known = np.where(modality.present, values, np.nan)
                 found[name, feature.variable].append(_Checked(feature, column, known))
     return found
@@ -111,13 +132,17 @@ def _ends(column: Column, scales: float) -> Iterator[float]:
         yield end if column.log_shift is None else max(float(np.exp(end)) - float(column.log_shift), 0.0)
 
 
+def _cut(column: Column, value: float, limit: int) -> float:
+    least, most = _ends(column, limit or np.inf)
+    return min(max(value, least), most)
+
+
 def _in_words(column: Column, value: float, limit: int, *, unused: bool) -> str:
     named = f"{column.feature} {value:.6g}"
     low, high = _ends(column, RANGE)
     expected = f"the expected {max(low, _floor(column)):.4g} to {high:.4g}"
     if unused:
         return f"{named} was not used, as the member's own values are mostly far from {expected}"
-    least, most = _ends(column, limit or np.inf)
-    used = min(max(value, least), most)
+    used = _cut(column, value, limit)
     done = "used as it is" if used == value else f"cut to {used:.4g}"
     return f"{named} is outside {expected} and was {done}"

@@ -21,7 +21,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.checks import Variable, in_other_units, without
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.data import Tables, encode_asked, notes_of, read_tables, with_rows
-from ledgerfed.risk.doubtful_values import doubtful_values
+from ledgerfed.risk.doubtful_values import checked_values
 from ledgerfed.risk.imputation import completed, patterns
 from ledgerfed.risk.likelihood import intercepts, risk_of
 from ledgerfed.risk.local import LocalFit, fit_alone
@@ -114,9 +114,10 @@ class Predictor:
 
         `baseline` and the contributions are log odds, and sum to those of the risk; with a horizon, to those
         of the hazard in its first interval. A modality that a case lacks contributes 0. `doubts` names the
-        values that are far from the model's range, and what was done with them.
+        values that are far from the model's range, and what was done with them; `clipped` names the others
+        that were cut.
         """
-        doubtful = doubtful_values(self.basis, encoded, cases, self.left_out)
+        checked = checked_values(self.basis, encoded, cases, self.left_out)
         basis, encoded = self.basis, without(encoded, self.left_out)
         design = design_of(basis, encoded, cases)
         terms, baseline = self._terms(design)
@@ -134,7 +135,7 @@ class Predictor:
                 f"contribution-{name}": terms[:, owner == m].sum(1) for m, name in enumerate(basis.modalities)
             },
             "reasons": reasons(basis, encoded, design, terms),
-            "doubts": doubtful,
+            **checked,
         }
 
     def risk(self, design: Design) -> Floats:

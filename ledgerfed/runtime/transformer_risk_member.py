@@ -18,7 +18,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.checks import without
 from ledgerfed.risk.data import encode_asked
-from ledgerfed.risk.doubtful_values import doubtful_values
+from ledgerfed.risk.doubtful_values import checked_values
 from ledgerfed.risk.predict import Predictions, asked_cases, doubts, require_round, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.runtime.cohort_files import cohort_in_words, own_cohort, risk_data
@@ -100,8 +100,8 @@ class TransformerRiskMember:
         encoded = encode_asked(self.basis.encodings, tables, asked, work)
         design = design_of(self.basis, without(encoded, last.ensemble.left_out), len(asked))
         columns = last.ensemble.columns(design, self._network.waveforms(tables, asked, work))
-        doubtful = doubtful_values(self.basis, encoded, len(asked), last.ensemble.left_out)
-        frame = traced(frame.assign(**columns, doubts=doubtful), last.round, last.model)
+        checked = checked_values(self.basis, encoded, len(asked), last.ensemble.left_out)
+        frame = traced(frame.assign(**columns, **checked), last.round, last.model)
         return Predictions(frame, (*notes, *doubts(self.basis, tables, encoded)))
 
     def predict(

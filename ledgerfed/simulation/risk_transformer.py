@@ -29,7 +29,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.checks import leaks, without
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.data import RiskData, notes_of
-from ledgerfed.risk.doubtful_values import doubtful_values
+from ledgerfed.risk.doubtful_values import checked_values
 from ledgerfed.risk.founding import basis_of, survey
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import doubts, traced
@@ -193,8 +193,8 @@ class RiskTransformerSimulation:
             ensemble, own, count = self._ensemble(member), encoded_of(encoded, chosen), int(chosen.sum())
             design = design_of(sites.basis, without(own, ensemble.left_out), count)
             columns = ensemble.columns(design, selected(waveforms, chosen))
-            doubtful = doubtful_values(sites.basis, own, count, ensemble.left_out)
-            parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)).assign(doubts=doubtful))
+            checked = checked_values(sites.basis, own, count, ensemble.left_out)
+            parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)).assign(**checked))
         if members is not None:
             frame = frame.assign(**{sites.member_col: members})
         joined = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}

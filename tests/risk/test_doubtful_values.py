@@ -8,15 +8,16 @@ import pytest
 import ledgerfed as lf
 from ledgerfed.modalities.encoder import Encoded, Feature, Scale
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.protocol.risk_basis import Column, RiskBasis
-from ledgerfed.risk.doubtful_values import doubtful_values
+from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
+from ledgerfed.risk.doubtful_values import checked_values
+from ledgerfed.risk.units import design_of
 
 
-def said(value, *units, limit=4, left_out=(), kind=Scale.MEASUREMENT, coarse=False) -> str:
+def said(value, *units, limit=4, left_out=(), kind=Scale.MEASUREMENT, coarse=False, of="doubts") -> str:
     column = Column("labs", "x", *units, coarse=coarse)
     basis = RiskBasis("y", (Encoding("labs", "static", {}, ""),), (column,), limit=limit)
     encoded = Encoded((Feature("x", scale=kind),), np.array([[value]], float), np.array([True]))
-    return doubtful_values(basis, {"labs": encoded}, 1, left_out)[0]
+    return checked_values(basis, {"labs": encoded}, 1, left_out)[of][0]
 
 
 @pytest.mark.parametrize(
@@ -45,6 +46,15 @@ def test_the_text_says_what_became_of_the_value():
     assert said(3, "3.5", "0.5", left_out={("labs", "x")}).startswith("x 3 was not used")
 
 
+def test_every_other_value_that_is_cut_is_named_apart():
+    assert said(120, "140", "4", of="clipped") == "x 120 to 124"
+    assert said(6, "0", "1", kind=Scale.SCORE, of="clipped") == "x 6 to 4"
+    assert said(1, "0.02", "0.14", of="clipped") == "x 1 to 0.58"
+    for quiet in ({"limit": 0}, {"left_out": {("labs", "x")}}):
+        assert said(120, "140", "4", of="clipped", **quiet) == ""
+    assert [said(value, "140", "4", of="clipped") for value in (125, np.nan, 14)] == ["", "", ""]
+
+
 def test_scores_and_public_ranges_get_more_room():
     for wide in ({"kind": Scale.SCORE}, {"coarse": True}):
         assert [bool(said(value, "0", "1", **wide)) for value in (6, 9)] == [False, True]
@@ -56,6 +66,12 @@ def test_albumin_in_grams_a_litre_is_named_in_every_case_and_real_values_seldom_
     fed, cases = lf.simulate_risk(outcomes, tables, member_col="clinic"), outcomes[["unique_id", "ds"]]
     found = fed.predict(cases)
     assert (found["doubts"] != "").mean() < 0.04
+    units = fed.basis.columns
+    encoded = fed._sites.encoded(cases, None)[2]
+    X = design_of(fed.basis, encoded, len(cases)).X[:, [column.shape is Shape.LINEAR for column in units]]
+    assert [*(found["doubts"] + found["clipped"] != "")] == [
+        *(np.abs(X) == 4).any(1) | (found["doubts"] != "")
+    ]
     assert ({*found["round"]}, {*found["model"]}) == ({fed.rounds()["round"].max()}, {fed.model_hash})
     labs = tables["labs"].copy()
     labs.loc[labs["variable"] == "albumin", "value"] *= 10
