@@ -76,7 +76,8 @@ LARGEST = (1 << 53) - 1  # of the numbers in a document
 NOT_SCORED = {-(1 << 31), -(1 << 31) + 1}  # the first: never held
 WINDOWS = ("commit", "force", "score", "certify", "challenge")
 FIXED = ("name", "basis", "width", "depth", "windows", "prior", "theta_scale", "precision_scale")
-FIXED += ("leaves_on_chain", "exchange", "privacy")
+FIXED += ("leaves_on_chain", "exchange", "privacy", "rules")
+FIRST_RULES = {"forecasts": (2, 3), "risks": (4,), "secure sums": (5,), "networks": (6,)}
 FORMATS = [(f"ledgerfed-audit-bundle-{version}", "LFR-2") for version in (1, 2, 3)]
 FIRST_CONTRACT = bytes.fromhex("81b83affc3d5e038a95f836574782f861634169b12b026b5d4db0daa5ac8b8c3")  # H(code)
 LEFT_OPEN = (
@@ -1665,6 +1666,18 @@ def from_hex(option, text):
     return bytes.fromhex(value)
 
 
+def kind_of_rounds(config):
+    """Return what the rounds of a configuration do, as a key of FIRST_RULES."""
+    exchange = config["exchange"]
+    if "privacy" in config:
+        due = "newton" if config["basis"].get("task") == "risk" else "information"
+        same("what members exchange", exchange, due)
+        return "secure sums"
+    tasks = {"information": "forecasts", "predictions": "forecasts", "newton": "risks", "vector": "networks"}
+    need(exchange in tasks, f"this verifier does not know the exchange {exchange!r}")
+    return tasks[exchange]
+
+
 def verify(path, genesis="", block="", code="", transcript=""):
     """Yield a status and a sentence for each part of a bundle; raise one of BROKEN where it fails."""
     told, files, blobs, shards = read_archive(path)
@@ -1673,12 +1686,9 @@ def verify(path, genesis="", block="", code="", transcript=""):
     home, events, head = words(chain["chain_id"], chain["contract"]), chain["events"], chain["head"]
     same("the federation", words(told["chain_id"], told["contract"]), home)
     rules = config.get("rules", 2)
-    need(rules <= 6, f"this verifier does not know rules {rules}; take a newer one")
-    same("whether updates are hidden", "privacy" in config, rules == 5)
-    of_risk = rules == 4 or (rules == 5 and config["basis"].get("task") == "risk")
-    exchange = "vector" if rules == 6 else "newton" if of_risk else "information"
-    if rules > 3 or config["exchange"] != "predictions":
-        same("what members exchange", config["exchange"], exchange)
+    need(rules <= 7, f"this verifier does not know rules {rules}; take a newer one")
+    task = kind_of_rounds(config)
+    need(rules in (*FIRST_RULES[task], 7), f"rules {rules} do not decide {task}")
     certified = [event for event in events if event["name"] == "Certified"]
     for event, certificate in zip(certified, chain["certificates"], strict=True):
         same("the round of a certificate", certificate["round"], event["round"])
@@ -1745,7 +1755,7 @@ def verify(path, genesis="", block="", code="", transcript=""):
         openings = check_evidence(turn, evidence, config["depth"], home, blobs)
         turn |= {"base": base, "last": last, "network": network, "reputations": rows}
         check_outcome(turn, now, evidence, manifest, openings, blobs, home)
-        if rules == 4:
+        if task == "risks":
             scored[turn["number"]] = check_scores(turn, now, evidence, manifest, openings, blobs)
         last, rows = end["manifest"], manifest["reputations"]
         base, salts = end["model"], {item["salt"] for item in evidence["openings"]} & {*blobs}
@@ -1753,7 +1763,7 @@ def verify(path, genesis="", block="", code="", transcript=""):
         known |= {item["update_hash"] for item in evidence["openings"]}
     same("blobs that belong to nothing", [*{*blobs} - known], [])
     same("shards that belong to nothing", [*{*shards} - (network.used if network else set())], [])
-    if rules == 5:
+    if task == "secure sums":
         yield "PASS", "signatures, openings and receipts hold, and a quorum signed each roster"
         yield "PASS", "each update on a roster is proved to be bounded, and each total is their sum"
         yield "PASS", "each model is what the totals make of the one before, bit for bit"
@@ -1761,12 +1771,12 @@ def verify(path, genesis="", block="", code="", transcript=""):
     else:
         yield "PASS", "signatures and openings hold, and each median is that of signed scores"
         yield "PASS", "each model is what the certified weights make of the updates, bit for bit"
-    if rules == 4:
+    if task == "risks":
         yield "PASS", "each fit has members' votes as its ridge, and its counts, step and convergence hold"
         yield from told_of_scores(scored)
-    if rules < 4:
+    if task == "forecasts":
         yield "SKIPPED", LEFT_OPEN_OF_FORECASTS
-    if rules == 6:
+    if task == "networks":
         yield "SKIPPED", LEFT_OPEN_OF_NETWORKS
     yield from (("SKIPPED", question) for question in LEFT_OPEN)
 

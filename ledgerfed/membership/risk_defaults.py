@@ -22,6 +22,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.update import Exchange
+from ledgerfed.protocol.versions import RULES_7
 
 RISK_GATES: Final = replace(
     GATES,
@@ -80,6 +81,7 @@ def risk_configuration(name: str, basis: RiskBasis, members: int) -> FederationC
         precision_scale=PRECISION_SCALE,
         aggregation=Aggregation(hostile=(fewest_steps(committee) - 1) // 2),
         exchange=Exchange.NEWTON,
+        rules=RULES_7.version,
     )
 
 

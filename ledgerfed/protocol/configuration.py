@@ -40,6 +40,7 @@ from ledgerfed.protocol.versions import (
     RULES_4,
     RULES_5,
     RULES_6,
+    RULES_7,
     Contract,
     Format,
     rules_of,
@@ -61,6 +62,7 @@ _Factor = Annotated[int, ONE, 1 << 40]
 _Limit = Annotated[int, 1, 1 << 32]
 _Distance = Annotated[int, 0, 1 << 32]
 _Scale = Annotated[int, 0, 62]
+_Named = Annotated[int, RULES_7.version, RULES.version]
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,7 +171,8 @@ class FederationConfig(Document):
     send none. With Newton steps, the task is risk prediction and `basis` is a `RiskBasis`. `predecessor` is
     the federation whose model and reputations this one begins with. With `privacy`, updates are hidden, and
     the committee holds their shares. With an `exchange` of vectors, the task is to train a network: `basis`
-    is a `NetworkBasis`, `width` the number of its values, and `training` is set.
+    is a `NetworkBasis`, `width` the number of its values, and `training` is set. `rules` is the version of
+    the rules, from 7 on; without it, the first one that allows the configuration decides (`least_rules`).
     """
 
     CONSTANTS: ClassVar = {"protocol": PROTOCOL}
@@ -193,6 +196,7 @@ class FederationConfig(Document):
     predecessor: Predecessor | None = None
     privacy: SecureSum | None = None
     training: Training | None = None
+    rules: _Named | None = None
 
     def __post_init__(self) -> None:
         if type(self.exchange) is str:
@@ -267,6 +271,8 @@ class FederationConfig(Document):
     @property
     def least_rules(self) -> int:
         """The first version of the rules, after the first release's, that allows this configuration."""
+        if self.rules is not None:
+            return self.rules
         if self.exchange is Exchange.VECTOR:
             return RULES_6.version
         if self.privacy is not None:
@@ -391,9 +397,12 @@ class FederationConfig(Document):
             (of_risk, "Newton steps", RULES_4),
             (named.get("predecessor") is not None, "a predecessor", RULES_3),
         )
-        for _, what, rules in [need for need in needs if need[0]][:1]:
+        is_chosen = named.get("rules") == RULES_7.version
+        for _, what, rules in [need for need in needs if need[0] and not is_chosen][:1]:
             if named.get("rules") != rules.version:
-                raise InvalidValueError(f"a configuration with {what} names rules {rules.version}")
+                raise InvalidValueError(
+                    f"a configuration with {what} names rules {rules.version} or {RULES_7.version}"
+                )
             document = {name: value for name, value in named.items() if name != "rules"}
         readers: Readers = {"basis": canonical_json, "prior": _read_prior}
         return cls.completed(document, readers, **_left_out(document, _USUAL))
@@ -468,7 +477,7 @@ def _lags_of(basis: bytes, width: int) -> tuple[int, ...]:
 
 
 _USUAL: Mapping[str, Any] = {"min_series": 1} | dict.fromkeys(
-    ("anchors", "predecessor", "privacy", "training")
+    ("anchors", "predecessor", "privacy", "training", "rules")
 )
 """Fields that a document has only if their value is another one."""
 _USUAL_GATES: Mapping[str, Any] = {"misfit_limit": 0}
@@ -485,4 +494,5 @@ _FIXED = (
     "exchange",
     "predecessor",
     "privacy",
+    "rules",
 )

@@ -4,7 +4,7 @@ Rules:
 - a version is a whole number that goes up whenever its subject changes; a later program reads every earlier
   one, and answers a later one with `NewerVersionError`;
 - a round is decided, and replayed, under the rules that `rules_of` chooses: those that came with its
-  contract, or later ones if its configuration needs them. Nothing else compares versions of rules;
+  contract, or later ones if its configuration needs or names them. Nothing else compares versions of rules;
 - a released `Rules` value never changes. A new way to decide is a new field and a new value.
 """
 
@@ -60,7 +60,7 @@ class Format:
         return self.require(int(found[1]), source)
 
 
-RULES: Final = Format("rules", 6)
+RULES: Final = Format("rules", 7)
 CONTRACT: Final = Format("contract", 3)
 BUNDLE: Final = Format("audit bundle", 3)
 DIRECTORY: Final = Format("directory", 3)
@@ -84,11 +84,14 @@ class Rules:
     `influence_grows`: a newcomer gains influence over several good rounds, and medians are weighted by
     influence; otherwise all who have any count alike in them. `voids_scores`: evidence must not hold scores
     of a validator whose proven fault no outcome has charged yet; otherwise they count for nothing.
+    `counts_large_sites`: a member of a risk federation may count with all its cases; otherwise at most as
+    much as two usual members.
     """
 
     version: int
     influence_grows: bool
     voids_scores: bool
+    counts_large_sites: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
@@ -101,6 +104,8 @@ RULES_5: Final = Rules(5, influence_grows=True, voids_scores=True)
 """Rules 4 with secure sums."""
 RULES_6: Final = Rules(6, influence_grows=True, voids_scores=True)
 """Rules 5 with the network task."""
+RULES_7: Final = Rules(7, influence_grows=True, voids_scores=True, counts_large_sites=True)
+"""For a configuration of any task that names them (`FederationConfig.rules`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -144,5 +149,5 @@ def rules_of(config: Configured, contract: Contract = NEWEST_CONTRACT) -> Rules:
     """Return the rules that decide a round under this configuration on this contract."""
     if contract.rules == RULES_1:  # they allow every aggregation rule and both kinds of update
         return RULES_1
-    later = RULES_2, RULES_3, RULES_4, RULES_5, RULES_6
+    later = RULES_2, RULES_3, RULES_4, RULES_5, RULES_6, RULES_7
     return {rules.version: rules for rules in later}[config.least_rules]

@@ -40,9 +40,9 @@ def report(bundle: Path) -> AuditReport:
     return verify_bundle(bundle)
 
 
-def test_the_bundle_replays_bit_for_bit_under_rules_4(report):
+def test_the_bundle_replays_bit_for_bit_under_rules_7(report):
     assert report.passed
-    assert report.steps[10].found == f"{len(report.rounds)} decisions under rules 4, bit for bit"
+    assert report.steps[10].found == f"{len(report.rounds)} decisions under rules 7, bit for bit"
     assert [entry.fit.converged for entry in report.rounds][-2:] == [False, True]
     assert report.rounds[0].rejected == ((4, "V8:contradicts"),)
 
