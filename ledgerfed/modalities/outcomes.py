@@ -56,11 +56,13 @@ def read_outcomes(
     time_col: str = "ds",
     log: bool = False,
     query: str | None = None,
+    gaps: bool = False,
 ) -> Outcomes:
     """Return a table's outcomes: 0 or 1, or what `answers` reads. Rows without one are left out with a note.
 
     A `log` has a row for each event (1) and for the end of observation (0), see `event_log.at_risk`; without
     the column `outcome`, all its rows are events. Of a database, `query` is read, by default "outcomes".
+    With `gaps`, rows without a time or a member are left out with a note, too.
     Raises:
         NotFoundError: there is no such file, or a column is missing.
         InvalidValueError: a row has no id, time or member, or another value as its outcome; a unit belongs to
@@ -74,14 +76,16 @@ def read_outcomes(
     events_only = log and source.find(outcome) is None
     y, read_as = (np.ones(len(source.frame)), []) if events_only else _answers(source, outcome)
     known = ~np.isnan(y)
-    cases, members, notes = _cases(source, known, member_col, id_col, time_col)
+    whole, on_gaps = _without_gaps(source, known, member_col, time_col) if gaps else (known, [])
+    cases, members, notes = _cases(source, whole, member_col, id_col, time_col)
     notes += read_as
     if not known.all():
         rows = counted(int((~known).sum()), "row")
         notes.append(f"{source.origin}: left out {rows} without {outcome!r}, first row {known.argmin() + 1}")
     if events_only:
         notes.append(f"{source.origin} has no column {outcome!r}, so each of its rows is an event")
-    return _once(Outcomes(cases, y, np.ones(len(y)), members, source.origin, tuple(notes))[known], log=log)
+    found = Outcomes(cases, y, np.ones(len(y)), members, source.origin, (*notes, *on_gaps))
+    return _once(found[whole], log=log)
 
 
 def read_cases(
@@ -176,6 +180,25 @@ def _answers(source: Source, outcome: str) -> tuple[Floats, list[str]]:
     if np.isnan(y).all():
         raise InvalidValueError(f"{source.origin}: {outcome!r} is empty in every row; fill in 1 or 0")
     return y, [f"{source.origin}, {outcome!r}: read {', '.join(said)}"] if said else []
+
+
+def _without_gaps(
+    source: Source, known: Flags, member_col: str | None, time_col: str
+) -> tuple[Flags, list[str]]:
+    """Return which of the `known` rows have a time and a member, and notes on the others."""
+    empty, notes = {time_col: np.isnan(source.times(time_col, np.inf).values)}, []
+    if (member := source.find(member_col)) is not None:
+        empty[member] = labels(source.frame[member]) == ""
+    for column, lacks in empty.items():
+        if (left := known & lacks).any():
+            rows = counted(int(left.sum()), "row")
+            notes.append(
+                f"{source.origin}: left out {rows} without {column!r}, first row {left.argmax() + 1}"
+            )
+            known = known & ~left
+    if not known.any():
+        raise InvalidValueError(f"{notes[-1]}, and no row with an outcome is left; fill the column in")
+    return known, notes
 
 
 def _cases(

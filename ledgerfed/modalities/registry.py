@@ -13,6 +13,7 @@ GROUP: Final = "ledgerfed.encoders"
 _BUILT_IN: Final = {
     "autoregression": "ledgerfed.modalities.autoregression:Autoregression",
     "bands": "ledgerfed.modalities.bands:BandEnergies",
+    "columns": "ledgerfed.modalities.columns:OwnColumns",
     "image": "ledgerfed.modalities.images:ImageEmbedding",
     "static": "ledgerfed.modalities.static:StaticAttributes",
     "window": "ledgerfed.modalities.window:WindowStatistics",

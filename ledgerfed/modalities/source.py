@@ -31,8 +31,8 @@ if TYPE_CHECKING:
     import pandas as pd
     from narwhals.typing import IntoDataFrame
 
-Data: TypeAlias = "pd.DataFrame | IntoDataFrame | str | Path"
-"""A pandas, polars or pyarrow frame, the path of a file, or the URL of a database."""
+Data: TypeAlias = "pd.DataFrame | IntoDataFrame | str | Path | Source"
+"""A pandas, polars or pyarrow frame, the path of a file, the URL of a database, or a table that is open."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -97,6 +97,8 @@ def open_source(
         NotFoundError: there is no such file.
         InvalidValueError: it is no table, or has no rows.
     """
+    if isinstance(data, Source):
+        return data
     keys = {*texts, time_col}
     if not isinstance(data, str | os.PathLike):
         return _checked(Source(f"the table {name!r}", _pandas(name, data)), keys)
