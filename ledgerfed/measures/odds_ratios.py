@@ -61,8 +61,8 @@ def odds_ratios(basis: RiskBasis, model: GlobalModel, fit: Fit, level: float = 9
     natural = _to_natural_units(basis)
     variances = np.einsum("ij,ji->i", natural, np.linalg.solve(upper + np.triu(upper, 1).T, natural.T))
     named = [(c.modality, c.label, _per(c), fit.ridge[c.group] < SWITCHED_OFF * ONE) for c in basis.columns]
-    named += [("", f"interval {k}", 1.0, True) for k in range(2, basis.intervals + 1)]
-    terms = zip([*named, ("", "intercept", 1.0, True)], natural @ theta, np.sqrt(abs(variances)), strict=True)
+    named += [("", name, 1.0, True) for name in basis.intercept_names]
+    terms = zip(named, natural @ theta, np.sqrt(abs(variances)), strict=True)
     return [
         OddsRatio(modality, label, float(b), float(se), per, *_ratios(per * b, per * width * se))
         for (modality, label, per, is_used), b, se in terms

@@ -1,8 +1,8 @@
 """The basis of a risk federation: the outcome, the encoders, and every column in shared units.
 
 Rules:
-- the columns are the intercepts, one for each interval of the horizon after the first and then the common
-  one, behind the features in the order given here;
+- the columns are the features in the order given here, and then the intercepts: one for each interval of the
+  horizon after the first, one for each knot after the first, and the common one;
 - a number with a fraction is a decimal text, since documents hold integers only.
 """
 
@@ -12,6 +12,7 @@ import re
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import lru_cache
+from itertools import pairwise
 from typing import Annotated, Any, ClassVar, Final
 
 from ledgerfed.errors import InvalidValueError
@@ -21,6 +22,9 @@ from ledgerfed.protocol.payload import MAX_WIDTH
 
 AUTO: Final = "auto"
 MAX_GROUPS: Final = 64
+PARTS: Final = 4
+"""The intervals of the horizon in a basis with knots."""
+KNOTS_A_HORIZON: Final = 8
 _DECIMAL: Final = re.compile(r"-?(0|[1-9][0-9]{0,20})(\.[0-9]{1,20})?(e[+-]?[0-9]{1,2})?")
 
 
@@ -85,6 +89,10 @@ class RiskBasis(Document):
     column is cut, 0 for none. `ridge` is a penalty, or "auto" for the members' vote. Behind an update, and
     behind any change of it, stand at least `min_events` events and as many non-events, each from at least
     `min_units` patients or machines.
+
+    With `knots`, in eighths of the horizon, the hazard depends on the time since entry (`risk.baseline`).
+    `intervals` then counts all intercepts: one for each knot, and three more if the horizon's four intervals
+    have their own.
     """
 
     CONSTANTS: ClassVar = {"task": "risk"}
@@ -99,6 +107,7 @@ class RiskBasis(Document):
     site_intercepts: bool = False
     min_events: Annotated[int, 1, 1 << 20] = 5
     min_units: Annotated[int, 1, 1 << 20] = 2
+    knots: tuple[Annotated[int, 1, 1 << 20], ...] = ()
 
     def __post_init__(self) -> None:
         Document.__post_init__(self)
@@ -110,6 +119,33 @@ class RiskBasis(Document):
             raise InvalidValueError(f"no encoder is named for the modality {min(strangers)!r}")
         if self.ridge != AUTO and require_decimal("ridge", self.ridge).startswith("-"):
             raise InvalidValueError(f'ridge is "auto" or a number from 0 on, got {self.ridge}')
+        if self.knots and not (self.horizon and all(a < b for a, b in pairwise(self.knots))):
+            raise InvalidValueError(f"knots ascend and need a horizon, got {self.knots} and {self.horizon!r}")
+        if self.knots and self.intervals - len(self.knots) not in (0, PARTS - 1):
+            raise InvalidValueError(f"{len(self.knots)} knots do not go with {self.intervals} intervals")
+
+    def document(self) -> Any:
+        """Return the JSON object; it has the key `knots` only if there are any."""
+        return {key: value for key, value in Document.document(self).items() if key != "knots" or value}
+
+    @classmethod
+    def from_document(cls, document: object) -> RiskBasis:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        has_knots = isinstance(document, dict) and bool(document.get("knots"))
+        return cls.completed(document) if has_knots else cls.completed(document, knots=())
+
+    @property
+    def parts(self) -> int:
+        """The number of intervals into which the horizon is cut."""
+        return PARTS if self.knots else self.intervals
+
+    @property
+    def intercept_names(self) -> tuple[str, ...]:
+        """What people call the intercepts, in their order."""
+        later = range(2, self.intervals - len(self.knots[1:]) + 1)
+        times = pairwise(knot / KNOTS_A_HORIZON for knot in self.knots)
+        changes = (f"{one:g} to {other:g} horizons since entry" for one, other in times)
+        return (*(f"interval {k}" for k in later), *changes, "intercept")
 
     @property
     def width(self) -> int:
