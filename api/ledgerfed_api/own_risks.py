@@ -11,7 +11,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from hashlib import sha256
 from pathlib import Path
@@ -36,6 +36,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from ledgerfed.risk.predict import Predictor
+    from ledgerfed.risk.since_entry import OwnLog
     from ledgerfed.runtime.risk_member import RiskMember
 
 LEVEL: Final = 95.0
@@ -71,10 +72,11 @@ class OwnRisks:
         with self._lock:
             now = self._present(number)
             predictor, notes = now.predictor
+            log = now.log and replace(now.log, has_same_ids=False)
         frames = _frames(predictor.basis, asked)
         cases = asked.cases and pd.DataFrame([case.model_dump(exclude_none=True) for case in asked.cases])
         with _as_invalid(ConfigurationError, NotFoundError):
-            found = predictor.predict(cases, frames, asked.level)
+            found = predictor.predict(cases, frames, asked.level, log=log)
         items = [Risk(**row, **now.named) for row in _rows(found.frame, predictor.basis, asked.level)]
         return RiskAnswer(**now.source(asked.level, [*notes, *found.notes]), items=items)
 
@@ -124,7 +126,7 @@ class _Snapshot:
 
         member, (predictor, notes) = self._member, self.predictor
         data, work = risk_data(member.data.source, member.data.modalities), work_in(member.directory, None)
-        found = predictor.predict(None, data.modalities, LEVEL, work, data.id_col, data.time_col)
+        found = predictor.predict(None, data.modalities, LEVEL, work, data.id_col, data.time_col, self.log)
         frame = found.frame.sort_values("risk", ascending=False, kind="stable")
         rows = zip(_rows(frame, member.basis, LEVEL), _outcome_known(member, frame), strict=True)
         risks = [
@@ -132,6 +134,17 @@ class _Snapshot:
             for k, (row, known) in enumerate(rows, 1)
         ]
         return Ranking(self.version, self.source(LEVEL, [*notes, *found.notes]), risks)
+
+    @cached_property
+    def log(self) -> OwnLog | None:
+        """The entries in the member's event log; None if it cannot be read."""
+        from ledgerfed.risk.since_entry import OwnLog
+        from ledgerfed.runtime.cohort_files import risk_data
+
+        try:
+            return OwnLog.of(self._member.basis, risk_data(self._member.data.source, {}), has_same_ids=True)
+        except LedgerFedError:  # the predictor's note says why
+            return None
 
     def source(self, level: float, notes: Sequence[str]) -> dict[str, Any]:
         """Return the fields of a `RiskSource`."""
@@ -191,6 +204,7 @@ def _rows(frame: pd.DataFrame, basis: RiskBasis, level: float) -> Iterator[dict[
             "ds": ds.isoformat() if hasattr(ds, "isoformat") else ds,
             "lower": row[f"risk-lo-{level:g}"],
             "upper": row[f"risk-hi-{level:g}"],
+            "since_entry": row.get("since_entry"),
             "contributions": {name: row[f"contribution-{name}"] for name in basis.modalities},
             **{name: row[name] for name in ("risk", "baseline", "reasons", "doubts", "clipped")},
         }

@@ -205,8 +205,7 @@ def _column_names(config: FederationConfig) -> list[str]:
     if config.network is not None:
         return []
     if (risk := config.risk) is not None:
-        intercepts = [*(f"interval {k}" for k in range(2, risk.intervals + 1)), "intercept"]
-        return [*(f"{column.modality}: {column.label}" for column in risk.columns), *intercepts]
+        return [*(f"{column.modality}: {column.label}" for column in risk.columns), *risk.intercept_names]
     if config.exchange is Exchange.PREDICTIONS:
         return [f"prediction {k}" for k in range(config.width)]
     return [*Basis.from_bytes(config.basis).names]

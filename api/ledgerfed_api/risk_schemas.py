@@ -153,6 +153,9 @@ class Risk(Schema):
     reasons: str = Field(description="The variables that raise the risk most, with values and log odds")
     doubts: str = Field("", description="Values far from the model's range, and what was done with them")
     clipped: str = Field("", description="Other extreme values, each with the value that it was cut to")
+    since_entry: Real | None = Field(
+        None, description="In the unit of `ds`, or in days; null if the hazard does not depend on it"
+    )
     round: int | None = Field(None, description="The round whose model gave this risk")
     model: Hash | None = Field(None, description="The hash of that model")
 
@@ -194,6 +197,9 @@ class Case(Schema):
 
     unique_id: StrictInt | Text
     ds: Number | Text | None = None
+    entry: Number | Text | None = Field(
+        None, description="With a horizon: when the unit entered, if not with its first row in this request"
+    )
 
 
 class RiskRequest(Schema):

@@ -36,19 +36,22 @@ class Clock(StrEnum):
 class Cases:
     """Whom a prediction is made for, and when: `units` [n] as text, `times` [n], infinite without a clock.
 
-    `zoned` says whether the dates were given with a time zone; None if that is not known.
+    `zoned` says whether the dates were given with a time zone; None if that is not known. `since_entry` [n]
+    is the time since the unit's entry in horizons, for a model whose hazard depends on it.
     """
 
     units: Texts
     times: Floats
     clock: Clock
     zoned: bool | None = None
+    since_entry: Floats | None = None
 
     def __len__(self) -> int:
         return len(self.units)
 
     def __getitem__(self, chosen: Flags | npt.NDArray[np.intp]) -> Cases:
-        return Cases(self.units[chosen], self.times[chosen], self.clock, self.zoned)
+        since_entry = None if self.since_entry is None else self.since_entry[chosen]
+        return Cases(self.units[chosen], self.times[chosen], self.clock, self.zoned, since_entry)
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -14,6 +14,7 @@ from ledgerfed.modalities.encoder import Cases, Encoded, Flags, Texts, Work
 from ledgerfed.modalities.outcomes import Outcomes
 from ledgerfed.modalities.same_ids import merged_note, spellings
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.baseline import intercept_terms
 from ledgerfed.risk.checks import Variable, in_other_units, leaks, outside_ranges, without
 from ledgerfed.risk.data import RiskData, encode_all, labelled, notes_of, read_tables
 from ledgerfed.risk.likelihood import RiskRows
@@ -81,7 +82,8 @@ class Cohort:
 
     def rows(self, basis: RiskBasis, X: Floats | None = None) -> RiskRows:
         """Return the cases as rows of the likelihood, with other features `X` if they are given."""
-        return RiskRows.of(self.design.X if X is None else X, self.y, self.followed, basis.intervals)
+        terms = intercept_terms(basis, self.cases.since_entry, len(self))
+        return RiskRows.of(self.design.X if X is None else X, self.y, self.followed, basis.parts, terms)
 
     def as_seen_by(self, member: Cohort, basis: RiskBasis) -> Cohort:
         """Return these cases without the modalities that a member has for none of its own."""
@@ -100,7 +102,7 @@ class Cohort:
 def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> Cohort:
     """Read and encode a member's sources; InvalidValueError: one cannot be used."""
     tables = read_tables(data.modalities, data.id_col, data.time_col)
-    outcomes = labelled(data, tables, basis.outcome, basis.horizon, basis.every)
+    outcomes = labelled(data, tables, basis.outcome, basis.horizon, basis.every, from_entry=bool(basis.knots))
     encoded = encode_all(basis.encodings, tables, outcomes.cases, work)
     origins = {name: table.origin for name, table in tables.items()}
     found = cohort_of(basis, outcomes, encoded, origins)

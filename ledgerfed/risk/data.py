@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.encode import encode
 from ledgerfed.modalities.encoder import Cases, Encoded, ModalityTable, Work
+from ledgerfed.modalities.entry import read_entries
 from ledgerfed.modalities.event_log import at_risk
 from ledgerfed.modalities.outcomes import Outcomes, read_outcomes
 from ledgerfed.modalities.read import Data, read_modality
@@ -48,12 +49,25 @@ def with_rows(modalities: Mapping[str, Data]) -> Mapping[str, Data]:
 
 
 def labelled(
-    data: RiskData, tables: Tables, outcome: str, horizon: str, every: str, member_col: str | None = None
+    data: RiskData,
+    tables: Tables,
+    outcome: str,
+    horizon: str,
+    every: str,
+    member_col: str | None = None,
+    *,
+    from_entry: bool = False,
 ) -> Outcomes:
-    """Return the cases with their outcomes; with a `horizon` they are made from an event log."""
+    """Return the cases with their outcomes; with a `horizon` they are made from an event log.
+
+    `from_entry` says whether the model's hazard depends on the time since entry.
+    """
     columns = {"id_col": data.id_col, "time_col": data.time_col}
     found = read_outcomes(data.outcomes, outcome=outcome, member_col=member_col, log=bool(horizon), **columns)
-    return at_risk(found, [*tables.values()], horizon, every) if horizon else found
+    if not horizon:
+        return found
+    entries = read_entries("outcomes", data.outcomes, timed=found.cases, **columns) if from_entry else None
+    return at_risk(found, [*tables.values()], horizon, every, entries)
 
 
 def encode_all(encodings: Sequence[Encoding], tables: Tables, cases: Cases, work: Work) -> dict[str, Encoded]:

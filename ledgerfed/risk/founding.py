@@ -10,14 +10,15 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.modalities.durations import duration_text
+from ledgerfed.modalities.durations import duration_text, parse_duration
 from ledgerfed.modalities.encode import settle
-from ledgerfed.modalities.encoder import Encoded, Feature, Flags, Scale, Work
+from ledgerfed.modalities.encoder import Clock, Encoded, Feature, Flags, Scale, Work
 from ledgerfed.modalities.event_log import default_every
 from ledgerfed.modalities.outcomes import Outcomes
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.payload import MAX_WIDTH
 from ledgerfed.protocol.risk_basis import AUTO, MAX_GROUPS, Column, RiskBasis, Shape
+from ledgerfed.risk.baseline import KNOTS
 from ledgerfed.risk.checks import LEVELS, leading, off_by_a_factor
 from ledgerfed.risk.data import RiskData, Tables, encode_all, labelled, read_tables, require_known
 from ledgerfed.risk.options import RiskOptions
@@ -60,27 +61,38 @@ def propose_basis(
     *,
     publish_units: bool = True,
     coarse: bool = False,
+    from_entry: bool = True,
 ) -> tuple[RiskBasis, tuple[str, ...]]:
     """Return the basis that a founder's data suggest, and notes on the features that it leaves out.
 
-    `basis_of` explains `coarse`.
+    `basis_of` explains `coarse`, and `survey` `from_entry`.
     Raises:
         InvalidValueError: the data cannot be used; or units are missing, and the founder publishes none.
     """
-    found = survey(data, options, work)
+    found = survey(data, options, work, from_entry=from_entry)
     sources = [np.ones(len(found.outcomes.y), np.bool_)] if publish_units or coarse else []
     return basis_of(found, sources, coarse=coarse)
 
 
-def survey(data: RiskData, options: RiskOptions, work: Work, member_col: str | None = None) -> Survey:
-    """Read the sources, choose each modality's encoder, and encode."""
+def survey(
+    data: RiskData,
+    options: RiskOptions,
+    work: Work,
+    member_col: str | None = None,
+    *,
+    from_entry: bool = True,
+) -> Survey:
+    """Read the sources, choose each modality's encoder, and encode.
+
+    With a horizon and `from_entry`, the hazard will depend on the time since entry.
+    """
     tables = read_tables(data.modalities, data.id_col, data.time_col, member_col)
     require_known([*options.encoders, *options.units], [*tables])
     horizon = duration_text(options.horizon) if options.horizon else ""
     every = duration_text(options.every) if options.every else ""
     if horizon and not every:
-        every = default_every([*tables.values()], horizon)
-    outcomes = labelled(data, tables, options.outcome, horizon, every, member_col)
+        every = default_every([*tables.values()], horizon, from_entry=from_entry)
+    outcomes = labelled(data, tables, options.outcome, horizon, every, member_col, from_entry=from_entry)
     encodings = tuple(settle(name, table, options.encoders.get(name)) for name, table in tables.items())
     encoded = encode_all(encodings, tables, outcomes.cases, work)
     return Survey(replace(options, horizon=horizon, every=every), tables, outcomes, encodings, encoded)
@@ -104,7 +116,7 @@ def basis_of(
         if unused := [*dict.fromkeys(f.variable for f in modality.features if f.variable not in used)]:
             why = f"constant, or fewer than {FEWEST_VALUES} values; give `units` to keep them"
             notes.append(f"{origin}: left out {_listed(unused)} ({why})")
-    taken = _within_width(offers)
+    taken = _within_width(offers, max(INTERVALS, _intercepts(found)))
     if left := len(offers) - len(taken):
         notes.append(
             f"{left} further statistics are left out to stay within {MOST_COLUMNS} columns; choose "
@@ -120,14 +132,25 @@ def basis_of(
         tuple(replace(offer.column, group=groups.index(offer.group)) for offer in taken),
         options.horizon,
         options.every,
-        intervals=INTERVALS if options.horizon else 1,
+        intervals=_intercepts(found),
         limit=0 if options.is_plain else LIMIT,
         ridge=AUTO if options.ridge == AUTO else decimal(float(options.ridge)),
         site_intercepts=options.site_intercepts,
         min_events=options.min_events,
         min_units=options.min_units,
+        knots=() if found.outcomes.cases.since_entry is None else KNOTS,
     )
     return basis, tuple(notes)
+
+
+def _intercepts(found: Survey) -> int:
+    """Return their number. Unless cases overlap, an interval of the horizon is only a time since entry."""
+    options, cases = found.options, found.outcomes.cases
+    if cases.since_entry is None:
+        return INTERVALS if options.horizon else 1
+    overlap = parse_duration(options.every, cases.clock) < parse_duration(options.horizon, cases.clock)
+    is_timed = any(table.clock is not Clock.NONE for table in found.tables.values())
+    return len(KNOTS) + (INTERVALS - 1 if overlap and is_timed else 0)
 
 
 def _is_by_hand(found: Survey) -> bool:
@@ -237,13 +260,13 @@ def _offers(
             )
 
 
-def _within_width(offers: Sequence[_Offer]) -> list[_Offer]:
+def _within_width(offers: Sequence[_Offer], intercepts: int) -> list[_Offer]:
     """Return the offers of as many ranks as fit; InvalidValueError: there is none, or far too many."""
     by_rank, taken = Counter(offer.rank for offer in offers), {0}
-    if not 0 < by_rank[0] <= MAX_WIDTH - INTERVALS:
+    if not 0 < by_rank[0] <= MAX_WIDTH - intercepts:
         raise InvalidValueError(
             f"the modalities give {by_rank[0]} features that vary, and a risk model takes 1 to "
-            f"{MAX_WIDTH - INTERVALS}; check the tables, or choose `variables`"
+            f"{MAX_WIDTH - intercepts}; check the tables, or choose `variables`"
         )
     for rank in sorted(by_rank):
         if sum(by_rank[other] for other in {*taken, rank}) <= MOST_COLUMNS:

@@ -1,12 +1,13 @@
 """The likelihood of a discrete-time hazard (Singer and Willett 1993); with one interval, logistic regression.
 
 A case is at risk in each interval of the horizon until its event or its censoring. Coefficients are those of
-the features, then an intercept for each interval after the first, then the common one.
+the features, then an intercept for each interval after the first, then those of the time since entry
+(`risk.baseline`), then the common one.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 import numpy as np
@@ -18,18 +19,26 @@ from ledgerfed.series.arrays import Floats
 
 INTERCEPT_RIDGE: Final = 1 / 16
 """The penalty on intercepts in a member's own fit: they stay finite if it has one class only."""
+BASELINE_RIDGE: Final = 1 / 2
+"""That on the changes of a baseline hazard, of which there are many for a member's few events."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class RiskRows:
-    """Features `X` [n, p], and by case and interval [n, K] the `events` and the share of it `at_risk`."""
+    """Features `X` [n, p], and by case and interval [n, K] the `events` and the share of it `at_risk`.
+
+    `terms` [n, K, intercepts] multiply the intercepts, where these depend on the time since entry.
+    """
 
     X: Floats
     events: Floats
     at_risk: Floats
+    terms: Floats | None = None
 
     @classmethod
-    def of(cls, X: Floats, y: Floats, followed: Floats, intervals: int) -> RiskRows:
+    def of(
+        cls, X: Floats, y: Floats, followed: Floats, intervals: int, terms: Floats | None = None
+    ) -> RiskRows:
         """Return the rows of cases that were `followed` for a share of the horizon, up to an event `y`.
 
         An interval in which a case is censored counts by the share that was observed, as in a life table.
@@ -37,20 +46,23 @@ class RiskRows:
         observed = np.clip(np.round(followed * intervals, 9)[:, None] - np.arange(intervals), 0, 1)
         last = np.maximum((observed > 0).sum(1), 1) - 1
         events = y[:, None] * (np.arange(intervals) == last[:, None])
-        return cls(X, events, np.maximum(observed, events))
+        return cls(X, events, np.maximum(observed, events), terms)
 
     def __getitem__(self, chosen: Flags | npt.NDArray[np.int64]) -> RiskRows:
-        return RiskRows(self.X[chosen], self.events[chosen], self.at_risk[chosen])
+        terms = None if self.terms is None else self.terms[chosen]
+        return replace(
+            self, X=self.X[chosen], events=self.events[chosen], at_risk=self.at_risk[chosen], terms=terms
+        )
 
     @property
     def width(self) -> int:
         """The number of coefficients."""
-        return int(self.X.shape[1] + self.events.shape[1])
+        return int(self.X.shape[1] + (self.events if self.terms is None else self.terms).shape[-1])
 
     def log_odds(self, theta: Floats) -> Floats:
         """Return the log odds of the hazard, [n, K]."""
         features = self.X.shape[1]
-        return (self.X @ theta[:features])[:, None] + intercepts(theta[features:])
+        return (self.X @ theta[:features])[:, None] + intercepts(theta[features:], self.terms)
 
     def losses(self, log_odds: Floats) -> Floats:
         """Return each case's negative log likelihood, [n]."""
@@ -63,17 +75,20 @@ class RiskRows:
 
     def summed(self, values: Floats) -> Floats:
         """Return the sum of the rows, each times its value [n, K]; of the residuals, that is the gradient."""
-        return np.concatenate([values.sum(1) @ self.X, values.sum(0) @ _coding(values.shape[1])])
+        return np.concatenate([values.sum(1) @ self.X, self._of_intercepts(values).sum(0)])
 
     def by_case(self, values: Floats) -> Floats:
         """Return each case's part of `summed`, [n, d]."""
-        return np.hstack([values.sum(1)[:, None] * self.X, values @ _coding(values.shape[1])])
+        return np.hstack([values.sum(1)[:, None] * self.X, self._of_intercepts(values)])
 
     def information(self, weights: Floats) -> Floats:
         """Return X'WX over all coefficients, [d, d]."""
-        coding, scaled = _coding(weights.shape[1]), self.X * np.sqrt(weights.sum(1))[:, None]
-        mixed = self.X.T @ weights @ coding
-        return np.block([[scaled.T @ scaled, mixed], [mixed.T, coding.T * weights.sum(0) @ coding]])
+        scaled, mixed = self.X * np.sqrt(weights.sum(1))[:, None], self.X.T @ self._of_intercepts(weights)
+        if self.terms is None:
+            coding, weights = _coding(weights.shape[1]), weights.sum(0)
+        else:
+            coding, weights = self.terms.reshape(-1, self.terms.shape[2]), weights.ravel()
+        return np.block([[scaled.T @ scaled, mixed], [mixed.T, coding.T * weights @ coding]])
 
     def offset(self, log_odds: Floats, ridge: float) -> tuple[float, float]:
         """Return the intercept that fits these rows beside `log_odds` under a penalty, and its precision."""
@@ -104,17 +119,22 @@ class RiskRows:
 
     def penalty(self, ridge: float) -> Floats:
         """Return the penalty of each coefficient in a member's own fit, [d]."""
-        return np.concatenate(
-            [np.full(self.X.shape[1], ridge), np.full(self.events.shape[1], INTERCEPT_RIDGE)]
-        )
+        features, between = self.X.shape[1], INTERCEPT_RIDGE if self.terms is None else BASELINE_RIDGE
+        return np.repeat([ridge, between, INTERCEPT_RIDGE], [features, self.width - features - 1, 1])
+
+    def _of_intercepts(self, values: Floats) -> Floats:
+        """Return each case's sum of the intercepts' terms, each times its value [n, K]."""
+        if self.terms is None:
+            return values @ _coding(values.shape[1])
+        return np.asarray(np.einsum("nk,nkq->nq", values, self.terms))
 
     def _objective(self, theta: Floats, penalty: Floats) -> float:
         return float(self.losses(self.log_odds(theta)).sum() + penalty @ theta**2 / 2)
 
 
-def intercepts(coefficients: Floats) -> Floats:
-    """Return each interval's intercept [K] from the last K coefficients."""
-    return _coding(len(coefficients)) @ coefficients
+def intercepts(coefficients: Floats, terms: Floats | None = None) -> Floats:
+    """Return each interval's intercept [K] from the last coefficients; with `terms`, each case's [n, K]."""
+    return (_coding(len(coefficients)) if terms is None else terms) @ coefficients
 
 
 def risk_of(log_odds: Floats) -> Floats:

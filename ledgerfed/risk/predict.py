@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from ledgerfed.errors import NotFoundError
+from ledgerfed.measures.metrics import expit
 from ledgerfed.measures.odds_ratios import normal_quantile
 from ledgerfed.modalities.encoder import Cases, Encoded, Work
 from ledgerfed.modalities.labels import counted
@@ -18,6 +19,7 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.baseline import intercept_terms
 from ledgerfed.risk.checks import Variable, in_other_units, without
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.data import Tables, encode_asked, notes_of, read_tables, with_rows
@@ -28,6 +30,7 @@ from ledgerfed.risk.local import LocalFit, fit_alone
 from ledgerfed.risk.personal import blend
 from ledgerfed.risk.reasons import reasons
 from ledgerfed.risk.shared_model import SharedModel, in_floats
+from ledgerfed.risk.since_entry import OwnLog, shown_since_entry, with_entry
 from ledgerfed.risk.units import Design, design_of, modality_of_columns
 from ledgerfed.series.arrays import Floats
 
@@ -97,6 +100,7 @@ class Predictor:
         work: Work = _NO_WORK,
         id_col: str = "unique_id",
         time_col: str = "ds",
+        log: OwnLog | None = None,
     ) -> Predictions:
         """Return `columns` beside the cases' ids and times; without `cases`, of each unit at its newest time.
 
@@ -106,24 +110,33 @@ class Predictor:
         normal_quantile(level)
         tables, found, frame = asked_cases(cases, modalities, id_col, time_col)
         encoded = encode_asked(self.basis.encodings, tables, found, work)
-        columns = self.columns(encoded, len(found), level)
-        return Predictions(frame.assign(**columns), doubts(self.basis, tables, encoded))
+        found, assumed = with_entry(self.basis, found, cases, tables, log, (id_col, time_col))
+        columns = self.columns(encoded, len(found), level, found.since_entry)
+        return Predictions(frame.assign(**columns), (*doubts(self.basis, tables, encoded), *assumed))
 
-    def columns(self, encoded: Mapping[str, Encoded], cases: int, level: float) -> dict[str, Any]:
+    def columns(
+        self, encoded: Mapping[str, Encoded], cases: int, level: float, since_entry: Floats | None = None
+    ) -> dict[str, Any]:
         """Return the columns of so many cases by name: risk, its interval, contributions, reasons, doubts.
 
         `baseline` and the contributions are log odds, and sum to those of the risk; with a horizon, to those
         of the hazard in its first interval. A modality that a case lacks contributes 0. `doubts` names the
         values that are far from the model's range, and what was done with them; `clipped` names the others
-        that were cut.
+        that were cut. `since_entry` [n] is in horizons; without it, all cases are at entry.
         """
         checked = checked_values(self.basis, encoded, cases, self.left_out)
         basis, encoded = self.basis, without(encoded, self.left_out)
         design = design_of(basis, encoded, cases)
         terms, baseline = self._terms(design)
-        log_odds = self._log_odds(terms, baseline)
+        of_time = intercept_terms(basis, since_entry, cases)
+        log_odds = self._log_odds(terms, baseline, of_time)
         X = completed(design, basis, self.shared.precision)
-        X = np.c_[X, np.full((cases, basis.intervals - 1), 1 / basis.intervals), np.ones(cases)]
+        if of_time is None:
+            X = np.c_[X, np.full((cases, basis.intervals - 1), 1 / basis.intervals), np.ones(cases)]
+        else:  # an interval counts by its hazard, since one without events has very uncertain log odds
+            hazards = expit(log_odds) + np.finfo(float).tiny
+            X = np.c_[X, np.einsum("nk,nkq->nq", hazards / hazards.sum(1)[:, None], of_time)]
+            baseline = log_odds[:, 0] - terms.sum(1)
         half = normal_quantile(level) * np.sqrt(np.maximum(np.sum(X @ self.covariance * X, 1), 0))[:, None]
         owner = modality_of_columns(basis)
         return {
@@ -136,15 +149,17 @@ class Predictor:
             },
             "reasons": reasons(basis, encoded, design, terms),
             **checked,
+            **shown_since_entry(basis, since_entry, cases),
         }
 
-    def risk(self, design: Design) -> Floats:
+    def risk(self, design: Design, since_entry: Floats | None = None) -> Floats:
         """Return the risks [n] alone."""
-        return risk_of(self._log_odds(*self._terms(design)))
+        of_time = intercept_terms(self.basis, since_entry, len(design.X))
+        return risk_of(self._log_odds(*self._terms(design), of_time))
 
-    def _log_odds(self, terms: Floats, baseline: Floats) -> Floats:
-        by_interval = intercepts((self.shared_part + self.own_part)[-self.basis.intervals :])
-        return np.asarray((terms.sum(1) + baseline)[:, None] + by_interval - by_interval[0])
+    def _log_odds(self, terms: Floats, baseline: Floats, of_time: Floats | None) -> Floats:
+        theta = (self.shared_part + self.own_part)[-self.basis.intervals :]
+        return np.asarray((terms.sum(1) + baseline)[:, None] + intercepts(theta, of_time) - theta[-1])
 
     def _terms(self, design: Design) -> tuple[Floats, Floats]:
         """Return each column's part of the log odds [n, p], and the rest [n].

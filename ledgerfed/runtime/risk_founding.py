@@ -28,10 +28,13 @@ from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.progress import Reporter
 
 
-def proposed(founder: Founder, work: Work, *, publish: bool = True) -> tuple[RiskBasis, tuple[str, ...]]:
+def proposed(
+    founder: Founder, work: Work, *, publish: bool = True, from_entry: bool = True
+) -> tuple[RiskBasis, tuple[str, ...]]:
     """Return the basis that the founder's files give now, and notes on it.
 
     With secure sums, it has only public ranges, unless the plan says `publish_units`.
+    `risk.founding.survey` explains `from_entry`.
     Raises:
         InvalidValueError: the files cannot be used; or units are missing, and `publish` is false.
         ConfigurationError: an encoder has other weights than the founder's settings name.
@@ -45,7 +48,9 @@ def proposed(founder: Founder, work: Work, *, publish: bool = True) -> tuple[Ris
         **plan,
     )
     data = risk_data(founder.source, founder.places)
-    basis, notes = propose_basis(data, options, work, publish_units=publish, coarse=coarse)
+    basis, notes = propose_basis(
+        data, options, work, publish_units=publish, coarse=coarse, from_entry=from_entry
+    )
     for encoding in basis.encodings:
         modalities[encoding.name].require_weights(encoding)
     return basis, tuple(notes)

@@ -163,6 +163,7 @@ class RiskMember:
     ) -> Predictions:
         """Return what `predict` does with its notes beside it, by the model `last` if one is given."""
         from ledgerfed.risk.predict import Predictions, Predictor, traced
+        from ledgerfed.risk.since_entry import OwnLog
         from ledgerfed.runtime.cohort_files import risk_data
 
         last, data, own, notes = last or self.certified(), self.data, None, []
@@ -182,6 +183,7 @@ class RiskMember:
             work=work_in(self.directory, self.tell),
             id_col=tables.id_col,
             time_col=tables.time_col,
+            log=None if own is None else OwnLog.of(self.basis, tables, has_same_ids=not modalities),
         )
         return Predictions(traced(found.frame, last.round, to_hex(last.model.hash())), (*notes, *found.notes))
 

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 def describe(home: Path, founder: Founder, tell: Reporter) -> str:
     """Return the network for the founder's files, and say what it discloses; raises as `proposed`."""
     publish = founder.plan is not None and founder.plan.publish_units
-    linear, notes = proposed(founder, work_in(home, tell), publish=publish)
+    linear, notes = proposed(founder, work_in(home, tell), publish=publish, from_entry=False)
     network = RiskNetwork.of(linear)
     for line in (*notes, *_disclosed(network, published=publish)):
         tell.once("table", line)

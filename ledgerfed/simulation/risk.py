@@ -183,12 +183,12 @@ class RiskSimulation:
         """
         federation = self._federation if round is None else self._federation.after_round(round)
         normal_quantile(level)
-        tables, _, encoded, members, frame = self._sites.encoded(cases, modalities)
+        tables, asked, encoded, members, frame = self._sites.encoded(cases, modalities)
         warn(doubts(self.basis, tables, encoded))
         parts = []
         for member, chosen in self._sites.by_member(members, len(frame)):
             columns = federation.predictor(member).columns(
-                encoded_of(encoded, chosen), int(chosen.sum()), level
+                encoded_of(encoded, chosen), int(chosen.sum()), level, asked[chosen].since_entry
             )
             parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)))
         if members is not None:

@@ -65,7 +65,10 @@ class HeldOut:
 
 def on_test_cases(federation: RiskFederation, tests: Mapping[str, Cohort]) -> HeldOut:
     """Return the risks of each member's models on its test cases."""
-    return HeldOut(tests, {name: federation.risks(name, test.design) for name, test in tests.items()})
+    return HeldOut(
+        tests,
+        {name: federation.risks(name, test.design, test.cases.since_entry) for name, test in tests.items()},
+    )
 
 
 def cross_validated(
@@ -92,6 +95,6 @@ def cross_validated(
             ) from error
         for name, cohort in cohorts.items():
             held = in_units(cohort[folds[name] == k], trained.basis)
-            risks[name][:, folds[name] == k] = trained.risks(name, held.design)
+            risks[name][:, folds[name] == k] = trained.risks(name, held.design, held.cases.since_entry)
         on_progress(f"fold {k + 1} of {FOLDS} is measured")
     return HeldOut(cohorts, risks)

@@ -17,6 +17,7 @@ from ledgerfed.membership.risk_defaults import fewest_steps
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.baseline import intercept_terms
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.disclosure import shortage
 from ledgerfed.risk.imputation import completed
@@ -137,16 +138,21 @@ class RiskFederation:
                 )
         return self._predictors[member]
 
-    def risks(self, member: str, design: Design) -> Floats:
+    def risks(self, member: str, design: Design, since_entry: Floats | None = None) -> Floats:
         """Return the risks [MODELS, n] that a member would give these cases."""
-        pooled, cases, intervals = self._pooled, len(design.X), self.basis.intervals
+        pooled, cases, parts = self._pooled, len(design.X), self.basis.parts
+        terms = intercept_terms(self.basis, since_entry, cases)
 
         def linear(X: Floats, theta: Floats) -> Floats:
-            return risk_of(RiskRows.of(X, np.zeros(cases), np.ones(cases), intervals).log_odds(theta))
+            return risk_of(RiskRows.of(X, np.zeros(cases), np.ones(cases), parts, terms).log_odds(theta))
 
         central = linear(completed(design, self.basis, pooled.precision), pooled.theta)
         return np.array(
-            [linear(design.X, self._local(member).theta), self.predictor(member).risk(design), central]
+            [
+                linear(design.X, self._local(member).theta),
+                self.predictor(member).risk(design, since_entry),
+                central,
+            ]
         )
 
     def _local(self, member: str) -> LocalFit:

@@ -22,6 +22,7 @@ from ledgerfed.risk.cohort import Cohort, cohort_of
 from ledgerfed.risk.data import RiskData, Tables, encode_asked, labelled, read_tables, with_rows
 from ledgerfed.risk.founding import Survey
 from ledgerfed.risk.predict import doubts
+from ledgerfed.risk.since_entry import OwnLog, with_entry
 from ledgerfed.simulation.progress import progress_bar
 
 
@@ -67,7 +68,9 @@ class Sites:
         data, tables = replace(self.data, outcomes=outcomes), self._tables(modalities)
         has_members = read_cases(outcomes, member_col=self.member_col, **self._columns)[1] is not None
         member_col = self.member_col if has_members else None
-        found = labelled(data, tables, basis.outcome, basis.horizon, basis.every, member_col)
+        found = labelled(
+            data, tables, basis.outcome, basis.horizon, basis.every, member_col, from_entry=bool(basis.knots)
+        )
         with self.progress.work() as work:
             encoded = encode_asked(basis.encodings, tables, found.cases, work)
         warn((*found.notes, *doubts(basis, tables, encoded), *self._seen(found)))
@@ -90,6 +93,12 @@ class Sites:
             found, frame = latest_cases(tables.values(), **self._columns)
         else:
             found, members, frame = read_cases(cases, member_col=self.member_col, **self._columns)
+        log, columns = (
+            OwnLog.of(self.basis, self.data, has_same_ids=modalities is None),
+            (self.data.id_col, self.data.time_col),
+        )
+        found, assumed = with_entry(self.basis, found, cases, tables, log, columns)
+        warn(assumed)
         with self.progress.work() as work:
             return tables, found, encode_asked(self.basis.encodings, tables, found, work), members, frame
 

@@ -88,7 +88,7 @@ def simulate_risk_transformer(
     chosen = RiskOptions(outcome, horizon or "", every or "", encoders=encoders or {}, units=units or {})
     data = RiskData(outcomes, modalities, id_col, time_col)
     with shown.work() as work:
-        read = survey(data, chosen, work, member_col)
+        read = survey(data, chosen, work, member_col, from_entry=False)
         members = members_of(read.outcomes, member_col)
         linear, left_out = basis_of(read, sorted(members.values(), key=lambda cases: -cases.sum()))
         network = RiskNetwork.of(linear)
