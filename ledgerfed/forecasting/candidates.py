@@ -23,7 +23,7 @@ from ledgerfed.forecasting.multistep import observed_effect
 from ledgerfed.forecasting.views import View
 from ledgerfed.models import Family
 from ledgerfed.models.ar import AR, ARX
-from ledgerfed.models.paths import described, paths_of
+from ledgerfed.models.paths import described, noted_paths
 from ledgerfed.series import Window
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import prepare_all
@@ -40,6 +40,7 @@ class Candidate:
 
     paths: Floats
     parameters: dict[str, float]
+    notes: tuple[str, ...] = ()
 
 
 class Candidates:
@@ -74,10 +75,12 @@ class Candidates:
         train, whole = self.rows_for(family, effect)
         is_own = family is self.linear[0] or type(family) in (AR, ARX)
         fitted = self.autoregression(stop) if is_own else family.fit(train.within(Window(0, stop)))
-        found = paths_of(fitted, whole, steps) + to_come
+        paths, refusal = noted_paths(fitted, whole, steps)
+        found = paths + to_come
         if found.shape != (steps, len(whole.y)) or np.isinf(found).any():
             raise FitError(f"{family.name!r} does not forecast {steps} finite values for each row")
-        return Candidate(found, described(fitted))
+        note = f"`ahead` of the family {family.name!r} failed {refusal}; from there, `one_step` is fed back"
+        return Candidate(found, described(fitted), (note,) if refusal else ())
 
     def effects(self, stop: int, steps: int) -> tuple[Floats | float, Floats | float]:
         """Return `FittedLinear.effects`; 0 without covariates, or if the rows are too few to tell them."""

@@ -83,9 +83,8 @@ def _combined(view: View, selection: Selection, fitted: dict[int, Candidate], fa
             error = None if early is None else validation_error(view, early.paths, selection.cut)
             parts.append(Part(family.name, share, share, error, found.parameters, place == chosen))
     paths = view.expected(averaged([found.paths for found in fitted.values()], used, y))
-    return Combined(
-        paths, tried, selection.cut, tuple(parts), tuple(dict.fromkeys([*selection.failed, *failed]))
-    )
+    notes = [*selection.failed, *failed, *(note for found in fitted.values() for note in found.notes)]
+    return Combined(paths, tried, selection.cut, tuple(parts), tuple(dict.fromkeys(notes)))
 
 
 def validation_error(view: View, paths: Floats, cut: int) -> float | None:

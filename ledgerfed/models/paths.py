@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from contextlib import suppress
+from typing import Final
 
 import numpy as np
 
@@ -12,6 +12,9 @@ from ledgerfed.exchange.design import Design
 from ledgerfed.models.family import Fitted, Iterated
 from ledgerfed.models.feedback import fed_back
 from ledgerfed.series.arrays import Floats
+
+_REFUSALS: Final = (ValueError, InvalidValueError, FitError, NotImplementedError)
+"""How a plug-in refuses a horizon; a fault of its own may look the same, so the error is passed on."""
 
 
 class FromPaths:
@@ -38,24 +41,30 @@ def numbered(name: str, values: Iterable[float]) -> dict[str, float]:
 
 
 def paths_of(fitted: Fitted, design: Design, steps: int) -> Floats:
-    """Return `Forecasting.paths` of a fitted model, float64 [steps, T].
+    """Return `Forecasting.paths` of a fitted model, float64 [steps, T]; `noted_paths` says how."""
+    return noted_paths(fitted, design, steps)[0]
+
+
+def noted_paths(fitted: Fitted, design: Design, steps: int) -> tuple[Floats, str]:
+    """Return `paths_of`, and the error with which the model refused a horizon; "" if there was none.
 
     A model without `paths` is asked for each horizon `ahead`. Where it has no `ahead`, refuses the horizon,
     or leaves the rows after the last value open, its own predictions are fed back (`feedback`).
     """
     if callable(own := getattr(fitted, "paths", None)):
-        return np.asarray(own(design, steps), dtype=np.float64)
-    found = np.full((steps, len(design.y)), np.nan)
+        return np.asarray(own(design, steps), dtype=np.float64), ""
+    found, refusal = np.full((steps, len(design.y)), np.nan), ""
     if isinstance(fitted, Iterated):
-        with suppress(
-            ValueError, InvalidValueError, FitError, NotImplementedError
-        ):  # how it refuses a horizon
-            for step in range(1, steps + 1):
+        for step in range(1, steps + 1):
+            try:
                 found[step - 1] = fitted.ahead(design, step)
+            except _REFUSALS as error:
+                refusal = f"at step {step} ({type(error).__name__}: {' '.join(str(error).split())})"
+                break
     after = len(design.y) - int(np.argmin(np.isnan(design.y[::-1])))
     if np.isnan(found).all(axis=1).any() or np.isnan(found[:, after:].diagonal()).any():
-        return np.where(np.isnan(found), fed_back(fitted, design, steps), found)
-    return found
+        return np.where(np.isnan(found), fed_back(fitted, design, steps), found), refusal
+    return found, refusal
 
 
 def described(fitted: Fitted) -> dict[str, float]:
