@@ -27,14 +27,18 @@ _OF_RANGE, _OF_NOISE = 0.75, 3
 
 @dataclass(frozen=True, slots=True)
 class Levels:
-    """Grey or RGB `pixels` from 0 to 1, and the number of hot or dead ones that were `clipped`."""
+    """Grey or RGB `pixels` from 0 to 1, and the number of hot or dead ones that were `clipped`.
+
+    `padded` is the number that the file declares to lie outside the image.
+    """
 
     pixels: Singles
     clipped: int = 0
+    padded: int = 0
 
     def inverted(self) -> Levels:
         """Return the negative."""
-        return Levels(1 - self.pixels, self.clipped)
+        return Levels(1 - self.pixels, self.clipped, self.padded)
 
 
 def stretched(values: Values, black: float, white: float) -> Levels:
@@ -51,12 +55,12 @@ def scaled_without_defects(values: Values, padding: npt.NDArray[np.bool_] | None
     """Return the values on the scale that they need without hot and dead pixels, and without `padding`."""
     if not np.isfinite(values).all():
         return scaled(values)
-    image = values
+    image, padded = values, 0
     if padding is not None and not padding.all():
-        image = np.where(padding, values[~padding].min(), values)
+        image, padded = np.where(padding, values[~padding].min(), values), int(padding.sum())
     black, white = _sound_scale(image)
     clipped = np.count_nonzero((image < np.float64(black)) | (image > np.float64(white)))
-    return Levels(stretched(values, black, white).pixels, int(clipped))
+    return Levels(stretched(values, black, white).pixels, int(clipped), padded)
 
 
 def _scale(values: Values) -> tuple[float, float]:

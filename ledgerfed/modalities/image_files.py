@@ -10,6 +10,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
+from ledgerfed.modalities.deep_colour import deep_colour, is_deep_colour
 from ledgerfed.modalities.dicom_files import read_dicom
 from ledgerfed.modalities.file_table import unreadable
 from ledgerfed.modalities.grey_levels import Levels, scaled, scaled_without_defects
@@ -23,11 +24,12 @@ _TIFF_PHOTOMETRIC: Final = 262
 
 @dataclass(frozen=True, slots=True)
 class Shown:
-    """RGB `pixels` [size, size, 3] from 0 to 1, the file's `frames`, and the hot or dead pixels `clipped`."""
+    """RGB `pixels` [size, size, 3] from 0 to 1, the file's `frames`, and the counts of `Levels`."""
 
     pixels: Singles
     frames: int
     clipped: int
+    padded: int = 0
 
 
 def read_image(path: Path, size: int) -> tuple[Singles, int]:
@@ -64,7 +66,7 @@ def shown(path: Path, size: int) -> Shown:
         for plane in np.atleast_3d(levels.pixels).transpose(2, 0, 1)
     ]
     pixels = np.broadcast_to(np.clip(np.dstack([*map(np.asarray, planes)]), 0, 1), (size, size, 3))
-    return Shown(pixels, frames, levels.clipped)
+    return Shown(pixels, frames, levels.clipped, levels.padded)
 
 
 def _is_dicom(path: Path) -> bool:
@@ -78,6 +80,8 @@ def _picture(path: Path) -> tuple[Levels, int]:
     with Image.open(path, formats=_FORMATS) as stored:
         frames = getattr(stored, "n_frames", 1)
         is_white_zero = getattr(stored, "tag_v2", {}).get(_TIFF_PHOTOMETRIC) == 0
+        if is_deep_colour(stored):
+            return scaled_without_defects(deep_colour(path)), frames
         image = ImageOps.exif_transpose(stored)
     if image.mode.startswith(("I", "F")):
         grey = scaled_without_defects(np.asarray(image))

@@ -28,7 +28,7 @@ _OF_THE_NETWORK: Final = ("architecture", "size", "mean", "std")
 _ALWAYS_SET: Final = ("column", "network", "width", "seed", *_OF_THE_NETWORK)
 _SETTINGS: Final = (*_ALWAYS_SET, "revision")
 _WIDTH, _MOST_WIDTH, _MOST_SIZE = 128, 512, 2048
-_RECIPE: Final = "image 2"
+_RECIPE: Final = "image 3"
 """Changes whenever an image's embedding does, so that no cache holds old ones."""
 
 
@@ -88,14 +88,15 @@ class ImageEmbedding:
                 require_file(files.path(row))
         network, length = image_network.load(_folder(settings), plan.architecture, plan.size)
         recipe = _RECIPE, self.weights(settings), plan.architecture, plan.size, plan.mean, plan.std
-        cache, directions = Cache(work.cache, recipe, length + 2), projection(plan.seed, length, plan.width)
-        parts, films, defective = [], [], []
+        cache, directions = Cache(work.cache, recipe, length + 3), projection(plan.seed, length, plan.width)
+        parts, films, defective, framed = [], [], [], []
         for done, (row, at) in enumerate(used.items()):
             work.on_progress(f"images of {files.origin}", done, len(used))
-            embedding, frames, clipped = _embedded(files, row, network, plan, cache)
+            embedding, frames, clipped, padded = _embedded(files, row, network, plan, cache)
             parts.append((at, embedding @ directions))
             films += [row] * (frames > 1)
             defective += [row] * (clipped > 0)
+            framed += [row] * (padded > 0)
         work.on_progress(f"images of {files.origin}", len(used), len(used))
         values = mean_by_case(parts, len(cases), plan.width)
         features = tuple(Feature("embedding", str(k + 1), Scale.EMBEDDING) for k in range(plan.width))
@@ -105,7 +106,10 @@ class ImageEmbedding:
         defects = files.note(
             defective, "hot or dead pixels, which are clipped so that they do not set the brightness"
         )
-        notes = (*files.notes, *several, *defects, *unused(files, used, cases), *cache.notes)
+        padding = files.note(
+            framed, "declared padding, which does not set the brightness and is clipped to black or white"
+        )
+        notes = (*files.notes, *several, *defects, *padding, *unused(files, used, cases), *cache.notes)
         return Encoded(features, values, ~np.isnan(values[:, 0]), notes)
 
 
@@ -127,17 +131,17 @@ def _folder(settings: Settings) -> str:
 
 def _embedded(
     files: FileTable, row: int, network: image_network.Network, plan: _Plan, cache: Cache
-) -> tuple[Floats, int, int]:
-    """Return the embedding of a row's image, the number of frames in its file, and that of clipped pixels."""
+) -> tuple[Floats, int, int, int]:
+    """Return the embedding of a row's image, and the numbers of its frames, clipped pixels and padding."""
 
     def compute(_: object) -> Floats:
         image = shown(files.path(row), plan.size)
         embedding = network(((image.pixels - plan.mean) / plan.std).astype(np.float32))
-        return np.append(embedding, (image.frames, image.clipped))[None]
+        return np.append(embedding, (image.frames, image.clipped, image.padded))[None]
 
     with files.blaming(row):
         (found,) = cache.rows([files.path(row)], np.zeros(1, np.int64), compute)
-    return found[:-2], int(found[-2]), int(found[-1])
+    return found[:-3], int(found[-3]), int(found[-2]), int(found[-1])
 
 
 def _plan(options: Options) -> _Plan:

@@ -112,6 +112,19 @@ def test_a_clipped_hot_pixel_gets_a_note_also_from_the_cache(tmp_path) -> None:
     assert "hot or dead" not in notes(encoded(table, cases("a"), work=work))
 
 
+def test_declared_padding_gets_a_note_also_from_the_cache(tmp_path) -> None:
+    framed = WIDE * 16
+    framed[:4] = 60_000
+    data = pydicom.dcmread(tmp_path / dicom(tmp_path / "framed.dcm", framed))
+    data.add_new("PixelPaddingValue", "US", 60_000)
+    data.save_as(tmp_path / "framed.dcm")
+    rows = ("a", dicom(tmp_path / "a.dcm", WIDE * 16)), ("b", "framed.dcm")
+    table, work = listed(tmp_path, *rows), Work(tmp_path / "cache")
+    for _ in range(2):
+        said = notes(encoded(table, cases("a", "b"), work=work))
+        assert "1 of 2 files, such as framed.dcm: declared padding" in said
+
+
 def test_an_embedding_that_release_55f9e6c_cached_is_not_used(tmp_path, network) -> None:
     table, work = listed(tmp_path, ("a", picture(tmp_path / "a.png", WIDE * 16))), Work(tmp_path / "cache")
     by = settle("media", table)
