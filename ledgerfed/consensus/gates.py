@@ -37,10 +37,12 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.newton import NewtonUpdate
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.transition import Force
 from ledgerfed.protocol.update import read_payload
 from ledgerfed.protocol.vector import VectorUpdate
+from ledgerfed.protocol.versions import rules_of
 
 __all__ = [
     "COPY_OF",
@@ -128,7 +130,8 @@ def decoded(config: FederationConfig, opening: Opening, payload: bytes) -> Candi
         update = read_payload(payload, opening, config.exchange) if fits else None
     except InvalidValueError:
         update = None
-    if update is None:
+    is_marked = isinstance(update, NewtonUpdate) and update.summary.marks is not None
+    if update is None or (is_marked and not rules_of(config).marks_columns):
         return Candidate(opening.index, Reason.UNDECODABLE, opening, measures=(("bytes", len(payload)),))
     belongs = (opening.schema, update.width) == (config.schema, config.width)
     if isinstance(update, VectorUpdate) and config.network is not None:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from math import exp, sqrt
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass
+from math import exp, isnan, nan, sqrt
 from statistics import NormalDist
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 import numpy.typing as npt
@@ -21,6 +22,7 @@ SWITCHED_OFF: Final = 1e7
 MEAN_DEVIATION: Final = 0.8
 """What is subtracted from the size of a deviation, so that a missing value, 0, stands for a usual one."""
 _LARGEST_EXPONENT: Final = 700.0
+_NONE: Final[Mapping[int, str]] = {}
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +31,9 @@ class OddsRatio:
 
     `coefficient` and `std_error` are log odds for one unit of the feature as members record it, or of its
     logarithm. `odds_ratio` and its interval from `lower` to `upper` are for a change by `per` such units:
-    the shared scale, or 1 for a flag. The interval is widened by the fit's design effect.
+    the shared scale, or 1 for a flag. The interval is widened by the fit's design effect. `shrinkage` is
+    the share of the coefficient's precision that is the ridge. Where an odds ratio would mislead, `withheld`
+    says why, and it, its interval and `std_error` are NaN; the model still predicts with `coefficient`.
     """
 
     modality: str
@@ -40,6 +44,12 @@ class OddsRatio:
     odds_ratio: float
     lower: float
     upper: float
+    shrinkage: float = 0.0
+    withheld: str = ""
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object, with None for NaN."""
+        return {k: None if isinstance(v, float) and isnan(v) else v for k, v in asdict(self).items()}
 
 
 def normal_quantile(level: float) -> float:
@@ -49,33 +59,45 @@ def normal_quantile(level: float) -> float:
     return NormalDist().inv_cdf(0.5 + level / 200)
 
 
-def odds_ratios(basis: RiskBasis, model: GlobalModel, fit: Fit, level: float = 95) -> list[OddsRatio]:
+def odds_ratios(
+    basis: RiskBasis, model: GlobalModel, fit: Fit, level: float = 95, withheld: Mapping[int, str] = _NONE
+) -> list[OddsRatio]:
     """Return the model's terms in the order of its columns, without those that are switched off.
 
     The last is the intercept: the log odds where every feature, or its logarithm, is zero. Under a ridge,
-    estimates are shrunk, and an interval is that of the Gaussian posterior.
+    estimates are shrunk, and an interval is that of the Gaussian posterior. `withheld` has the reason for
+    each term that gets no odds ratio, by its position (`measures.estimable`).
     """
     width = normal_quantile(level) * sqrt(fit.design_effect / ONE)
-    theta, upper = np.ldexp(model.theta.values, -model.theta.scale), np.zeros((model.width, model.width))
+    covariance, natural = np.linalg.inv(precision_of(model)), _to_natural_units(basis)
+    coefficients = natural @ np.ldexp(model.theta.values, -model.theta.scale)
+    errors = np.sqrt(abs(np.einsum("ij,ij->i", natural @ covariance, natural)))
+    named = [(c.modality, c.label, _per(c), fit.ridge[c.group] / ONE) for c in basis.columns]
+    named += [("", name, 1.0, 0.0) for name in basis.intercept_names]
+    terms = []
+    for j, (modality, label, per, ridge) in enumerate(named):
+        b, se, why = float(coefficients[j]), float(errors[j]), withheld.get(j, "")
+        figures = (nan, per, nan, nan, nan) if why else (se, per, *_ratios(per * b, per * width * se))
+        if ridge < SWITCHED_OFF:
+            share = min(1.0, ridge * abs(float(covariance[j, j])))
+            terms.append(OddsRatio(modality, label, b, *figures, share, why))
+    return terms
+
+
+def precision_of(model: GlobalModel) -> npt.NDArray[np.float64]:
+    """Return a model's precision [d, d]."""
+    upper = np.zeros((model.width, model.width))
     upper[np.triu_indices(model.width)] = np.ldexp(model.precision.values, -model.precision.scale)
-    natural = _to_natural_units(basis)
-    variances = np.einsum("ij,ji->i", natural, np.linalg.solve(upper + np.triu(upper, 1).T, natural.T))
-    named = [(c.modality, c.label, _per(c), fit.ridge[c.group] < SWITCHED_OFF * ONE) for c in basis.columns]
-    named += [("", name, 1.0, True) for name in basis.intercept_names]
-    terms = zip(named, natural @ theta, np.sqrt(abs(variances)), strict=True)
-    return [
-        OddsRatio(modality, label, float(b), float(se), per, *_ratios(per * b, per * width * se))
-        for (modality, label, per, is_used), b, se in terms
-        if is_used
-    ]
+    return upper + np.triu(upper, 1).T
 
 
 def _per(column: Column) -> float:
     return 1.0 if column.flag else float(column.scale)
 
 
-def _ratios(log_odds: float, half_width: float) -> tuple[float, ...]:
-    return tuple(exp(min(log_odds + side * half_width, _LARGEST_EXPONENT)) for side in (0, -1, 1))
+def _ratios(log_odds: float, half_width: float) -> tuple[float, float, float]:
+    ratio, lower, upper = (exp(min(log_odds + side * half_width, _LARGEST_EXPONENT)) for side in (0, -1, 1))
+    return ratio, lower, upper
 
 
 def _to_natural_units(basis: RiskBasis) -> npt.NDArray[np.float64]:

@@ -9,10 +9,11 @@ from __future__ import annotations
 import struct
 from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import Annotated, Final
+from typing import Annotated, Any, Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.document import Document, Record, field_names
+from ledgerfed.protocol.column_mark import Mark
+from ledgerfed.protocol.document import Document, Record, field_names, unset, without_unset
 from ledgerfed.protocol.leaf import MAX_SAMPLES, Opening
 from ledgerfed.protocol.payload import Update, decode_update, encode_update
 from ledgerfed.protocol.score import ONE
@@ -69,7 +70,7 @@ class Summary(Document):
 
     `ridge` is its vote on each group's penalty, and `design_effect` by how much cases of one patient or
     machine inflate variances, both Q16. `absent` are the positions of the modalities that it lacks.
-    `validation` is None in the first round.
+    `validation` is None in the first round. `marks` has one for each column, from rules 7 on.
     """
 
     events: _Count = 0
@@ -78,6 +79,16 @@ class Summary(Document):
     design_effect: _DesignEffect = ONE
     absent: tuple[int, ...] = ()
     validation: Validation | None = None
+    marks: tuple[Mark, ...] | None = None
+
+    def document(self) -> Any:
+        """Return the JSON object; it has the key `marks` only if it is set."""
+        return without_unset(Document.document(self), ("marks",))
+
+    @classmethod
+    def from_document(cls, document: object) -> Summary:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        return cls.completed(document, **unset(document, ("marks",)))
 
 
 @dataclass(frozen=True, slots=True)

@@ -85,13 +85,15 @@ class Rules:
     influence; otherwise all who have any count alike in them. `voids_scores`: evidence must not hold scores
     of a validator whose proven fault no outcome has charged yet; otherwise they count for nothing.
     `counts_large_sites`: a member of a risk federation may count with all its cases; otherwise at most as
-    much as two usual members.
+    much as two usual members. `marks_columns`: a Newton step may carry marks of its columns, and a member
+    without a ridge leaves out its few cases with a rare value; otherwise such a step is undecodable.
     """
 
     version: int
     influence_grows: bool
     voids_scores: bool
     counts_large_sites: bool = False
+    marks_columns: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
@@ -104,7 +106,9 @@ RULES_5: Final = Rules(5, influence_grows=True, voids_scores=True)
 """Rules 4 with secure sums."""
 RULES_6: Final = Rules(6, influence_grows=True, voids_scores=True)
 """Rules 5 with the network task."""
-RULES_7: Final = Rules(7, influence_grows=True, voids_scores=True, counts_large_sites=True)
+RULES_7: Final = Rules(
+    7, influence_grows=True, voids_scores=True, counts_large_sites=True, marks_columns=True
+)
 """For a configuration of any task that names them (`FederationConfig.rules`)."""
 
 

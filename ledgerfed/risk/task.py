@@ -16,7 +16,9 @@ from ledgerfed.protocol.newton import NewtonUpdate, Summary
 from ledgerfed.protocol.payload import BITS_MAX, BITS_MIN, Update
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.versions import rules_of
 from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.column_marks import column_marks
 from ledgerfed.risk.disclosure import shortage
 from ledgerfed.risk.imputation import completed
 from ledgerfed.risk.local import LocalFit, fit_alone
@@ -68,7 +70,8 @@ class RiskTask:
         )
         absent = tuple(np.flatnonzero(~self._masked.present.any(0)).tolist())
         vote = _ridge_vote(basis, start.history, start.last, start.round - start.fit_began)
-        summary = Summary(cohort.events, len(cohort) - cohort.events, vote, effect, absent, checked)
+        marks = self._marks if rules_of(start.config).marks_columns else None
+        summary = Summary(cohort.events, len(cohort) - cohort.events, vote, effect, absent, checked, marks)
         return NewtonUpdate.of(information, summary)
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
@@ -84,6 +87,12 @@ class RiskTask:
     @cached_property
     def _masked(self) -> Design:
         return masked(self._sendable().design, self.basis)
+
+    @cached_property
+    def _marks(self) -> tuple[int, ...]:
+        return column_marks(
+            self._masked, self._sendable().rows(self.basis), self.basis, self.basis.min_events
+        )
 
     def _sendable(self) -> Cohort:
         if self.cohort is None:
