@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 from functools import lru_cache
+from typing import Final
 
 import numpy as np
 
@@ -18,6 +19,7 @@ from ledgerfed.protocol.bitfields import SIGNIFICANT_BITS
 from ledgerfed.protocol.fixedpoint import round_significant
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import (
+    BITS_MAX,
     BITS_MIN,
     EXPONENT_MAX,
     EXPONENT_MIN,
@@ -27,6 +29,19 @@ from ledgerfed.protocol.payload import (
     Update,
 )
 from ledgerfed.series.arrays import Booleans, Floats
+
+_SMOOTH: Final = 2.0**12
+"""A column's mean square over the noise variance from which 12 bits are too few. Rounding R then adds 2 % to
+the noise of a model with Σθ² = 60, as one that extrapolates four lags has."""
+
+
+def bits_needed(info: Information) -> int:
+    """Return the bits of a mantissa with which rounding R stays below the noise that `info` states.
+
+    A very smooth series has little noise and large coefficients, which multiply the rounding errors. With too
+    few bits its update understates its error, and gates V7 and V8 may refuse it.
+    """
+    return BITS_MAX if (info.R**2).sum(axis=0).max() > _SMOOTH * info.n else BITS_MIN
 
 
 def quantise(

@@ -39,7 +39,7 @@ FAINTEST: Final = 1 / 4
 _FEW: Final = 10
 """Fewer rows are claimed whole: gate V5 compares R with their rounded number, to a sixteenth."""
 _ROUNDING: Final = 2.0**-19
-"""The noise variance that rounding R to 12 bits adds at most."""
+"""A noise variance that covers the rounding of R and z to their bits (`quantise.bits_needed`)."""
 
 
 def with_misfit_as_noise(info: Information, theta: Floats) -> Information:
@@ -48,8 +48,16 @@ def with_misfit_as_noise(info: Information, theta: Floats) -> Information:
     The coefficients and the number of rows stay; `theta` is float64 [d].
     """
     error = info.z - info.R @ theta
-    misfit = (float(error @ error) + info.residual) / info.n + _ROUNDING / info.s2
-    return replace(forget(info, 1 / misfit), n=info.n, s2=info.s2 * misfit) if misfit > 1 else info
+    return _noisier(info, (float(error @ error) + info.residual) / info.n + _ROUNDING / info.s2)
+
+
+def with_least_noise(info: Information) -> Information:
+    """Return the information with no less noise than the integers of an update resolve; often itself."""
+    return _noisier(info, _ROUNDING / info.s2)
+
+
+def _noisier(info: Information, factor: float) -> Information:
+    return replace(forget(info, 1 / factor), n=info.n, s2=info.s2 * factor) if factor > 1 else info
 
 
 def with_least_residual(info: Information) -> Information:
@@ -111,7 +119,7 @@ def add_up(updates: Sequence[Update], theta: Floats | None = None) -> Update:
         schema=one.schema,
         base_model=one.base_model,
         family=one.family,
-        bits=one.bits,
+        bits=max(update.bits for update in updates),
         drift=any(update.drift for update in updates),
     )
 

@@ -74,4 +74,6 @@ class FreeRider:
 
 def as_honest(honest: Update, info: Information) -> Update:
     """Return an update with this information, and everything else as in the honest one."""
-    return quantise(info, schema=honest.schema, base_model=honest.base_model, family=honest.family)
+    return quantise(
+        info, schema=honest.schema, base_model=honest.base_model, family=honest.family, bits=honest.bits
+    )

@@ -19,7 +19,14 @@ from ledgerfed.exchange import (
 )
 from ledgerfed.exchange.distillation import missed_share
 from ledgerfed.exchange.own_error import apart_from_base, with_own_error
-from ledgerfed.exchange.random_effects import age_weights, claimed, with_least_residual, with_misfit_as_noise
+from ledgerfed.exchange.quantise import bits_needed
+from ledgerfed.exchange.random_effects import (
+    age_weights,
+    claimed,
+    with_least_noise,
+    with_least_residual,
+    with_misfit_as_noise,
+)
 from ledgerfed.models.state_space import restarts
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.protocol.hashing import keccak
@@ -94,8 +101,7 @@ def make_update(
     """
     local, exact = _corrected(prepared, local)
     whole, theta = inform(prepared, local, base, forgets=forgets), model_to_theta(base)
-    if base.contributors:
-        whole = with_misfit_as_noise(whole, theta)
+    whole = with_misfit_as_noise(whole, theta) if base.contributors else with_least_noise(whole)
     sent = apart_from_base(with_own_error(claimed(whole, theta), prepared.train, exact), theta)
     if prepared.train.basis.observed:
         seed = keccak(base.hash() + prepared.train.sample()[1].astype("<f2").tobytes())
@@ -105,6 +111,7 @@ def make_update(
         schema=prepared.train.basis.basis_id,
         base_model=base.hash(),
         family=family_tag(local.family.name),
+        bits=bits_needed(sent),
         drift=drift,
     )
 
