@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ledgerfed.runtime.risk_member import RiskMember
 
 LEVEL: Final = 95.0
-OF_TABLES: Final = frozenset({"autoregression", "static", "window"})
+OF_TABLES: Final = frozenset({"autoregression", "columns", "static", "window"})
 """The encoders whose whole input stands in their table."""
 
 
@@ -121,11 +121,12 @@ class _Snapshot:
     @cached_property
     def ranking(self) -> Ranking:
         """The risks of all units."""
-        from ledgerfed.runtime.cohort_files import risk_data
+        from ledgerfed.runtime.cohort_files import own_tables
         from ledgerfed.runtime.encoding_work import work_in
 
         member, (predictor, notes) = self._member, self.predictor
-        data, work = risk_data(member.data.source, member.data.modalities), work_in(member.directory, None)
+        data = own_tables(member.data.source, member.data.modalities, member.basis)
+        work = work_in(member.directory, None)
         found = predictor.predict(None, data.modalities, LEVEL, work, data.id_col, data.time_col, self.log)
         frame = found.frame.sort_values("risk", ascending=False, kind="stable")
         rows = zip(_rows(frame, member.basis, LEVEL), _outcome_known(member, frame), strict=True)
@@ -168,17 +169,21 @@ def _version(member: RiskMember) -> str:
 def _outcome_known(member: RiskMember, cases: pd.DataFrame) -> list[bool]:
     """Return for each case whether an outcome (with a horizon: an event) is recorded from its time on."""
     from ledgerfed.modalities.outcomes import read_cases, read_outcomes
+    from ledgerfed.risk.one_table import joined, own_encoding, roles_of
     from ledgerfed.runtime.cohort_files import risk_data
 
     source, basis = member.data.source, member.basis
     data, outcome = risk_data(source, {}), source.target or basis.outcome
+    own = own_encoding(basis.encodings)
     try:
+        data = joined(data, None if own is None else own.name, roles_of(data, outcome, basis.horizon))
         known = read_outcomes(
             data.outcomes,
             outcome=outcome,
             id_col=data.id_col,
             time_col=data.time_col,
             log=bool(basis.horizon),
+            gaps=data.is_joint,
         )
     except LedgerFedError:  # the predictor's note says why
         return [False] * len(cases)
@@ -230,9 +235,12 @@ def _frames(basis: RiskBasis, asked: RiskRequest) -> dict[str, pd.DataFrame]:
                 f"{name!r} has {len(rows)} rows of {columns} columns; send at most {MOST_COLUMNS} columns "
                 f"and {MOST_CELLS} cells"
             )
-    units = {str(row.get("unique_id")) for rows in asked.modalities.values() for row in rows}
-    if asked.cases is None and len(units) > MOST_CASES:
-        raise TooLargeError(f"the rows are of {len(units)} units; send at most {MOST_CASES} at a time")
+    units = {
+        str(row["unique_id"]) for rows in asked.modalities.values() for row in rows if "unique_id" in row
+    }
+    nameless = sum("unique_id" not in row for rows in asked.modalities.values() for row in rows)
+    if asked.cases is None and (count := len(units) + nameless) > MOST_CASES:
+        raise TooLargeError(f"the rows are of {count} units; send at most {MOST_CASES} at a time")
     return {name: pd.DataFrame(rows, dtype=object) for name, rows in asked.modalities.items()}
 
 

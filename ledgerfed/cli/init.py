@@ -56,6 +56,12 @@ def init(
     top_k: network_options.TopK = None,
     bits: network_options.Bits = None,
     gossip_steps: network_options.GossipSteps = None,
+    predictors: options.Predictors = None,
+    ignore: Annotated[
+        list[str] | None, typer.Option(metavar="COLUMNS", help="Risk: columns that are no predictors.")
+    ] = None,
+    categories: options.Categories = None,
+    min_events: options.MinEvents = None,
 ) -> None:
     """Profile your table, and write federation.toml.
 
@@ -71,6 +77,8 @@ def init(
 
     Example: ledgerfed init outcomes.csv --task risk --modality labs=labs.csv --privacy secure-sum
 
+    Example: ledgerfed init trial.csv --task risk --target died --predictors age,sex --publish-units
+
     Example: ledgerfed init --client client.py:make_client --option data=north.csv
 
     Example: ledgerfed init north.csv --target riders --client transformer
@@ -84,7 +92,13 @@ def init(
     source = Source(table, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)
     plan = NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps})
     own = network_options.own_client(client, python, time_limit, option, config, public)
-    wanted = Wanted(task, named_places(modality), horizon, publish_units, family, privacy, epsilon, own, plan)
+    wanted = Wanted(
+        *(task, named_places(modality), horizon, publish_units, family, privacy, epsilon, own, plan),
+        predictors=predictors or (),
+        ignore=ignore or (),
+        categories=categories or (),
+        min_events=min_events,
+    )
     written = write_task_settings(file, source, name, members, wanted, Teller(as_json=False))
     lines = [
         *written.table_notes,

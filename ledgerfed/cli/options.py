@@ -47,6 +47,17 @@ Modalities = Annotated[
     list[str] | None,
     typer.Option("--modality", metavar="NAME=PATH", help="A modality's table, by name; repeatable."),
 ]
+Predictors = Annotated[
+    list[str] | None,
+    typer.Option(metavar="COLUMNS", help="Risk: use only these columns of the table, such as age,sex."),
+]
+Categories = Annotated[
+    list[str] | None, typer.Option(metavar="COLUMNS", help="Risk: columns whose numbers are codes of levels.")
+]
+MinEvents = Annotated[
+    int | None,
+    typer.Option(min=1, help="Risk: the least events, and non-events, behind an open update; default: 5."),
+]
 Family = Annotated[
     str | None,
     typer.Option(

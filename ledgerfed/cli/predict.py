@@ -24,7 +24,7 @@ _USUAL_LEVEL: Final = 95
 
 def predict(
     cases: Annotated[
-        str | None, typer.Argument(help="A table of ids and times; default: all ids, each at its newest.")
+        str | None, typer.Argument(help="Ids and times, or new patients; default: all ids at their newest.")
     ] = None,
     modality: options.Modalities = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,

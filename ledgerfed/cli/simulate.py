@@ -78,6 +78,9 @@ def simulate(
         typer.Option(help="Risk: a patient's budget of differential privacy; implies secure sums."),
     ] = None,
     delta: Annotated[float | None, typer.Option(help="Risk: the delta that goes with --epsilon.")] = None,
+    predictors: options.Predictors = None,
+    categories: options.Categories = None,
+    min_events: options.MinEvents = None,
 ) -> None:
     """Simulate federated learning on your own tables.
 
@@ -88,6 +91,8 @@ def simulate(
     Example: ledgerfed simulate north.csv south.csv east.csv west.csv --horizon 7 --plot forecasts.png
 
     Example: ledgerfed simulate outcomes.csv --task risk --modality labs=labs.csv --member-col hospital
+
+    Example: ledgerfed simulate trial.csv --task risk --target died --member-col site --predictors age,sex
     """
     if task == "forecast":
         _refuse_at_once(files or (), _steps(horizon), target, time, series, member_col, members, ignore)
@@ -104,17 +109,20 @@ def simulate(
         from ledgerfed.cli.simulate_risk import Asked as AskedOfRisk
         from ledgerfed.cli.simulate_risk import simulate_risk
 
-        _require_absent(
-            "forecast", hostile=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual, ignore=ignore
-        )
+        _require_absent("forecast", hostile=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual)
         _require_absent("forecast", sheet=sheet, members=members, jobs=jobs, family=family, **timing)
         risks = AskedOfRisk(
             *(files or (), places, member_col, target, time, series, horizon, cases, level or ()),
             *(privacy, epsilon, delta),
+            predictors=predictors or (),
+            ignore=ignore or (),
+            categories=categories or (),
+            min_events=min_events,
         )
         simulate_risk(risks, output, as_json=as_json)
         return
     _require_absent(RISK, cases=cases, epsilon=epsilon is not None, delta=delta is not None)
+    _require_absent(RISK, predictors=predictors, categories=categories, min_events=min_events)
     settings = {
         "hostile": dict(map(_attack, hostile or ())),
         "rounds": rounds,

@@ -11,6 +11,7 @@ from ledgerfed.cli import risk_text
 from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
+from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.tables.read import files_of
 from ledgerfed.tables.write import checked_ending
 
@@ -31,16 +32,19 @@ class Asked:
     privacy: str | None = None
     epsilon: float | None = None
     delta: float | None = None
+    predictors: Sequence[str] = ()
+    ignore: Sequence[str] = ()
+    categories: Sequence[str] = ()
+    min_events: int | None = None
 
     def __post_init__(self) -> None:
         if len(self.files) != 1:
             raise ConfigurationError(
                 f"--task risk takes one table with the outcomes of all members, got {len(self.files)}"
             )
-        if not self.modalities:
-            raise ConfigurationError(
-                "a risk model needs a modality; add one such as --modality labs=labs.csv"
-            )
+        is_hidden = self.privacy not in (None, OPEN) or self.epsilon is not None
+        if self.min_events is not None and is_hidden:
+            raise ConfigurationError("--min-events concerns open updates; with secure sums, leave it out")
         if len(self.levels) > 1:
             raise ConfigurationError(f"a risk has one interval, got {len(self.levels)}; give --level once")
 
@@ -48,6 +52,7 @@ class Asked:
 def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
     """Print each member's gain; with cases or an `output` also risks, by default those of all units."""
     import ledgerfed as lf
+    from ledgerfed.risk.options import RiskOptions
 
     tables = [file for place in asked.modalities.values() for file in files_of(place)]
     require_spared([*asked.files, asked.cases, *tables], [output])
@@ -64,6 +69,10 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
         privacy=asked.privacy,
         epsilon=asked.epsilon,
         delta=asked.delta,
+        predictors=asked.predictors,
+        ignore=asked.ignore,
+        categories=asked.categories,
+        min_events=asked.min_events or RiskOptions().min_events,
     )
     level = next(iter(asked.levels), 95)
     found = {
@@ -75,9 +84,7 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
     if asked.cases is not None or output is not None:
         with warnings.catch_warnings(record=True) as warned:
             warnings.simplefilter("always", UserWarning)
-            risks = risk_text.ranked(
-                federation.predict(asked.cases, modalities=asked.modalities, level=level)
-            )
+            risks = risk_text.ranked(federation.predict(asked.cases, level=level))
         found["risks"], notes = risks, list(dict.fromkeys((*notes, *(str(one.message) for one in warned))))
         shown = (
             risk_text.risk_lines(risks, level, None)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ledgerfed.tables.simulation_files import Found
 
 Ignored = Annotated[
-    list[str] | None, typer.Option(metavar="COLUMN", help="A column that forecasts must not use; repeatable.")
+    list[str] | None, typer.Option(metavar="COLUMN", help="A column that the model must not use; repeatable.")
 ]
 Members = Annotated[
     int | None,

@@ -22,6 +22,11 @@ _HEAD: Final = """
 [modalities.{name}]
 data = {data}  # your own file; it stays on this machine
 """
+_OWN_HEAD: Final = """
+[modalities.{name}]  # without `data`, these are columns of each member's table of outcomes
+"""
+_OWN_COLUMNS: Final = "columns"
+"""The encoder that needs no file of its own (`risk.one_table`)."""
 _ENCODER: Final = """\
 encoder = {encoder}  # every member encodes its own file by this encoder, with the settings below
 """
@@ -96,7 +101,7 @@ def read_modalities(tables: object, file: Path) -> dict[str, ModalitySettings]:
 
 def file_text(name: str, place: str) -> str:
     """Return the table of a modality, with only its file."""
-    return _HEAD.format(name=_key(name), data=spelled(place))
+    return (_HEAD if place else _OWN_HEAD).format(name=_key(name), data=spelled(place))
 
 
 def modality_text(encoding: Encoding, place: str) -> str:
@@ -128,13 +133,14 @@ def _expanded(place: str | os.PathLike[str]) -> str:
 def _settings(name: str, table: dict[str, Any], file: Path) -> ModalitySettings:
     where = f"[modalities.{_key(name)}]"
     place, weights, units = table.pop("data", None), table.pop("weights", ""), table.pop("units", {})
-    if not isinstance(place, str) or not place:
+    is_in_outcomes = place is None and table.get("encoder") == _OWN_COLUMNS
+    if not is_in_outcomes and (not isinstance(place, str) or not place):
         raise InvalidValueError(f'data in {where} names your file, such as "{name}.csv"; got {place!r}')
     if not isinstance(weights, str):
         raise InvalidValueError(f"weights in {where} is a hash as text, got {weights!r}")
     if not isinstance(units, dict):
         raise InvalidValueError(f'units in {where} is a table such as {{"age" = [60, 15]}}, got {units!r}')
-    data = place if "://" in place else str(file.parent / _expanded(place))
+    data = "" if is_in_outcomes else place if "://" in place else str(file.parent / _expanded(place))
     return ModalitySettings(data, table, weights, _units(units, where))
 
 

@@ -190,8 +190,8 @@ class Founder:
 
     @property
     def places(self) -> Places:
-        """The founder's own file of each modality."""
-        return {name: one.data for name, one in self.modalities.items()}
+        """The founder's own file of each modality that has one."""
+        return {name: one.data for name, one in self.modalities.items() if one.data}
 
     @property
     def links(self) -> Links:
@@ -239,7 +239,7 @@ def write_founder(
     optional = {name: getattr(source, name) for name in OPTIONS}
     optional |= {name: getattr(founder, name) for name in (*_PUBLIC, "private")}
     text += "".join(f"{name} = {spelled(value)}\n" for name, value in optional.items() if value is not None)
-    text += "".join(modality_text(encoding, founder.places[encoding.name]) for encoding in encodings)
+    text += "".join(modality_text(one, founder.modalities[one.name].data) for one in encodings)
     known = {encoding.name for encoding in encodings}
     text += "".join(file_text(name, place) for name, place in founder.places.items() if name not in known)
     has_url = any("://" in place for place in (source.place, *founder.places.values()))
@@ -396,6 +396,8 @@ def _forecast_decisions(document: dict[str, Any], modalities: Mapping[str, Modal
             f'observed is a list such as ["sensor", {{column = "rain", lags = [1, 2]}}], got {observed!r}'
         )
     for name, one in modalities.items():
+        if not one.data:
+            raise InvalidValueError(f'data in [modalities.{name}] names your file, such as "{name}.csv"')
         if one.units:
             raise InvalidValueError(f'units in [modalities.{name}] needs task = "{RISK}"; remove it')
     decisions = Decisions.from_document(document | _spans(document))

@@ -1,7 +1,7 @@
 """Opens one table that has the outcomes and the attributes of its patients or machines together.
 
 Rules:
-- the outcome, its time, the id and the member are never attributes;
+- the outcome, its time, the entry of a survival time, the id and the member are never attributes;
 - without a named column of ids, one with a usual heading such as `patient_id` has them. Without any, each row
   is a patient, and is called by its number;
 - with survival times, the attributes are those at entry. Otherwise a time is that of the row's prediction.
@@ -17,6 +17,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.modalities.encoder import Clock
+from ledgerfed.modalities.entry import ENTRY
 from ledgerfed.modalities.labels import labels, listed
 from ledgerfed.modalities.source import Data, Source, open_source
 
@@ -51,7 +52,7 @@ class PatientTable:
     def attributes(self) -> Source:
         """Return the table with its ids, attributes and times of prediction; the notes stay with `source`."""
         roles = self.roles
-        others = (roles.outcome, roles.member_col, roles.time_col if roles.survival else None)
+        others = (roles.outcome, roles.member_col, *((roles.time_col, ENTRY) if roles.survival else ()))
         return replace(self._without(others), notes=())
 
     def cases(self) -> Source:
@@ -63,7 +64,7 @@ class PatientTable:
 
         Raises:
             NotFoundError: a column that was named is not there.
-            InvalidValueError: survival times are dates.
+            InvalidValueError: survival times are dates, and there is no entry.
         """
         source, roles = self.source, self.roles
         self._require(roles.outcome, "outcomes", "--target, or `outcome` in Python")
@@ -73,10 +74,11 @@ class PatientTable:
             self._require(roles.member_col, "members", "--member-col, or `member_col` in Python")
         if roles.survival or roles.time_col != USUAL_TIME:
             self._require(roles.time_col, "times", "--time, or `time_col` in Python")
-        if roles.survival and source.times(roles.time_col, np.inf).clock is Clock.DATES:
+        has_dates = roles.survival and source.times(roles.time_col, np.inf).clock is Clock.DATES
+        if has_dates and source.find(ENTRY) is None:
             raise InvalidValueError(
                 f"{source.origin}: {roles.time_col!r} holds dates, and nothing says when a patient entered; "
-                "name a column with the time from entry to the event or to censoring, such as in days"
+                f"add the column {ENTRY!r}, or name one with the time from entry to the event or to censoring"
             )
         return replace(self, source=replace(source, notes=(*source.notes, *self._roles_in_words())))
 

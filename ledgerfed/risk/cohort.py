@@ -17,7 +17,10 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.baseline import intercept_terms
 from ledgerfed.risk.checks import Variable, in_other_units, leaks, outside_ranges, without
 from ledgerfed.risk.data import RiskData, encode_all, labelled, notes_of, read_tables
+from ledgerfed.risk.follow_up import follow_up_notes
 from ledgerfed.risk.likelihood import RiskRows
+from ledgerfed.risk.one_table import joined_by
+from ledgerfed.risk.row_identity import by_content
 from ledgerfed.risk.units import Design, design_of, modality_of_columns
 from ledgerfed.series.arrays import Floats
 
@@ -101,12 +104,16 @@ class Cohort:
 
 def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> Cohort:
     """Read and encode a member's sources; InvalidValueError: one cannot be used."""
+    data = joined_by(basis, data)
     tables = read_tables(data.modalities, data.id_col, data.time_col)
     outcomes = labelled(data, tables, basis.outcome, basis.horizon, basis.every, from_entry=bool(basis.knots))
     encoded = encode_all(basis.encodings, tables, outcomes.cases, work)
     origins = {name: table.origin for name, table in tables.items()}
+    if not data.has_ids:
+        outcomes = by_content(outcomes, *encoded.values())
     found = cohort_of(basis, outcomes, encoded, origins)
-    notes = (*outcomes.notes, *notes_of(encoded), *leaks(outcomes, encoded, origins), *found.notes)
+    leaking = (*follow_up_notes(basis, outcomes, encoded, origins), *leaks(outcomes, encoded, origins))
+    notes = (*outcomes.notes, *notes_of(encoded), *leaking, *found.notes)
     return replace(found, notes=notes)
 
 

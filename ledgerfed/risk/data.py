@@ -20,12 +20,18 @@ Tables = Mapping[str, ModalityTable]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class RiskData:
-    """A table of outcomes, or an event log, and the modalities by name; each a data frame, path or URL."""
+    """A table of outcomes, or an event log, and the modalities by name; each a data frame, path or URL.
+
+    It `is_joint` where the outcomes' table also gave a modality (`risk.one_table`). Unless it `has_ids`, its
+    units are the numbers of its rows.
+    """
 
     outcomes: Data
     modalities: Mapping[str, Data]
     id_col: str = "unique_id"
     time_col: str = "ds"
+    is_joint: bool = False
+    has_ids: bool = True
 
 
 def read_tables(
@@ -63,10 +69,19 @@ def labelled(
     `from_entry` says whether the model's hazard depends on the time since entry.
     """
     columns = {"id_col": data.id_col, "time_col": data.time_col}
-    found = read_outcomes(data.outcomes, outcome=outcome, member_col=member_col, log=bool(horizon), **columns)
+    found = read_outcomes(
+        data.outcomes,
+        outcome=outcome,
+        member_col=member_col,
+        log=bool(horizon),
+        gaps=data.is_joint,
+        **columns,
+    )
     if not horizon:
         return found
     entries = read_entries("outcomes", data.outcomes, timed=found.cases, **columns) if from_entry else None
+    if data.is_joint:  # a row without an outcome is no unit without events
+        tables = theirs(tables, found.cases)
     return at_risk(found, [*tables.values()], horizon, every, entries)
 
 

@@ -21,6 +21,7 @@ from ledgerfed.protocol.risk_basis import AUTO, MAX_GROUPS, Column, RiskBasis, S
 from ledgerfed.risk.baseline import KNOTS
 from ledgerfed.risk.checks import LEVELS, leading, off_by_a_factor
 from ledgerfed.risk.data import RiskData, Tables, encode_all, labelled, read_tables, require_known
+from ledgerfed.risk.one_table import chosen_modality, joined, predictors_of, roles_of
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.units import FEWEST_VALUES, FLAG_SCALE, as_range, column_of, decimal
 
@@ -36,13 +37,17 @@ _NO_WORK: Final = Work()
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Survey:
-    """Outcomes and modalities, read and encoded by the founder's `options`, whose durations are texts."""
+    """Outcomes and modalities, read and encoded by the founder's `options`, whose durations are texts.
+
+    `notes` name the columns beside the outcomes that cannot be predictors.
+    """
 
     options: RiskOptions
     tables: Tables
     outcomes: Outcomes
     encodings: tuple[Encoding, ...]
     encoded: Mapping[str, Encoded]
+    notes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,7 +76,8 @@ def propose_basis(
     """
     found = survey(data, options, work, from_entry=from_entry)
     sources = [np.ones(len(found.outcomes.y), np.bool_)] if publish_units or coarse else []
-    return basis_of(found, sources, coarse=coarse)
+    basis, left_out = basis_of(found, sources, coarse=coarse)
+    return basis, (*found.notes, *left_out)
 
 
 def survey(
@@ -86,16 +92,22 @@ def survey(
 
     With a horizon and `from_entry`, the hazard will depend on the time since entry.
     """
-    tables = read_tables(data.modalities, data.id_col, data.time_col, member_col)
+    own, chosen, notes = chosen_modality(options.encoders), dict(options.encoders), list[str]()
+    data = joined(data, own, roles_of(data, options.outcome, options.horizon, member_col))
+    tables = dict(read_tables(data.modalities, data.id_col, data.time_col, member_col))
+    if own is not None:
+        tables[own], chosen[own], notes = predictors_of(tables[own], chosen[own])
     require_known([*options.encoders, *options.units], [*tables])
     horizon = duration_text(options.horizon) if options.horizon else ""
     every = duration_text(options.every) if options.every else ""
     if horizon and not every:
         every = default_every([*tables.values()], horizon, from_entry=from_entry)
     outcomes = labelled(data, tables, options.outcome, horizon, every, member_col, from_entry=from_entry)
-    encodings = tuple(settle(name, table, options.encoders.get(name)) for name, table in tables.items())
+    encodings = tuple(settle(name, table, chosen.get(name)) for name, table in tables.items())
     encoded = encode_all(encodings, tables, outcomes.cases, work)
-    return Survey(replace(options, horizon=horizon, every=every), tables, outcomes, encodings, encoded)
+    return Survey(
+        replace(options, horizon=horizon, every=every), tables, outcomes, encodings, encoded, tuple(notes)
+    )
 
 
 def basis_of(

@@ -14,6 +14,7 @@ from ledgerfed.measures.odds_ratios import normal_quantile
 from ledgerfed.modalities.encoder import Cases, Encoded, Work
 from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.outcomes import latest_cases, read_cases
+from ledgerfed.modalities.patient_table import Roles
 from ledgerfed.modalities.read import Data
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
@@ -27,6 +28,7 @@ from ledgerfed.risk.doubtful_values import checked_values
 from ledgerfed.risk.imputation import completed, patterns
 from ledgerfed.risk.likelihood import intercepts, risk_of
 from ledgerfed.risk.local import LocalFit, fit_alone
+from ledgerfed.risk.one_table import as_asked
 from ledgerfed.risk.personal import blend
 from ledgerfed.risk.reasons import reasons
 from ledgerfed.risk.shared_model import SharedModel, in_floats
@@ -108,6 +110,8 @@ class Predictor:
             InvalidValueError: a table cannot be used, or the level is no percentage.
         """
         normal_quantile(level)
+        roles = Roles(self.basis.outcome, id_col, time_col, survival=bool(self.basis.horizon))
+        cases, modalities = as_asked(self.basis, cases, modalities, roles)
         tables, found, frame = asked_cases(cases, modalities, id_col, time_col)
         encoded = encode_asked(self.basis.encodings, tables, found, work)
         found, assumed = with_entry(self.basis, found, cases, tables, log, (id_col, time_col))

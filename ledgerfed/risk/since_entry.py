@@ -14,6 +14,7 @@ from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.read import Data
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.data import RiskData, Tables
+from ledgerfed.risk.one_table import with_ids
 from ledgerfed.series.arrays import Floats
 
 SINCE_ENTRY: Final = "since_entry"
@@ -29,8 +30,9 @@ class OwnLog:
     @classmethod
     def of(cls, basis: RiskBasis, data: RiskData, *, has_same_ids: bool) -> OwnLog:
         """Read the log, if the hazard depends on the time since entry; raises as `read_entries`."""
-        columns = data.id_col, data.time_col
-        return cls(read_entries("outcomes", data.outcomes, *columns) if basis.knots else {}, has_same_ids)
+        if not basis.knots:
+            return cls({}, has_same_ids)
+        return cls(read_entries("outcomes", with_ids(basis, data), data.id_col, data.time_col), has_same_ids)
 
 
 def with_entry(

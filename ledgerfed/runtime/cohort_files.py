@@ -16,6 +16,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import Cohort, read_cohort
 from ledgerfed.risk.data import RiskData
 from ledgerfed.risk.disclosure import shortage
+from ledgerfed.risk.one_table import own_encoding
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.inputs import file_stamp
 from ledgerfed.runtime.progress import Reporter
@@ -41,6 +42,12 @@ def risk_data(source: Source, places: Places) -> RiskData:
     return RiskData(source.place, places, source.series or "unique_id", source.time or "ds")
 
 
+def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:
+    """Return `risk_data` for predictions: attributes without a file of their own are in that of outcomes."""
+    own = own_encoding(basis.encodings)
+    return risk_data(source, places if own is None else {own.name: source.place, **places})
+
+
 def own_cohort(source: Source, places: Places, basis: RiskBasis, work: Work) -> Cohort:
     """Read a member's cases; its outcomes may stand in a column of another name than the founder's."""
     return read_cohort(
@@ -54,8 +61,10 @@ def cohort_in_words(
     """Yield what a member has and lacks, and whether its events are too few for an open update."""
     yield f"{len(cohort)} cases with {cohort.events} events"
     yield from cohort.notes
-    for name in basis.modalities:
-        if name not in places:
+    own = own_encoding(basis.encodings)
+    for at, name in enumerate(basis.modalities):
+        is_in_outcomes = own is not None and name == own.name and cohort.design.present[:, at].any()
+        if name not in places and not is_in_outcomes:
             yield f"this member lacks the modality {name!r}; if you have it, add --modality {name}=FILE"
     if not hidden and (short := shortage(cohort, basis)):
         yield short

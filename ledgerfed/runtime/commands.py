@@ -71,10 +71,16 @@ def init(
     top_k: float | None = None,
     bits: int | None = None,
     gossip_steps: int | None = None,
+    predictors: Sequence[str] = (),
+    ignore: Sequence[str] = (),
+    categories: Sequence[str] = (),
+    min_events: int | None = None,
 ) -> tuple[str, ...]:
     """Write the founder's settings from its table, a file or a database URL; return notes on what was chosen.
 
-    `modalities` maps names to further tables. With the `task` "risk", the table has the outcomes.
+    `modalities` maps names to further tables. With the `task` "risk", the table has the outcomes, and
+    without modalities the attributes too; `predictors`, `ignore`, `categories` and `min_events` are as in
+    `simulate_risk`.
     `family` is the founder's own model family, by default "auto". With the `privacy` "secure-sum", nobody
     sees a member's update, only sums; an `epsilon` adds differential privacy to a risk model's.
     With a `client`, "file.py:name" in place of a table or "transformer" beside it, members train a network.
@@ -96,6 +102,10 @@ def init(
             epsilon,
             OwnClient.named(client, python, time_limit, options, config, public),
             NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps}),
+            predictors=predictors,
+            ignore=ignore,
+            categories=categories,
+            min_events=min_events,
         )
         written = write_task_settings(Path(file), source, name, members, wanted)
     return *written.table_notes, *written.choices

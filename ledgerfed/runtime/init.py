@@ -38,6 +38,12 @@ def write_task_settings(
 ) -> Written:
     """Write the settings for the task that is `wanted`; it raises what `write_settings` raises."""
     require_task(wanted.task)
+    of_linear_risk = wanted.predictors or wanted.ignore or wanted.categories or wanted.min_events is not None
+    if of_linear_risk and (wanted.task != RISK or wanted.client.client is not None):
+        raise ConfigurationError(
+            "--predictors, --ignore, --categories and --min-events belong to --task risk without a --client; "
+            "leave them out"
+        )
     if wanted.client.client is not None:
         from ledgerfed.runtime.network_init import write_network_settings
 
@@ -126,12 +132,17 @@ def _write_risk(
     tell: Reporter | None,
     privacy: SecureSettings | None,
 ) -> Written:
+    from ledgerfed.risk.one_table import own_columns
     from ledgerfed.runtime.cohort_files import cohort_in_words, own_cohort
     from ledgerfed.runtime.risk_founding import proposed, ranges_in_words
 
     places, target = wanted.modalities, checked_source(source, of_risk=True).target or "y"
-    if not places:
-        raise ConfigurationError("a risk model needs a modality; add one such as --modality labs=labs.csv")
+    columns = own_columns(places, wanted.predictors, wanted.ignore, wanted.categories)
+    plan = RiskPlan(horizon=wanted.horizon or "", publish_units=wanted.publish_units)
+    if wanted.min_events is not None:
+        if privacy is not None:
+            raise ConfigurationError("--min-events concerns open updates; with secure sums, leave it out")
+        plan = replace(plan, min_events=wanted.min_events)
     require_writable(file, source, places)
     own = own_name(source, f"{target} outcomes events")
     if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
@@ -141,8 +152,9 @@ def _write_risk(
     founder = Founder(
         decisions,
         *(own, source, "127.0.0.1", free_ports(FOUNDER_PORTS, file)),
-        modalities={modality: ModalitySettings(place) for modality, place in places.items()},
-        plan=RiskPlan(horizon=wanted.horizon or "", publish_units=wanted.publish_units),
+        modalities={modality: ModalitySettings("", chosen) for modality, chosen in columns.items()}
+        | {modality: ModalitySettings(place) for modality, place in places.items()},
+        plan=plan,
     )
     with TemporaryDirectory() as scratch:  # there is no node's directory yet
         work = work_in(Path(scratch), tell)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -29,6 +30,7 @@ class Wanted:
     """The options of `init` that choose task and model; `horizon` and `publish_units` are `RiskPlan`'s.
 
     With a `client`, members train a network by the `plan`; the Transformer reads the files of the `task`.
+    `predictors`, `ignore` and `categories` name columns of a table of outcomes (`risk.one_table`).
     """
 
     task: str = FORECAST
@@ -40,6 +42,10 @@ class Wanted:
     epsilon: float | None = None
     client: OwnClient = field(default_factory=OwnClient)
     plan: NetworkPlan = field(default_factory=NetworkPlan)
+    predictors: Sequence[str] = ()
+    ignore: Sequence[str] = ()
+    categories: Sequence[str] = ()
+    min_events: int | None = None
 
 
 def require_writable(file: Path, source: Source, places: Places) -> None:

@@ -164,7 +164,7 @@ class RiskMember:
         """Return what `predict` does with its notes beside it, by the model `last` if one is given."""
         from ledgerfed.risk.predict import Predictions, Predictor, traced
         from ledgerfed.risk.since_entry import OwnLog
-        from ledgerfed.runtime.cohort_files import risk_data
+        from ledgerfed.runtime.cohort_files import own_tables
 
         last, data, own, notes = last or self.certified(), self.data, None, []
         try:
@@ -173,7 +173,7 @@ class RiskMember:
             notes.append(
                 f"the risks are the shared model's alone, without the member's own outcomes: {error}"
             )
-        tables = risk_data(data.source, data.modalities)
+        tables = own_tables(data.source, data.modalities, self._founding)
         if unused := [name for name in data.modalities if modalities and name not in modalities]:
             notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
         found = Predictor.of(self.basis, last.model, last.fit, own, last.weight).predict(

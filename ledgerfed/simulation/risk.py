@@ -21,7 +21,9 @@ from ledgerfed.risk.checks import leaks
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.data import RiskData, notes_of
 from ledgerfed.risk.disclosure import shortage
+from ledgerfed.risk.follow_up import follow_up_notes
 from ledgerfed.risk.founding import basis_of, survey
+from ledgerfed.risk.one_table import Names, chosen_modality, joined, own_columns, roles_of, with_own_columns
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import doubts, traced
 from ledgerfed.risk.units import design_of
@@ -45,7 +47,7 @@ SHOWN: Final = 8
 @one_thread()
 def simulate_risk(
     outcomes: Data,
-    modalities: Mapping[str, Data],
+    modalities: Mapping[str, Data] | None = None,
     member_col: str = "member",
     *,
     outcome: str = "y",
@@ -68,13 +70,18 @@ def simulate_risk(
     epsilon: float | None = None,
     delta: float | None = None,
     publish_units: bool | None = None,
+    predictors: Names = None,
+    ignore: Names = None,
+    categories: Names = None,
 ) -> RiskSimulation:
     """Train a risk model among the members that `member_col` names, with the rounds that real nodes run.
 
     Args:
         outcomes: `unique_id`, `ds` (the time of the prediction), `y` (0 or 1) and the member. With a
             `horizon` it is an event log: `y` is 1 for an event at `ds`, 0 for the end of observation.
-        modalities: tables by name; a member or a case may lack any of them.
+        modalities: tables by name; a member or a case may lack any of them. Without modalities, the other
+            columns of `outcomes` are the predictors, and the table needs no ids.
+        predictors, ignore, categories: the columns of `outcomes` to use, not to use, and to take for codes.
         attacks: Byzantine members by name; "flip" reverses a member's outcomes.
         cache: a folder for the encodings of recordings and images.
         workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
@@ -90,11 +97,13 @@ def simulate_risk(
         InvalidValueError: the input cannot be used, or too few members have events enough.
     """
     chosen = outcome, horizon or "", every or "", ridge, site_intercepts, nonlinear, min_events, min_units
-    options, shown = RiskOptions(*chosen, encoders or {}, units or {}), Progress(on_progress, cache)
+    encoders = with_own_columns(encoders or {}, own_columns(modalities, predictors, ignore, categories))
+    options, shown = RiskOptions(*chosen, encoders, units or {}), Progress(on_progress, cache)
     hidden = Hidden.chosen(privacy, epsilon, delta)
     if not isinstance(publish_units, bool | None):
         raise InvalidValueError(f"publish_units is true or false, got {publish_units!r}")
-    data = RiskData(outcomes, modalities, id_col, time_col)
+    data = RiskData(outcomes, {} if modalities is None else modalities, id_col, time_col)
+    data = joined(data, chosen_modality(encoders), roles_of(data, outcome, horizon, member_col))
     with shown.work() as work:
         found = survey(data, options, work, member_col)
     members = members_of(found.outcomes, member_col)
@@ -107,6 +116,8 @@ def simulate_risk(
     origins = {name: table.origin for name, table in found.tables.items()}
     doubtful = [
         *found.outcomes.notes,
+        *found.notes,
+        *follow_up_notes(basis, found.outcomes, found.encoded, origins),
         *leaks(found.outcomes, found.encoded, origins),
         *_about(cohorts, basis, is_open=hidden is None),
     ]

@@ -19,6 +19,7 @@ from ledgerfed.risk.cohort import FOLDS, Cohort
 from ledgerfed.risk.totals import in_units
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.risk_federation import FEDERATED, LOCAL, MODELS, Attack, RiskFederation
+from ledgerfed.simulation.risk_shortage import for_fold
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -85,10 +86,9 @@ def cross_validated(
     risks = {name: np.zeros((len(MODELS), len(cohort))) for name, cohort in cohorts.items()}
     for k in range(FOLDS):
         rest = {name: cohort[folds[name] != k] for name, cohort in cohorts.items()}
+        basis = federation.basis if federation.secure else for_fold(federation.basis, rest)
         try:
-            trained = RiskFederation.train(
-                federation.basis, rest, attacks, lambda _: None, secure=federation.secure
-            )
+            trained = RiskFederation.train(basis, rest, attacks, lambda _: None, secure=federation.secure)
         except (InvalidValueError, FitError) as error:
             raise InvalidValueError(
                 f"a fifth of the units cannot be held out ({error}); give compare() outcomes of other units"

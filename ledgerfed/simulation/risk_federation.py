@@ -11,9 +11,6 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.consensus.sum_totals import basis_in_force
-from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.defaults import MAX_COMMITTEE
-from ledgerfed.membership.risk_defaults import fewest_steps
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
@@ -36,6 +33,7 @@ from ledgerfed.risk.totals import in_units
 from ledgerfed.risk.units import Design
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.risk_rounds import RiskRounds, play_risk
+from ledgerfed.simulation.risk_shortage import require_senders
 from ledgerfed.simulation.risk_sums import play_sums
 from ledgerfed.training.sum_task import SumTask
 from ledgerfed.training.task import Task
@@ -85,13 +83,7 @@ class RiskFederation:
         """Run the rounds, or the sums of a `secure` configuration; InvalidValueError: too few may send."""
         if secure is not None:
             return cls._from_sums(secure, cohorts, attacks, on_progress, workspace)
-        able = sum(shortage(cohort, basis) is None for cohort in cohorts.values())
-        if able < (needed := fewest_steps(min(len(cohorts), MAX_COMMITTEE))):
-            raise InvalidValueError(
-                f"{able} of {len(cohorts)} members have {basis.min_events} events and as many non-events "
-                f"from {basis.min_units} patients or machines each, and a round needs {needed}; give more "
-                "outcomes, or lower min_events or min_units if the cases may be disclosed"
-            )
+        require_senders(basis, cohorts)
         tasks = {name: RiskTask(cohort, basis) for name, cohort in cohorts.items()}
         played = {name: attacks[name](task) if name in attacks else task for name, task in tasks.items()}
         return cls(basis, cohorts, tasks, play_risk(basis, played, on_progress, workspace))

@@ -17,10 +17,12 @@ from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
 from ledgerfed.modalities.encoder import Cases, Encoded, Flags, Texts, Work
 from ledgerfed.modalities.outcomes import Outcomes, latest_cases, read_cases
 from ledgerfed.modalities.read import Data
+from ledgerfed.modalities.source import open_source
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import Cohort, cohort_of
 from ledgerfed.risk.data import RiskData, Tables, encode_asked, labelled, read_tables, with_rows
 from ledgerfed.risk.founding import Survey
+from ledgerfed.risk.one_table import as_asked, for_test, roles_of
 from ledgerfed.risk.predict import doubts
 from ledgerfed.risk.since_entry import OwnLog, with_entry
 from ledgerfed.simulation.progress import progress_bar
@@ -65,30 +67,38 @@ class Sites:
     ) -> tuple[Tables, Outcomes, dict[str, Encoded]]:
         """Return the tables, outcomes and features of test cases; warns if they were trained on."""
         basis = self.basis
-        data, tables = replace(self.data, outcomes=outcomes), self._tables(modalities)
-        has_members = read_cases(outcomes, member_col=self.member_col, **self._columns)[1] is not None
+        data = replace(self.data, outcomes=outcomes, modalities=self._given(modalities))
+        data = for_test(basis, data, self.member_col)
+        tables = self._tables(data.modalities)
+        has_members = open_source(
+            "outcomes", data.outcomes, (data.id_col, self.member_col), data.time_col
+        ).find(self.member_col)
         member_col = self.member_col if has_members else None
         found = labelled(
             data, tables, basis.outcome, basis.horizon, basis.every, member_col, from_entry=bool(basis.knots)
         )
         with self.progress.work() as work:
             encoded = encode_asked(basis.encodings, tables, found.cases, work)
-        warn((*found.notes, *doubts(basis, tables, encoded), *self._seen(found)))
+        warn((*found.notes, *doubts(basis, tables, encoded), *(self._seen(found) if data.has_ids else ())))
         return tables, found, encoded
 
     @property
     def _columns(self) -> dict[str, str]:
         return {"id_col": self.data.id_col, "time_col": self.data.time_col}
 
-    def _tables(self, modalities: Mapping[str, Data] | None) -> Tables:
-        given = self.data.modalities if modalities is None else with_rows(modalities)
-        return read_tables(given, **self._columns, member_col=self.member_col)
+    def _given(self, modalities: Mapping[str, Data] | None) -> Mapping[str, Data]:
+        return self.data.modalities if modalities is None else with_rows(modalities)
+
+    def _tables(self, modalities: Mapping[str, Data]) -> Tables:
+        return read_tables(modalities, **self._columns, member_col=self.member_col)
 
     def encoded(
         self, cases: Data | None, modalities: Mapping[str, Data] | None
     ) -> tuple[Tables, Cases, dict[str, Encoded], Texts | None, pd.DataFrame]:
         """Return the tables, the cases, their features and members, and their ids and times as given."""
-        tables, members = self._tables(modalities), None
+        roles = roles_of(self.data, self.basis.outcome, self.basis.horizon, self.member_col)
+        cases, given = as_asked(self.basis, cases, self._given(modalities), roles)
+        tables, members = self._tables(given), None
         if cases is None:
             found, frame = latest_cases(tables.values(), **self._columns)
         else:

@@ -1,0 +1,78 @@
+"""Tells the patients of a table without ids apart by what their rows hold, for the privacy rules.
+
+Rules:
+- a patient is named by hashes of its predictors and of its outcome, and by its number among identical rows.
+  So the order of rows, other rows, unused columns and the spelling of numbers do not matter;
+- a corrected row is therefore a new name, and its old one is gone. For secure sums, a row counts as spent if
+  it differs from a vanished spent one only in its outcome, its time and one of PARTS groups of predictors;
+- ids cannot be matched with rows: where one kind is spent, so is every patient of the other kind.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.modalities.encoder import Encoded
+from ledgerfed.modalities.outcomes import Outcomes
+from ledgerfed.series.arrays import Floats
+from ledgerfed.training.spent import Span, Spent
+
+PARTS: Final = 4
+_LETTERS: Final = str.maketrans("0123456789", "ghijklmnop")
+"""`modalities.same_ids` would take the zeros of a hash for padding."""
+_NAME: Final = re.compile(rf"row(?P<parts>(?:-[a-p]{{12}}){{{PARTS}}})-[a-p]{{12}}-[0-9]+")
+
+
+def by_content(outcomes: Outcomes, attributes: Encoded) -> Outcomes:
+    """Return the outcomes with each row's patient named by its `attributes` and its cases."""
+    units, first, owner = np.unique(outcomes.cases.units.astype(str), return_index=True, return_inverse=True)
+    variables = [*dict.fromkeys(feature.variable for feature in attributes.features)]
+    part = np.array([variables.index(feature.variable) % PARTS for feature in attributes.features])
+    blocks = [_canonical(attributes.values[first][:, part == k]) for k in range(PARTS)]
+    followed = _canonical(np.column_stack([outcomes.cases.times, outcomes.y, outcomes.followed]))
+    cases = np.split(followed[np.argsort(owner, kind="stable")], np.cumsum(np.bincount(owner))[:-1])
+    seen, names = Counter[str](), np.empty(len(units), dtype=object)
+    for unit in np.argsort(first):
+        content = "-".join(_hash(rows[unit]) for rows in (*blocks, cases))
+        seen[content] += 1
+        names[unit] = f"row-{content}-{seen[content]}"
+    return replace(outcomes, cases=replace(outcomes.cases, units=names[owner]))
+
+
+def with_corrections(spent: Spent, patients: Iterable[str], prefix: str = "") -> Spent:
+    """Return what is spent, and those `patients` who may be spent under another name.
+
+    The subject of a patient's span is its name behind the `prefix`.
+    """
+    present = {*patients}
+    before = {subject.removeprefix(prefix) for subject in spent.spans if subject.startswith(prefix)}
+    rows, spent_rows = ({name for name in names if _NAME.fullmatch(name)} for names in (present, before))
+    if not rows and not spent_rows:
+        return spent
+    doubtful: Collection[str] = present
+    if rows == present and spent_rows == before:
+        gone = {key for name in before - present for key in _near(name)}
+        doubtful = [name for name in present - before if not gone.isdisjoint(_near(name))] if gone else ()
+    return spent.plus(Span(prefix + name) for name in doubtful)
+
+
+def _near(name: str) -> Iterator[tuple[str, ...]]:
+    """Yield the hashes of a row's predictors, with each part left open in turn."""
+    parts = name.split("-")[1 : PARTS + 1]
+    return ((*parts[:k], "", *parts[k + 1 :]) for k in range(PARTS))
+
+
+def _canonical(values: Floats) -> Floats:
+    """Return numbers with one NaN and one zero, at the precision that survives another file format."""
+    return np.where(np.isnan(values), np.nan, values + 0.0).astype("<f4")
+
+
+def _hash(values: Floats) -> str:
+    return hashlib.blake2b(values.tobytes(), digest_size=6).hexdigest().translate(_LETTERS)
