@@ -31,6 +31,7 @@ from ledgerfed.protocol.noise_budget import honest_members
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.noise import clipped, member_noise, shortened
+from ledgerfed.risk.row_identity import with_corrections
 from ledgerfed.risk.units import modality_of_columns
 from ledgerfed.series.arrays import Floats, Integers
 from ledgerfed.training.spent import Span
@@ -79,7 +80,8 @@ class NoisySums:
             raise InvalidValueError(why)
         before, slices, cohort = start.before, _next_slices(start), self.read()
         chosen = (unit for unit in {*cohort.patients} if self._slice_of(plain(unit)) in slices)
-        patients = {unit for unit in chosen if not start.spent.touches(_patient(unit))}
+        spent = with_corrections(start.spent, cohort.patients, _patient("").subject)
+        patients = {unit for unit in chosen if not spent.touches(_patient(unit))}
         batch = cohort[np.array([unit in patients for unit in cohort.patients], np.bool_)]
         vectors = quantities(batch, before) * np.array(weights_of(before)) / UNIT
         total = shortened(_by_patient(batch, clipped(vectors)).sum(0).tolist(), before.privacy.rows * CLIP)

@@ -32,6 +32,7 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.imputation import completed
 from ledgerfed.risk.newton import newton_step
+from ledgerfed.risk.row_identity import with_corrections
 from ledgerfed.risk.shared_model import in_floats
 from ledgerfed.risk.totals import in_units, totals_lacks, totals_summand
 from ledgerfed.risk.validation import design_effect_in
@@ -135,7 +136,8 @@ def update_of(batch: Cohort, basis: RiskBasis, before: Before) -> tuple[int, ...
 
 
 def _fresh(cohort: Cohort, start: SumStart) -> list[str]:
-    return [span.subject for span in _spans(cohort) if not start.spent.touches(span)]
+    spent = with_corrections(start.spent, cohort.patients)
+    return [span.subject for span in _spans(cohort) if not spent.touches(span)]
 
 
 def _cases_of(cohort: Cohort, units: Iterable[str]) -> Flags:
