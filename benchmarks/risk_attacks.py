@@ -12,21 +12,22 @@ from itertools import product
 import numpy as np
 
 from ledgerfed.consensus import RoundInput
+from ledgerfed.consensus.risk_sizes import GROWTH
 from ledgerfed.exchange import quantise
+from ledgerfed.measures.step_scores import Sizes, shares
 from ledgerfed.protocol.newton import NewtonUpdate
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.newton import square_root
 from ledgerfed.risk.shared_model import Step, in_floats, penalty_matrix, total
 from ledgerfed.risk.task import RiskTask
-from ledgerfed.risk.trust import shares
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.task import RoundStart, Task
 
 AMPLITUDES = {2: (1, 2), 3: (0.5, 0.75, 1, 1.5, 2, 3, 5)}
 """The pulls that each member tries, in standard errors of the global model, by round; then the plan stays."""
 CLAIM = 2
-"""The ring claims so many times its cases: the most that the cap lets count."""
+"""The ring claims so many times its cases: the most that counts at a member's usual weight."""
 
 
 def shuffled_labels(honest: RiskTask) -> Task:
@@ -38,9 +39,11 @@ def shuffled_labels(honest: RiskTask) -> Task:
 @dataclass
 class Ring:
     """Members that pull together; with `freezes` they also claim all the information that passes, about the
-    direction in which the model must move."""
+    direction in which the model must move. The last `large` of them claim `size` times as much again."""
 
     freezes: bool = False
+    large: int = 0
+    size: int = 100
     members: list[RiskTask] = field(default_factory=list)
     indices: dict[int, int] = field(default_factory=dict)
     pulls: Floats | None = None
@@ -56,16 +59,20 @@ class Ring:
         if start.round in AMPLITUDES and self.planned != start.round:
             self.planned, self.pulls = start.round, self._plan(start)
         pull = 0 if self.pulls is None else self.pulls[place]
-        return self._forged(Step.of(own), pull, in_floats(start.base).theta)
+        return self._forged(place, Step.of(own), pull, in_floats(start.base).theta)
 
-    def _forged(self, own: Step, pull: Floats, base: Floats) -> Step:
+    def times(self, place: int) -> int:
+        """Return how many times the cases of its usual weight one of the ring claims."""
+        return self.size if place >= len(self.members) - self.large else 1
+
+    def _forged(self, place: int, own: Step, pull: Floats, base: Floats) -> Step:
         information = CLAIM * own.information
         if self.freezes:
             along = own.information @ base if base.any() else own.moment.copy()
             along[-1] = 0
             along /= np.linalg.norm(along)
             information = own.information + 2 * np.linalg.norm(own.information) * np.outer(along, along)
-        return Step(information, information @ base + pull)
+        return Step(self.times(place) * information, self.times(place) * (information @ base + pull))
 
     def _plan(self, start: RoundStart) -> Floats:
         basis, shared = self.members[0].basis, in_floats(start.base)
@@ -74,13 +81,19 @@ class Ring:
         own = [Step.of(member.update(start)) for member in self.members]
         penalty, whole = penalty_matrix(basis, np.array(start.last.fit.ridge) / ONE), total(honest)
         truth = np.linalg.solve(whole.information + penalty, whole.moment)
+        # the weights of `consensus.risk_sizes`, among members of equal size
+        times = np.array([1] * len(honest) + [self.times(place) for place in range(len(own))])
+        room = (GROWTH - 1) * (len(honest) + CLAIM * len(own)) / (CLAIM * max(1, self.large))
+        sizes = Sizes(np.minimum(1, (1 + room) / times), 1 / times)
 
         def harm(pulls: Floats) -> float:
             steps = [
                 *honest,
-                *(self._forged(step, pull, truth) for step, pull in zip(own, pulls, strict=True)),
+                *(self._forged(place, step, pulls[place], truth) for place, step in enumerate(own)),
             ]
-            kept = np.maximum(shares(steps, np.ones(len(steps)), basis, truth, penalty, 1.0), 0)
+            kept = sizes.full * np.maximum(
+                shares(steps, sizes.caps, basis, truth, penalty, 1.0, sizes=sizes), 0
+            )
             summed = total([Step(k * s.information, k * s.moment) for k, s in zip(kept, steps, strict=True)])
             move = np.linalg.solve(summed.information + penalty, summed.moment) - truth
             return whole.loss(truth + move) - whole.loss(truth)
@@ -113,8 +126,9 @@ class _InRing:
         own = self.ring.members[self.place].update(start)
         step, said = self.ring.step(self.place, start, own), own.summary
         labels = {"schema": own.schema, "base_model": own.base_model, "family": own.family}
-        claimed = replace(said, events=CLAIM * said.events, non_events=CLAIM * said.non_events)
-        return NewtonUpdate.of(quantise(square_root(step, CLAIM * own.n_samples), **labels), claimed)
+        claim = CLAIM * self.ring.times(self.place)
+        claimed = replace(said, events=claim * said.events, non_events=claim * said.non_events)
+        return NewtonUpdate.of(quantise(square_root(step, claim * own.n_samples), **labels), claimed)
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         """Give the ring full marks, and everybody else the worst."""

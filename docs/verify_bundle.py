@@ -714,7 +714,7 @@ def below_edge(gram, edge):
     return kept
 
 
-def spectral_shares(steps, weights, penalty):
+def spectral_shares(steps, weights, penalty, harmless):
     kept, voters = [1.0] * len(steps), [i for i, weight in enumerate(weights) if weight > 0]
     for _ in range(4):
         precision, moment = summed(steps, [*map(mul, weights, kept)], penalty)
@@ -733,7 +733,7 @@ def spectral_shares(steps, weights, penalty):
         square = product(hat, hat)
         dimensions = sum(diagonal_of(square)) ** 2 / sum(map(dot, square, turned(square)))
         edge = median(gram[i][i] for i in voters) * (1 + sqrt(len(voters) / dimensions)) ** 2
-        before, kept = kept, below_edge(gram, edge)
+        before, kept = kept, below_edge(gram, max(edge, harmless**2 * information[-1][-1]))
         if all(abs(a - b) <= 0.01 + 1e-5 * b for a, b in zip(before, kept, strict=True)):
             break
     return kept
@@ -762,7 +762,7 @@ def spreads_off(figures, voters, effect):
     return [value / max(sqrt(effect), 1.48 * median(abs(off[i]) for i in voters)) for value in off]
 
 
-def calibrated_shares(steps, weights, penalty, intervals, effect, excused):
+def calibrated_shares(steps, weights, penalty, intervals, effect, excused, caps):
     """Return the places of the steps that contradict the others, and the shares that calibration allows."""
     refused, at_first = set(), [i for i, weight in enumerate(weights) if weight > 0]
     while True:
@@ -784,12 +784,38 @@ def calibrated_shares(steps, weights, penalty, intervals, effect, excused):
         refused.add(worst)
     if len(voters) < 8:
         return refused, [1.0] * len(steps)
-    pairs = zip(off, spreads_off(levels, voters, effect), strict=True)
-    return refused, [(2 / max(abs(a), abs(b), 2)) ** 3 for a, b in pairs]
+    if caps:
+        slopes, levels = (
+            [(v, p * c) for (v, p), c in zip(one, caps, strict=True)] for one in (slopes, levels)
+        )
+    pairs = zip(spreads_off(slopes, voters, effect), spreads_off(levels, voters, effect), strict=True)
+    return refused, [(2 / max(abs(a), abs(b) * (0.8 if caps else 1), 2)) ** 3 for a, b in pairs]
 
 
-def step_scores(steps, prior, basis, base, penalty, effect, trusted):
-    """Return the Q16 score of each step; `prior` are the weights that they have earned."""
+def shares_beyond(steps, usual, beyond, penalty, effect):
+    """Return the shares of the weights beyond the usual ones that leave the model near enough."""
+    kept, (precision, moment) = [1.0] * len(steps), summed(steps, usual, penalty)
+    if not any(beyond):
+        return kept
+    solution, errors = cholesky(precision), 1.5**2
+    if sum(weight > 0 for weight in usual) < 8:
+        errors = max(errors, sum(diagonal_of([*map(solution, summed(steps, usual, [0] * len(penalty))[0])])))
+    centre, limit = solution(moment), max(errors * effect, 0.1**2 * precision[-1][-1])
+    for _ in range(64):
+        more = [*map(mul, kept, beyond)]
+        matrix, right = summed([(precision, moment), *steps], [1, *more], [0] * len(penalty))
+        theta = cholesky(matrix)(right)
+        move = [new - old for new, old in zip(theta, centre, strict=True)]
+        if (distance := dot(move, applied(precision, move))) <= 1.01 * limit:
+            return kept
+        pulls = [max(0, w * dot(gradient_of(one, theta), move)) for one, w in zip(steps, more, strict=True)]
+        cut = min(0.5, 1 - limit / distance) / max(pulls)
+        kept = [k * (1 - cut * p) for k, p in zip(kept, pulls, strict=True)]
+    return [0.0] * len(steps)
+
+
+def step_scores(steps, prior, basis, base, penalty, effect, trusted, full=(), caps=()):
+    """Return the Q16 score of each step; `prior` are the usual weights. Rules 7 add `full` and `caps`."""
     clipped, is_penalised = [1.0] * len(steps), has_ridge(basis)
     claimed = [sqrt(sum(dot(row, row) for row in information)) for information, _ in steps]
     pulls = [sqrt(dot(g, g)) for g in (gradient_of(one, base) for one in steps)]
@@ -799,14 +825,23 @@ def step_scores(steps, prior, basis, base, penalty, effect, trusted):
         clipped = [min(share, most / value) for share, value in zip(clipped, weighted, strict=True)]
 
     def filtered(shares):
-        return [*map(mul, shares, spectral_shares(steps, [*map(mul, prior, shares)], penalty))]
+        return [
+            *map(mul, shares, spectral_shares(steps, [*map(mul, prior, shares)], penalty, 0.1 * bool(full)))
+        ]
 
     first, excused = filtered(clipped), [is_trusted and not is_penalised for is_trusted in trusted]
     refused, agreed = calibrated_shares(
-        steps, [*map(mul, prior, first)], penalty, basis["intervals"], effect, excused
+        steps, [*map(mul, prior, first)], penalty, basis["intervals"], effect, excused, caps
     )
     kept = [0 if i in refused else share for i, share in enumerate(map(mul, clipped, agreed))]
     kept = [1] * len(steps) if not is_penalised else first if kept == clipped else filtered(kept)
+    if full and is_penalised:
+        usual, beyond = (
+            [*map(mul, kept, prior)],
+            [k * (f - p) for k, f, p in zip(kept, full, prior, strict=True)],
+        )
+        more = map(mul, beyond, shares_beyond(steps, usual, beyond, penalty, effect))
+        kept = [(u + m) / f if f else k for u, m, f, k in zip(usual, more, full, kept, strict=True)]
     return [-ONE if i in refused else round(ONE * share) for i, share in enumerate(kept)]
 
 
@@ -820,6 +855,18 @@ def trainer_reputation(row):
     return (row[0] + ONE << 16) // (row[0] + row[1] + 4 * ONE)
 
 
+def full_weights(cases, heard, usual):
+    """Return the Q16 weights under the largest limit at which all count up to four times as many cases."""
+    members = [(n, vote if weight else 0) for n, vote, weight in zip(cases, heard, usual, strict=True)]
+    most, limit = 4 * dot(cases, usual), 0
+    for bit in reversed(range(max(cases).bit_length())):
+        if sum(vote * min(n, limit + (1 << bit)) for n, vote in members) <= most:
+            limit += 1 << bit
+    return [
+        max(u, min(ONE, ONE * limit // n) * vote >> 16) for (n, vote), u in zip(members, usual, strict=True)
+    ]
+
+
 def scores_among(authors, config, turn, openings, blobs):
     """Return what computes the scores of these members' steps, shaken by a relative size."""
     rows = [turn["reputations"][i] if i < len(turn["reputations"]) else [0, 0] for i in authors]
@@ -831,7 +878,10 @@ def scores_among(authors, config, turn, openings, blobs):
         heard = [max(vote, ONE // 4) for vote in heard]
     cases = [openings[i]["n_samples"] for i in authors]
     cap = config["gates"]["sample_cap"] * weighted_median(cases, heard)
-    prior = [(min(ONE, cap // n) * vote >> 16) / ONE for n, vote in zip(cases, heard, strict=True)]
+    usual = [min(ONE, cap // n) * vote >> 16 for n, vote in zip(cases, heard, strict=True)]
+    caps = [weight * ONE // max(1, vote) for weight, vote in zip(usual, heard, strict=True)]
+    weights = [usual, full_weights(cases, heard, usual), caps] if config["rules"] >= 7 else [usual]
+    prior, *sizes = each(lambda value: value / ONE, weights)
     summaries, updates = turned(read_step(blobs[openings[i]["update_hash"]]) for i in authors)
     votes = turned([*summary["ridge"], summary["design_effect"]] for summary in summaries)
     *ridge, effect = (weighted_median(said, heard) / ONE for said in votes)
@@ -850,7 +900,7 @@ def scores_among(authors, config, turn, openings, blobs):
 
         random = Random(seed)
         steps = [(evenly(each(shaken, matrix)), [*map(shaken, moment)]) for matrix, moment, _ in updates]
-        return step_scores(steps, prior, basis, base, penalty, effect, trusted)
+        return step_scores(steps, prior, basis, base, penalty, effect, trusted, *sizes)
 
     return scores
 
@@ -1419,10 +1469,8 @@ def risk_task(config, base):
             "events": min(LARGEST, fit["events"] + min(sum(cases), max(0, total[-1]))),
             "design_effect": min(1024 * ONE, max(ONE, effect)),
         }
-        state = [
-            min(LARGEST, weight * kept // ONE + added),
-            min(1 << 30, max(1, sorted(cases)[(members - 1) // 2])),
-        ]
+        usual = members - 1 - max(1, (members - 1) // 3) if config["rules"] >= 7 else (members - 1) // 2
+        state = [min(LARGEST, weight * kept // ONE + added), min(1 << 30, max(1, sorted(cases)[usual]))]
         return model_hash(config, members, theta, upper), found, {"state": state}
 
     return [(d, RADIUS), (size, RADIUS), *[(1, RADIUS)] * 4], advance

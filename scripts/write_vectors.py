@@ -581,8 +581,9 @@ def risk_base() -> GlobalModel:
     return replace(risk_configuration().genesis_model(), contributors=4, theta=theta)
 
 
-def newton_update(index: int) -> NewtonUpdate:
+def newton_update(index: int, claimed: int | None = None) -> NewtonUpdate:
     cases, events, _, upper, z = STEPS[index]
+    cases = claimed or cases
     information = Update(
         schema=RISK_BASIS.hash(),
         base_model=risk_base().hash(),
@@ -617,12 +618,13 @@ def newton_vectors() -> dict[str, Any]:
     return {**rows, "payloads": payloads}
 
 
-def risk_round() -> RoundInput:
-    """Round 7 of a risk federation."""
-    config, base = risk_configuration(), risk_base()
-    payloads = [encode_newton(newton_update(index)) for index in range(len(STEPS))]
+def risk_round(rules: int | None = None) -> RoundInput:
+    """Round 7 of a risk federation; under named `rules`, member 2 claims more cases than even these count."""
+    config, base = replace(risk_configuration(), rules=rules), risk_base()
+    cases = [9000 if rules and index == 2 else step[0] for index, step in enumerate(STEPS)]
+    payloads = [encode_newton(newton_update(*member)) for member in enumerate(cases)]
     opened = tuple(
-        Opening(7, i, base.hash(), keccak(payload), STEPS[i][0], config.schema, keccak(b"salt %d" % i))
+        Opening(7, i, base.hash(), keccak(payload), cases[i], config.schema, keccak(b"salt %d" % i))
         for i, payload in enumerate(payloads)
     )
     shown = _unsigned(config, opened, (*(step[2] for step in STEPS), NOT_HELD))
@@ -650,8 +652,8 @@ def _unsigned(
     )
 
 
-def risk_round_vectors() -> dict[str, Any]:
-    given = risk_round()
+def risk_round_vectors(rules: int | None = None) -> dict[str, Any]:
+    given = risk_round(rules)
     decided = decide(given)
     return {
         "configuration": given.config.to_bytes().decode(),
@@ -883,6 +885,7 @@ VECTORS: dict[str, Callable[[], dict[str, Any]]] = {
     "documents": document_vectors,
     "newton": newton_vectors,
     "risk_round": risk_round_vectors,
+    "risk_round_7": lambda: risk_round_vectors(7),
     "shards": shard_vectors,
     "network_round": network_round_vectors,
     "secure_sum": secure_sum_vectors,

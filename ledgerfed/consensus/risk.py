@@ -5,7 +5,9 @@ The method is GLORE's (Wu, Jiang, Kim and Ohno-Machado, JAMIA 19, 2012), with a 
 Rules:
 - a score is the share of its weight that an update should keep (`risk.trust`). V8 refuses an update whose
   median score is below `score_floor`;
-- its weight is that median, if above zero, times its author's influence and the cap on its claimed cases;
+- its weight is that median, if above zero, times the full weight of `consensus.risk_sizes`;
+- from rules 7 on, any score above zero is good for the author's reputation: a large or unlike site may get a
+  low one;
 - the penalty of each group of columns is the median of the admitted updates' votes, weighted by influence;
   the intercepts have none beyond the configuration's `prior`;
 - the model solves (sum of weight * R'R + penalties) theta = sum of weight * R'z, exactly;
@@ -28,9 +30,10 @@ from ledgerfed.aggregation.information import (
     solve,
 )
 from ledgerfed.consensus.risk_gates import step_of
+from ledgerfed.consensus.risk_sizes import sizes
 from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput
 from ledgerfed.consensus.scores import ScorerWeights, counted_scores
-from ledgerfed.consensus.weights import earned_by_samples, influences, require_enough, require_weight
+from ledgerfed.consensus.weights import influences, require_enough, require_weight
 from ledgerfed.protocol.fixedpoint import FixedVector, dot
 from ledgerfed.protocol.hashing import MAX_NUMBER
 from ledgerfed.protocol.manifest import Reason, Verdict
@@ -42,12 +45,13 @@ from ledgerfed.protocol.score import ONE, lower_median, weighted_median
 CONVERGED: Final = ONE // 100
 CONVERGED_WITHOUT_RIDGE: Final = ONE // 10_000
 LENIENCE: Final = 8
-"""An update has full quality from a score of 1/8 on: an unusual site gets less weight, but no bad name."""
+"""Before rules 7, an update has full quality from a score of 1/8 on."""
 
 
 def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights: ScorerWeights) -> Decision:
     """Return the verdicts and the new model; RoundAbortedError: too few updates count."""
-    earned = earned_by_samples(given, [c for c in candidates if c.reason is None])
+    survivors = [c for c in candidates if c.reason is None]
+    earned = {index: size.full for index, size in sizes(given, survivors).items()}
     verdicts = tuple(_judge(given, c, earned, scorer_weights) for c in candidates)
     voters = [c for c in candidates if verdicts[c.index].admitted and earned[c.index]]
     require_enough(given, given.enough_updates.count(c.index for c in voters))
@@ -67,7 +71,8 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
         events=sum(summary.events for _, summary, _ in weighed),
         design_effect=design_effect,
     )
-    qualities = {v.index: max(0, min(ONE, LENIENCE * (v.score or 0))) for v in verdicts if v.admitted}
+    lenience = ONE if given.rules.counts_large_sites else LENIENCE
+    qualities = {v.index: max(0, min(ONE, lenience * (v.score or 0))) for v in verdicts if v.admitted}
     return Decision(verdicts, qualities, GlobalModel(config.schema, len(weighed), theta, precision), fit=fit)
 
 

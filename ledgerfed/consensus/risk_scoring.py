@@ -5,8 +5,8 @@ from __future__ import annotations
 from ledgerfed.consensus.gates import pass_gates
 from ledgerfed.consensus.risk import votes
 from ledgerfed.consensus.risk_gates import step_of
+from ledgerfed.consensus.risk_sizes import sizes
 from ledgerfed.consensus.round_input import RoundInput
-from ledgerfed.consensus.weights import earned_by_samples
 from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.protocol.score import GATED, NOT_HELD
 from ledgerfed.protocol.score_inputs import ScoreInputs
@@ -20,16 +20,19 @@ def score_inputs(given: RoundInput, held: frozenset[int]) -> ScoreInputs:
     basis, survivors = read_risk_basis(config.basis), [c for c in candidates if c.reason is None]
     if not survivors:
         return ScoreInputs(basis, given.base.theta, unscored)
-    earned, least = earned_by_samples(given, survivors), config.genesis_reputation.trainer.value
+    found, least = sizes(given, survivors).values(), config.genesis_reputation.trainer.value
     ridge, design_effect = votes(given, survivors)
+    large = found if given.rules.counts_large_sites else ()
     return ScoreInputs(
         basis,
         given.base.theta,
         unscored,
         authors=tuple(c.index for c in survivors),
         updates=tuple(step_of(c)[0].update for c in survivors),
-        earned=tuple(earned[c.index] for c in survivors),
+        earned=tuple(size.usual for size in found),
         trusted=tuple(given.reputations[c.index].trainer.value > least for c in survivors),
         ridge=ridge,
         design_effect=design_effect,
+        full=tuple(size.full for size in large),
+        caps=tuple(size.cap for size in large),
     )

@@ -5,7 +5,8 @@ model by that precision, as in a recursive maximum likelihood fit. Rules:
 - an update has the blocks of `aggregation.bounded_step`, and then its residual, weight, design effect and
   events. The residual is the gradient of the common intercept: in a narrow block of its own, since a poisoner
   could else spend the whole radius on it. Weight and design effect span their blocks from zero upwards;
-- the radii are made for the median number of cases that the members of the last sum declared;
+- the radii are made for the `usual_size` of the batches that the members of the last sum declared; before
+  rules 7, for their median;
 - a matrix that would take an update beyond MOST_NUMBERS is sketched;
 - in the first batch, a member takes the gradient at its own event rate, and information and residual at a
   risk of one half. The opened residual gives the common event rate, from which the first step starts;
@@ -16,6 +17,7 @@ model by that precision, as in a recursive maximum likelihood fit. Rules:
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from math import isqrt
@@ -29,8 +31,10 @@ from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.hashing import MAX_NUMBER
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import MAX_DESIGN_EFFECT, MAX_RIDGE, Fit
+from ledgerfed.protocol.quorum import faults_among
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, read_risk_basis
 from ledgerfed.protocol.score import ONE, lower_median
+from ledgerfed.protocol.versions import rules_of
 
 MOST_NUMBERS: Final = 2496
 """Of gradient and information; the counts are four more."""
@@ -93,6 +97,16 @@ class Plan:
         return max(ONE, _from_zero(total[-3], members, self.heaviest * ONE))
 
 
+def usual_size(sizes: Iterable[int]) -> int:
+    """Return the largest size that a third of the members reach, and two at least.
+
+    Every member gets the radii of that size, and nobody sees what it fills them with. So liars that are
+    fewer than a third cannot raise them above the size of an honest member.
+    """
+    ascending = sorted(sizes)
+    return ascending[max(0, len(ascending) - 1 - max(1, faults_among(len(ascending))))]
+
+
 def batches_in(before: Before) -> int:
     """Return how many sums have gone into the base model."""
     return before.sums.opened - bool(before.sums.totals)
@@ -142,10 +156,10 @@ def advance(before: Before, opened: Opened) -> After:
         events=min(MAX_NUMBER, events + (before.fit.events if before.fit else 0)),
         design_effect=min(MAX_DESIGN_EFFECT, max(ONE, effect)),
     )
-    state = (
-        min(MAX_NUMBER, plan.weight * kept // ONE + weight),
-        min(MOST_ROWS, max(1, lower_median(opened.cases))),
+    rows = (
+        usual_size(opened.cases) if rules_of(before.config).counts_large_sites else lower_median(opened.cases)
     )
+    state = min(MAX_NUMBER, plan.weight * kept // ONE + weight), min(MOST_ROWS, max(1, rows))
     return After(model, before.sums.totals, state, fit)
 
 

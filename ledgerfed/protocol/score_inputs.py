@@ -17,6 +17,8 @@ class ScoreInputs:
     `unscored` is its score vector before any step has a score: NOT_HELD or GATED at every registry position.
     `updates`, their `earned` weights (Q16) and whether their authors' reputations have risen since genesis
     (`trusted`) are in the order of `authors`. `ridge` and `design_effect` are their median votes, Q16.
+    From rules 7 on, there are also the `full` weights, and the `caps` on the cases in the earned ones
+    (`consensus.risk_sizes`).
     """
 
     basis: RiskBasis
@@ -28,3 +30,5 @@ class ScoreInputs:
     trusted: tuple[bool, ...] = ()
     ridge: tuple[int, ...] = ()
     design_effect: int = ONE
+    full: tuple[int, ...] = ()
+    caps: tuple[int, ...] = ()

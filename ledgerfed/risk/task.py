@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
+from statistics import median_low
 from typing import Final
 
 import numpy as np
@@ -69,7 +70,8 @@ class RiskTask:
             bits=BITS_MIN if basis.is_penalised and len(cohort) < MANY_CASES else BITS_MAX,
         )
         absent = tuple(np.flatnonzero(~self._masked.present.any(0)).tolist())
-        vote = _ridge_vote(basis, start.history, start.last, start.round - start.fit_began)
+        cap = start.config.gates.sample_cap / ONE if rules_of(start.config).counts_large_sites else np.inf
+        vote = _ridge_vote(basis, start.history, start.last, start.round - start.fit_began, cap)
         marks = self._marks if rules_of(start.config).marks_columns else None
         summary = Summary(cohort.events, len(cohort) - cohort.events, vote, effect, absent, checked, marks)
         return NewtonUpdate.of(information, summary)
@@ -109,16 +111,20 @@ def weight_in(manifest: Manifest | None, index: int) -> float:
 
 @lru_cache(maxsize=1)
 def _ridge_vote(
-    basis: RiskBasis, history: tuple[PastUpdate, ...], last: Manifest | None, rounds: int
+    basis: RiskBasis, history: tuple[PastUpdate, ...], last: Manifest | None, rounds: int, cap: float
 ) -> tuple[int, ...]:
-    """Return the penalties that the last round's steps suggest, Q16; cached, as all members ask alike."""
+    """Return the penalties that the last round's steps suggest, Q16; cached, as all members ask alike.
+
+    No step counts more than `cap` times the median number of cases: the scores bound how far a large member
+    moves the model under given penalties, and not how far it would move these.
+    """
     if last is None or last.fit is None:
         ridge = first_ridge(basis)
     else:
         weighed = ((past.update, weight_in(last, past.index)) for past in history if past.round == last.round)
-        steps = [
-            Step.of(update, weight) for update, weight in weighed if weight and isinstance(update, Update)
-        ]
+        sent = [(update, weight) for update, weight in weighed if weight and isinstance(update, Update)]
+        most = cap * median_low([update.n_samples for update, _ in sent] or [1])
+        steps = [Step.of(update, min(weight, most / update.n_samples)) for update, weight in sent]
         ridge = choose_ridge(
             steps, basis, np.array(last.fit.ridge) / ONE, last.fit.design_effect / ONE, rounds
         )

@@ -27,8 +27,8 @@ COMMITTEE, EVERYBODY = (0, 1, 2, 3), frozenset(range(5))
 class Scoring(RiskWalk):
     """Validators score as nodes do, without the updates that they `lack`; `liars` then change each score."""
 
-    def __init__(self, lack=None, liars=(), lie=None):
-        super().__init__()
+    def __init__(self, lack=None, liars=(), lie=None, rules=7):
+        super().__init__(rules=rules)
         self.lack, self.liars, self.lie = lack or {}, liars, lie
 
     def _vector(self, validator):
@@ -63,6 +63,23 @@ def test_honest_scores_are_confirmed_by_both(verify, tmp_path):
     report = verify(played(2))
     assert report.scores == tuple(RoundScores(number, COMMITTEE, (), (), ()) for number in (1, 2))
     assert "scores" not in report.verdict
+    assert "8 score vectors follow" in second_says(tmp_path, "PASS")
+
+
+@pytest.mark.parametrize("rules", [None, 7])
+def test_both_confirm_the_scores_of_a_member_that_claims_many_cases(verify, tmp_path, rules):
+    class WithLarge(Scoring):
+        def update(self, node, round_number):
+            sent = super().update(node, round_number)
+            said, times = sent.summary, 16 if node == 0 else 1
+            said = replace(said, events=times * said.events, non_events=times * said.non_events)
+            exponents = tuple(exponent - 2 * (node == 0) for exponent in sent.exponents)
+            return replace(sent, n_samples=times * sent.n_samples, exponents=exponents, summary=said)
+
+    walk = WithLarge(rules=rules)
+    weight = [walk.run_round() for _ in range(2)][-1].verdicts[0].weight
+    assert (weight > ONE // 4) == (rules == 7)
+    assert [one.confirmed for one in verify(walk.history()).scores] == [COMMITTEE] * 2
     assert "8 score vectors follow" in second_says(tmp_path, "PASS")
 
 

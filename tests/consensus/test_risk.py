@@ -37,9 +37,9 @@ class Changed:
         return self.rescore(self.honest.scores(index, given, held))
 
 
-def run_of(tasks, **changes):
+def run_of(tasks, rules=7, **changes):
     hostile = [Changed(tasks[0], **changes), *tasks[1:]]
-    return TaskRun(risk_configuration("test", tasks[0].basis, len(tasks)), hostile)
+    return TaskRun(replace(risk_configuration("test", tasks[0].basis, len(tasks)), rules=rules), hostile)
 
 
 def scaled(update, R=1.0, z=1.0):
@@ -110,12 +110,12 @@ def test_one_member_moves_neither_the_penalties_nor_the_scores(tasks):
     assert lying.scorers[0].conduct is Conduct.OUTLIER
 
 
-def test_claimed_cases_count_up_to_twice_the_median(tasks):
+def test_before_rules_7_claimed_cases_count_up_to_twice_the_median(tasks):
     def inflating(update, _):
         counts = replace(update.summary, events=600, non_events=600)
         return replace(update, n_samples=1200, summary=counts)
 
-    assert run_of(tasks, change=inflating).play().verdicts[0].weight <= ONE // 5
+    assert run_of(tasks, None, change=inflating).play().verdicts[0].weight <= ONE // 5
 
 
 def test_a_round_with_too_few_updates_aborts(tasks):

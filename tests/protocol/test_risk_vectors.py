@@ -1,4 +1,4 @@
-"""The pinned bytes of rules 4 are what docs/protocol.md says, computed here a second time."""
+"""The pinned bytes of rules 4 and 7 are what docs/protocol.md says, computed here a second time."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import json
 import struct
 from fractions import Fraction
 
+import pytest
 from support.second_verifier import second_verifier
 
 from ledgerfed.protocol.configuration import FederationConfig
@@ -54,8 +55,20 @@ def test_verdicts_weights_and_votes_of_the_decided_round_follow_the_page(pinned,
     assert Manifest.from_bytes(pinned("risk_round")["manifest"].encode()).fit.cases == 1230
 
 
-def test_the_second_verifier_finds_the_model_and_fit_of_the_decided_round(pinned):
-    vector, second = pinned("risk_round"), second_verifier()
+def test_under_rules_7_a_large_claim_counts_up_to_the_common_limit(pinned):
+    verdicts = json.loads(pinned("risk_round_7")["manifest"])["verdicts"]
+    cases, influence = [verdict["measures"]["samples"] for verdict in verdicts[:5]], 3 * ONE // 4
+    usual = [min(ONE, 2 * ONE * 110 // n) * influence >> 16 for n in cases]
+    limit = 4 * sum(map(int.__mul__, usual, cases)) // influence - (sum(cases) - 9000)
+    full = [influence, influence, ONE * limit // 9000 * influence >> 16, influence, influence]
+    assert [verdict["weight"] for verdict in verdicts[:5]] == [*full[:3], influence // 2, 0]
+    assert second_verifier().full_weights(cases, [influence] * 5, usual) == full
+    assert usual[2] < full[2] < influence
+
+
+@pytest.mark.parametrize("name", ["risk_round", "risk_round_7"])
+def test_the_second_verifier_finds_the_model_and_fit_of_the_decided_round(pinned, name):
+    vector, second = pinned(name), second_verifier()
     config, evidence, manifest = (
         second.document(vector[name].encode()) for name in ("configuration", "evidence", "manifest")
     )

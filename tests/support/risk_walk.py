@@ -92,10 +92,12 @@ def _validation(node: int, theta: np.ndarray) -> Validation:
 class RiskWalk(Walk):
     """Five members, of whom four are the committee."""
 
-    def __init__(self, ridge: str = "auto") -> None:
+    def __init__(self, ridge: str = "auto", rules: int | None = 7) -> None:
         config = risk_configuration("five clinics", replace(risk_basis(), ridge=ridge), len(NAMES))
         windows = Windows(commit=4, force=2, score=4, certify=4, challenge=2)
-        super().__init__(replace(config, committee=(0, 1, 2, 3), windows=windows), nodes=len(NAMES))
+        super().__init__(
+            replace(config, committee=(0, 1, 2, 3), windows=windows, rules=rules), nodes=len(NAMES)
+        )
 
     def update(self, node: int, round_number: int) -> NewtonUpdate:
         base = self.standing.model
