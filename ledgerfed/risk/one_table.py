@@ -85,7 +85,12 @@ def joined(data: RiskData, name: str | None, roles: Roles) -> RiskData:
             f"{table.source.origin} has no column {roles.id_col!r}, and further modalities are joined by it; "
             "name the column of ids with --series, or `id_col` in Python"
         )
-    modalities = {name: table.attributes(), **data.modalities}
+    modalities = {name: (attributes := table.attributes()), **data.modalities}
+    if not {*attributes.frame.columns} - {table.id_col, attributes.find(data.time_col)}:
+        raise InvalidValueError(
+            f"{table.source.origin} has no attributes beside its outcomes, and a risk model needs a "
+            "modality; add columns to it, or a table such as --modality labs=labs.csv"
+        )
     return RiskData(table.source, modalities, table.id_col, data.time_col, True, table.has_ids)
 
 
