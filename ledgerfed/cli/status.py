@@ -39,6 +39,7 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
         "chain": asdict(node.chain) if node and node.chain else None,
         "standing": asdict(node.standing) if node and node.standing else None,
         "not_heard": sorted(node.away) if node and runs else None,
+        "held_back": (node and node.note.get("held_back")) or None,
         "concerns": [asdict(concern) for concern in found.concerns],
         "single_points_of_failure": [
             {"kind": point.kind, "what": point.what, "remedy": point.remedy} for point in found.weak_points
@@ -82,6 +83,8 @@ def _lines(found: Status) -> Iterator[str]:
         yield f"Updates in round {node.standing.round} so far: {sent}."
     if node is not None and (awaits_batch(node.note) or not node.runs) and (absent := sitting_out(node.note)):
         yield absent
+    if node is not None and (held_back := node.note.get("held_back")):
+        yield f"In this member's updates, {held_back}."
     if node is not None or found.concerns:
         yield from _section("Now", found.concerns, "Nothing holds the federation up.")
     yield from _section("Single points of failure", found.weak_points, "None that this node can see.")

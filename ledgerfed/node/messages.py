@@ -23,6 +23,7 @@ Rules:
 - the shards of a network's models and updates are requested as `blob`s (`node.shards`), and a `pace` message
   says how long the sender's training and scoring take (`node.pacing`);
 - an `attendance` message says in one word whether the sender can send an update (`runtime.attendance`);
+- a `refit` message is the transcript at which the round opened that the sender asks for (`node.refit_calls`);
 - a receipt and a certificate signature are each a `Statement`, in the bytes below.
 """
 
@@ -41,7 +42,7 @@ TOPICS = (EVIDENCE, PAYLOAD, PROPOSAL, RECEIPT, SIGNATURE)
 SETTLED = "settled"
 STATEMENT = "statement"
 BALLOT, INQUIRY = f"{ASIDE}ballot", f"{ASIDE}inquiry"
-PACE, ATTENDANCE = f"{ASIDE}pace", f"{ASIDE}attendance"
+PACE, ATTENDANCE, REFIT = f"{ASIDE}pace", f"{ASIDE}attendance", f"{ASIDE}refit"
 BLOB, WORD, HELD = "blob", "word", "held"
 SHARE, VOTE, PART = "share", "vote", "part"
 ANYBODY = b"?"

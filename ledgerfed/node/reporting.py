@@ -20,6 +20,8 @@ IN_DOUBT, ALL_SPENT = "in doubt", "all spent"
 """After a restore: the node signs nothing in this round; its values may all have been in a sum."""
 TERMS = "terms"
 """The terms in force disclose more than the member has accepted."""
+HELD_BACK = "held back"
+"""The member sends updates, but not with all its cases."""
 _T = TypeVar("_T")
 
 

@@ -5,6 +5,8 @@ Rules:
   differ from all of them by enough events, or from the same (`risk.disclosure`);
 - a node has news while a round is due (`node.risk_rounds`), and when it may send other cases than those
   behind its update in the last certified round;
+- it calls for rounds until a refit lacks the cases that it has removed or corrected (`risk.refit`), also if
+  it may send nothing itself, and for MOST_ROUNDS at most;
 - a member with too few events sends nothing, but scores the others and receives the model;
 - an error in the member's files stops the node at its start; later it is reported, and the node goes on with
   the cases that it read before.
@@ -14,6 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import cached_property
 from itertools import count, takewhile
 from typing import Final
 
@@ -21,18 +24,25 @@ from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.kept_cohort import KeptCohort
-from ledgerfed.node.reporting import EVER
+from ledgerfed.node.refit_calls import RefitCalls
+from ledgerfed.node.reporting import EVER, HELD_BACK, NO_UPDATE
 from ledgerfed.node.risk_rounds import Standing, standing
+from ledgerfed.node.work import PendingError
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.behind import Behind, Present
 from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.disclosure import Behind, sendable
+from ledgerfed.risk.disclosure import sendable
+from ledgerfed.risk.refit import first_refit, last_with
 from ledgerfed.risk.task import MOST_ROUNDS, RiskTask
 from ledgerfed.training.self_check import unless_refused
 from ledgerfed.training.task import RoundStart
 
-_CASES: Final = "cases"
+CASES: Final = "cases"
+"""The journal's step for the cases behind an update."""
+_LOTS: Final = "held back"
 
 
 class CasesBehind:
@@ -51,26 +61,27 @@ class CasesBehind:
 
     def of_round(self, number: int) -> bytes | None:
         """Return the record of a round's update; None if the node made none."""
-        return next(reversed(self._entries(number)), None)
+        return next(reversed(self.entries(number)), None)
 
     def add(self, record: bytes) -> None:
         """Write the record of this round's update to the journal."""
-        entries = self._entries(self._chain.view.round)
+        entries = self.entries(self._chain.view.round)
         if entries[-1:] != [record]:
-            self._signing.record(_CASES, len(entries).to_bytes(4), record)
+            self._signing.record(CASES, len(entries).to_bytes(4), record)
         _move_last(self._read(), record)
 
     def _read(self) -> dict[bytes, Behind]:
         if self._distinct is None:
             distinct: dict[bytes, Behind] = {}
             for number in range(1, self._chain.view.round + 1):
-                for record in self._entries(number):
+                for record in self.entries(number):
                     _move_last(distinct, record)
             self._distinct = distinct
         return self._distinct
 
-    def _entries(self, number: int) -> list[bytes]:
-        found = (self._signing.recalled(_CASES, place.to_bytes(4), number) for place in count())
+    def entries(self, number: int) -> list[bytes]:
+        """Return the records of all updates that the node made in a round."""
+        found = (self._signing.recalled(CASES, place.to_bytes(4), number) for place in count())
         return list(filter(None, takewhile(bool, found)))
 
 
@@ -79,16 +90,36 @@ def _move_last(distinct: dict[bytes, Behind], record: bytes) -> None:
     distinct[key] = distinct.pop(key) if key in distinct else Behind.from_bytes(record)
 
 
+class _Retractions:
+    """Says whether a record of the journal has cases that a cohort lacks, or has with other values."""
+
+    def __init__(self, cohort: Cohort, basis: RiskBasis) -> None:
+        self._cohort, self._is_log = cohort, bool(basis.horizon)
+        self._found: dict[bytes, bool] = {}
+
+    def __call__(self, record: bytes) -> bool:
+        if record not in self._found:
+            self._found[record] = self._present.retract(Behind.from_bytes(record), is_log=self._is_log)
+        return self._found[record]
+
+    @cached_property
+    def _present(self) -> Present:
+        return Present.of(self._cohort)
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class _Offer:
     """The task on the cases that may be sent, and their record; an empty one if none may.
 
-    `as_written` is the record that an earlier release kept of the same cases.
+    `as_written` is the record that an earlier release kept of the same cases. `retracts` compares an earlier
+    record with all of the member's cases, and `drops` with those that may be sent.
     """
 
     task: RiskTask
     record: bytes
     as_written: bytes
+    retracts: _Retractions
+    drops: _Retractions
 
 
 class NodeRisk:
@@ -97,16 +128,17 @@ class NodeRisk:
     def __init__(self, node: NodeContext, basis: RiskBasis, read: Callable[[], Cohort]) -> None:
         self._node, self._chain, self._reporter = node, node.chain, node.reporter
         self._basis, self._cohort = basis, KeptCohort(node.reporter, read)
-        self._behind = CasesBehind(node)
+        self._behind, self._calls = CasesBehind(node), RefitCalls(node)
         self._offered: _Offer | None = None
         self._stood: tuple[object, Standing] | None = None
+        self._recent: tuple[bytes, list[Manifest]] = b"", []
         self._first_seen: int | None = None
 
     def renew(self) -> None:
-        before = self._cohort()
-        self._cohort.renew()
-        if self._cohort() is not before:
-            self._offered = None
+        self._read_again()
+        self._calls.listen()
+        if self._needs_refit():
+            self._calls.call()
 
     def may_send(self) -> bool:
         return bool(self._offer().record)
@@ -139,21 +171,36 @@ class NodeRisk:
             raise InvalidValueError("too few events stand behind an update of this member")
         began = start.round - (self._standing() or Standing()).streak
         update = unless_refused(start, offer.task.update(replace(start, fit_began=began)))
+        self._read_again()
+        if self._offer().record != offer.record:
+            raise PendingError("the cases have changed during the fit, as by a withdrawal")
         self._behind.add(offer.record)
         return update
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         return self._offer().task.scores(index, given, held)
 
+    def _read_again(self) -> None:
+        before = self._cohort()
+        self._cohort.renew()
+        if self._cohort() is not before:
+            self._offered = None
+
     def _offer(self) -> _Offer:
         """Return what the next update is made from; say once what is held back, and why."""
         if self._offered is None:
-            cases, note = sendable(self._cohort(), self._basis, self._behind.so_far())
+            cohort, basis, secret = self._cohort(), self._basis, self._node.signing.lasting_secret(_LOTS)
+            cases, note = sendable(cohort, basis, self._behind.so_far(), secret)
+            self._reporter.unhindered(HELD_BACK)
             if note is not None:
-                self._reporter.note("no update" if cases is None else "note", note, EVER)
+                self._reporter.note(NO_UPDATE if cases is None else "note", note, EVER)
+                if cases is not None:
+                    self._reporter.hindered(HELD_BACK, note)
             record = b"" if cases is None else Behind.of(cases).to_bytes()
             as_written = b"" if cases is None else Behind.as_written(cases).to_bytes()
-            self._offered = _Offer(RiskTask(cases, self._basis), record, as_written)
+            retracts = _Retractions(cohort, basis)
+            drops = retracts if cases is None or cases is cohort else _Retractions(cases, basis)
+            self._offered = _Offer(RiskTask(cases, basis), record, as_written, retracts, drops)
         return self._offered
 
     def _is_due(self) -> bool:
@@ -161,14 +208,36 @@ class NodeRisk:
         stands = self._standing()
         if stands is None:
             return False
-        if stands.stalled and stands.unsettled:
+        missed = self._node.inbox.notebook.leaves.keys() - stands.present
+        is_due = not stands.stalled and (stands.unsettled or bool(missed))
+        if is_due or self._needs_refit() or self._calls.are_followed():
+            return True
+        if stands.unsettled:
             said = (
                 f"the fit has not settled in {MOST_ROUNDS} rounds; the last model stays until new outcomes "
                 "come. A larger `ridge` or fewer features help"
             )
             self._reporter.note("stall", said, EVER)
-        missed = self._node.inbox.notebook.leaves.keys() - stands.present
-        return not stands.stalled and (stands.unsettled or bool(missed))
+        return False
+
+    def _needs_refit(self) -> bool:
+        """Return whether the last model, or this round's update, has cases that were removed or corrected.
+
+        So has a round of which the journal knows nothing, as after a restore.
+        """
+        view, entries, retracts = self._chain.view, self._behind.entries, self._offer().retracts
+        if any(map(retracts, entries(view.round))):
+            return True
+        if self._standing() is None:
+            return False
+        if self._recent[0] != view.opened_at:
+            manifests = [self._node.archive.manifest(done.manifest) for done in view.certified[-MOST_ROUNDS:]]
+            self._recent = view.opened_at, manifests
+        recent = self._recent[1]
+        last = last_with(
+            recent, self._chain.index, lambda n: not entries(n) or any(map(retracts, entries(n)))
+        )
+        return last is not None and first_refit(recent, last) is None
 
     def _has_new_cases(self) -> bool:
         """Return whether the last model lacks cases that this member may send."""
@@ -177,7 +246,11 @@ class NodeRisk:
             return False
         if self._chain.index not in stands.present:
             return True
-        return self._behind.of_round(certified[-1].round) not in (offer.record, offer.as_written)
+        last = self._behind.of_round(certified[-1].round)
+        if last in (offer.record, offer.as_written):
+            return False
+        # a longer follow-up alone is not worth the cases that would be held back for it
+        return last is None or offer.retracts(last) or not offer.drops(last)
 
     def _tell_waiting(self) -> None:
         """Say that one member's new outcomes start no round by themselves (`node.round_trigger`)."""

@@ -3,61 +3,38 @@
 An update holds the sum of the rows with an event, and the difference of two updates that of the cases which
 changed. Rules:
 - behind an update stand at least `min_events` events and as many non-events, each from `min_units` units;
-- so do behind its difference to every earlier update, unless there is none. New cases wait until then;
-- all spellings of an id are one unit (`modalities.same_ids`), and its rows for one time are one case;
-- a case that comes back with the same values under another id is no change: it cancels in the difference;
-- a column in which fewer than `min_events` cases differ from the rest is sent as if none did: its
-  cross-products would be the rows of those few.
+- so do behind its difference to every earlier update, and behind any other combination with them, unless it
+  repeats one (`risk.holding_back`). New cases wait until then;
+- a removed or corrected case does not wait: other units are held back instead. They are drawn by the member's
+  secret and its present cases, so a restart draws the same, and any other data draw anew;
+- held-back cases return with the next update that differs enough without them;
+- a column in which fewer than `min_events` cases differ from the rest is sent as if none did
+  (`risk.masking`).
 
 docs/threats.md says what an update reveals all the same.
 """
 
 from __future__ import annotations
 
-import hashlib
-import struct
-from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+import hmac
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
+from itertools import compress
 from typing import Final
 
 import numpy as np
 
+from ledgerfed.modalities.encoder import Flags
 from ledgerfed.modalities.labels import counted
-from ledgerfed.modalities.same_ids import plain
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.behind import Behind, Case, Present, changes
 from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.holding_back import Groups
 from ledgerfed.risk.masking import masked as masked
 
-_CASE: Final = struct.Struct("<8s8s8s?")
-_Case = tuple[bytes, bytes, bytes, bool]
-"""Short hashes of a case's unit, of unit and time, and of its values; and whether it had an event."""
-
-
-@dataclass(frozen=True, slots=True)
-class Behind:
-    """The cases behind an update, as hashes; a node keeps them in its journal."""
-
-    cases: frozenset[_Case]
-
-    @classmethod
-    def of(cls, cohort: Cohort) -> Behind:
-        """Return the hashes of a cohort's cases."""
-        return cls(frozenset(_hashed(cohort)))
-
-    @classmethod
-    def as_written(cls, cohort: Cohort) -> Behind:
-        """Return them as earlier releases kept them, by the ids as they are written."""
-        return cls(frozenset(_hashed(cohort, str)))
-
-    def to_bytes(self) -> bytes:
-        """Return the same bytes for the same cases."""
-        return b"".join(_CASE.pack(*case) for case in sorted(self.cases))
-
-    @classmethod
-    def from_bytes(cls, data: bytes) -> Behind:
-        """Read what `to_bytes` wrote."""
-        return cls(frozenset(_CASE.iter_unpack(data)))
+DRAWS: Final = 20
+"""A draw fails if it takes a unit with most of the events, or cases that cancel against new ones with the
+same values. Every second draw holds back one case more."""
 
 
 def shortage(cohort: Cohort, basis: RiskBasis) -> str | None:
@@ -74,84 +51,102 @@ def shortage(cohort: Cohort, basis: RiskBasis) -> str | None:
     return None
 
 
-def sendable(cohort: Cohort, basis: RiskBasis, before: Sequence[Behind]) -> tuple[Cohort | None, str | None]:
+def sendable(
+    cohort: Cohort, basis: RiskBasis, before: Sequence[Behind], secret: bytes = b""
+) -> tuple[Cohort | None, str | None]:
     """Return the cases for the next update, None if none may be sent, and a line unless these are all.
 
-    `before` are the cases behind the earlier updates, the newest last.
+    `before` are the cases behind the earlier updates, the newest last. `secret` must outlast restarts, and
+    stay with the member.
     """
     if short := shortage(cohort, basis):
         return None, short
-    hashed = _hashed(cohort)
-    renamed = {old[1]: new[:2] for old, new in zip(_hashed(cohort, str), hashed, strict=True)}
-    changes = [_changes(frozenset(hashed), earlier.cases, renamed) for earlier in before]
-    if all(not (came or gone) or _are_enough([*came, *gone], basis) for came, gone in changes):
+    if not before:
         return cohort, None
-    came, gone = changes[-1]
-    limit = (
-        f"{basis.min_events} events and as many non-events have changed, or the difference would show them"
-    )
-    if not gone:
-        waiting, new = f"{len(came)} new cases wait until {limit}", {*came}
-        return cohort[np.array([case not in new for case in hashed])], waiting
-    changed = len({key for _, key, _, _ in gone})
-    return (
-        None,
-        f"{changed} cases of the last update were corrected or removed; nothing is sent until {limit}",
-    )
+    history = _History(Present.of(cohort), before, basis)
+    sent = next((one for one in history.choices(secret) if not shortage(cohort[one], basis)), None)
+    if sent is not None and sent.all():
+        return cohort, None
+    return None if sent is None else cohort[sent], history.in_words(sent)
 
 
-def _changes(
-    now: frozenset[_Case], earlier: frozenset[_Case], renamed: Mapping[bytes, tuple[bytes, bytes]]
-) -> tuple[list[_Case], list[_Case]]:
-    """Return the cases that came and those that are gone, without pairs that cancel.
+class _History:
+    """A member's present cases beside those of its earlier updates; flags say which present ones are sent."""
 
-    `renamed` maps the key of a case by its id as written, as an earlier release kept it, to unit and key.
-    """
-    keys = {case[1] for case in now}
-    named = (case if case[1] in keys else (*renamed.get(case[1], case[:2]), *case[2:]) for case in earlier)
-    before = {*_told_apart(named)}
-    came, gone = sorted(now - before), sorted(before - now)
-    return _unmatched(came, gone), _unmatched(gone, came)
+    def __init__(self, present: Present, before: Sequence[Behind], basis: RiskBasis) -> None:
+        self._present, self._cases, self._basis = present, present.cases, basis
+        self._before = [present.named(earlier) for earlier in before]
+        self._changes = [changes(frozenset(present.cases), earlier) for earlier in self._before]
+        self._corrected = {case.key for case in self._changes[-1][1]}
+
+    def choices(self, secret: bytes) -> Iterator[Flags]:
+        """Yield what may be sent, the best first."""
+        everything = np.ones(len(self._cases), np.bool_)
+        repeats = [self._without(came) for came, gone in self._changes if not gone]
+        if any(one.all() for one in repeats) or self._is_covered(everything):
+            yield everything
+        if not self._corrected:
+            yield repeats[-1]
+        yield from self._with_new_values()
+        yield from sorted((*repeats, *self._drawn(secret)), key=lambda sent: -int(sent.sum()))
+
+    def in_words(self, sent: Flags | None) -> str:
+        """Return how many cases are not sent, why, and until when."""
+        until = f"until {self._basis.min_events} events and as many non-events are new"
+        if sent is None:
+            return (
+                f"{counted(len(self._corrected), 'case')} of the last update: corrected or removed, and "
+                f"too few others are left to hide them among; nothing is sent {until}, and the model is "
+                "fitted without this member"
+            )
+        held = [*compress(self._cases, ~sent & self._groups.were_sent)]
+        if not held:
+            return f"{(~sent).sum()} new cases wait {until}, or the difference of two updates would show them"
+        units = len({case.unit for case in compress(self._cases, ~sent)})
+        return (
+            f"{(~sent).sum()} of {len(sent)} cases, from {counted(units, 'unit')}, are held back {until}, or "
+            "the difference of two updates would show a corrected or removed patient or machine"
+        )
+
+    @cached_property
+    def _groups(self) -> Groups:
+        return Groups(self._cases, self._before)
+
+    def _with_new_values(self) -> Iterator[Flags]:
+        """Yield the cases of the last update, if all are left and enough have values that were never sent."""
+        sent = self._without(case for case in self._changes[-1][0] if case.key not in self._corrected)
+        never_sent = set(compress(self._cases, sent)).intersection(*(came for came, _ in self._changes))
+        are_all_left = self._corrected <= {case.key for case in self._cases}
+        if are_all_left and sent.sum() == len(self._before[-1]) and _are_enough(never_sent, self._basis):
+            yield sent
+
+    def _drawn(self, secret: bytes) -> Iterator[Flags]:
+        """Yield the cases without some units, if any draw hides the changes; corrected units come last."""
+        seed, basis = hmac.digest(secret, self._present.seed(), "sha256"), self._basis
+        corrected = {case.unit for case in self._cases if case.key in self._corrected}
+        units = {case.unit for case in self._cases}
+        for draw in range(DRAWS):
+            lots = {unit: hmac.digest(seed, bytes([draw]) + unit, "sha256") for unit in units}
+            order = [unit for *_, unit in sorted((unit in corrected, lots[unit], unit) for unit in units)]
+            sent = self._groups.without_some(order, basis.min_events + draw // 2, basis.min_units)
+            if self._is_covered(sent):
+                yield sent
+                return
+
+    def _is_covered(self, sent: Flags) -> bool:
+        if any(self._groups.lacking(sent, self._basis.min_events, self._basis.min_units)):
+            return False
+        # the cover does not see that a new case and a held-back one with the same values cancel
+        differences = (changes(frozenset(compress(self._cases, sent)), earlier) for earlier in self._before)
+        return all(_are_enough([*came, *gone], self._basis) for came, gone in differences)
+
+    def _without(self, cases: Iterable[Case]) -> Flags:
+        left_out = {*cases}
+        return np.array([case not in left_out for case in self._cases], np.bool_)
 
 
-def _unmatched(cases: Sequence[_Case], others: Sequence[_Case]) -> list[_Case]:
-    """Return the cases that are left when each of the others takes one with its values and outcome."""
-    free, left = Counter(case[2:] for case in others), []
-    for case in cases:
-        free[case[2:]] -= 1
-        if free[case[2:]] < 0:
-            left.append(case)
-    return left
-
-
-def _are_enough(changed: Iterable[_Case], basis: RiskBasis) -> bool:
+def _are_enough(changed: Iterable[Case], basis: RiskBasis) -> bool:
     """Return whether both classes have enough cases and units; a corrected case counts once."""
-    distinct = {key: (unit, event) for unit, key, _, event in sorted(changed, key=lambda case: case[3])}
-    by_class = ([unit for unit, event in distinct.values() if event is kind] for kind in (True, False))
+    distinct = {case.key: case for case in sorted(changed, key=lambda case: case.event)}
+    by_class = ([case.unit for case in distinct.values() if case.event is kind] for kind in (True, False))
     return all(len(units) >= basis.min_events and len({*units}) >= basis.min_units for units in by_class)
-
-
-def _short(data: bytes) -> bytes:
-    return hashlib.blake2b(data, digest_size=8).digest()
-
-
-def _told_apart(cases: Iterable[_Case]) -> list[_Case]:
-    """Return the cases, each repetition with another hash of its values: it counts again in an update."""
-    found: dict[_Case, None] = {}
-    for case in cases:
-        unit, key, values, event = case
-        while (unit, key, values, event) in found:
-            values = _short(values)
-        found[unit, key, values, event] = None
-    return [*found]
-
-
-def _hashed(cohort: Cohort, spelled: Callable[[str], str] = plain) -> list[_Case]:
-    # rounded, since running sums may differ in their last bits once a table has grown
-    values = np.column_stack([cohort.design.X, cohort.followed]).round(4) + 0.0
-    units = (spelled(unit).encode() for unit in cohort.cases.units)
-    cases = zip(units, cohort.cases.times, values, cohort.y, strict=True)
-    return _told_apart(
-        (_short(unit), _short(time.tobytes() + unit), _short(row.tobytes()), bool(y))
-        for unit, time, row, y in cases
-    )

@@ -17,7 +17,7 @@ from typing import Any, Final, Self
 from ledgerfed.errors import ChainUnreachableError, LedgerFedError
 from ledgerfed.network.peers_note import PeersNote
 from ledgerfed.network.zenoh_transport import LONGEST_PAUSE, MANY
-from ledgerfed.node.reporting import OLD_ROWS
+from ledgerfed.node.reporting import HELD_BACK, OLD_ROWS
 from ledgerfed.runtime.attendance import Attendance
 from ledgerfed.runtime.chain_watch import ChainWatch
 from ledgerfed.runtime.control import Control
@@ -42,7 +42,7 @@ class Condition:
         self._standing = None if before is None else before.standing
         self._turnout: Turnout | None = None
         self._wanted_since = before.turnout.since if before and before.turnout else None
-        self._unread = ""
+        self._unread = self._held_back = ""
         self._under_way: Mapping[str, Any] = {}
         self._obstacle, self._block, self._is_refused = "", -1, False
         self._contacts = () if own.links is None else own.links.contacts
@@ -76,6 +76,7 @@ class Condition:
             self._standing, self._turnout, self._wanted_since = standing, turnout, turnout.since
             self._obstacle, self._under_way = agent.node.chain.obstacle, agent.under_way()
             self._unread = agent.node.reporter.hindrances.get(OLD_ROWS, (0, ""))[1]
+            self._held_back = agent.node.reporter.hindrances.get(HELD_BACK, (0, ""))[1]
 
         self._watch.url, self._note.transport = running.own.rpc, running.transport
         self._index = agent.index
@@ -106,6 +107,7 @@ class Condition:
                 "standing": None if standing is None else asdict(standing),
                 "turnout": None if turnout is None else asdict(turnout),
                 "unread": self._unread,
+                "held_back": self._held_back,
                 "away": self._away(),
                 "obstacle": self._obstacle,
                 "chain_is_away": chain.is_away,

@@ -43,13 +43,14 @@ def test_new_cases_wait_until_both_classes_have_enough(member, events, others, w
     assert (f"{events + others} new cases wait" in note) if waits else note is None
 
 
-def test_nothing_is_sent_after_one_case_was_removed_or_corrected(member):
+def test_nothing_is_sent_if_too_few_events_are_left_to_hide_a_removed_or_corrected_case(member):
     basis, cohort = member
+    cohort = without(cohort, cohort.events - 7, 0)
     corrected = replace(cohort, y=np.r_[1 - cohort.y[:1], cohort.y[1:]])
     for changed in (without(cohort, 1, 0), corrected):
         chosen, note = sendable(changed, basis, [Behind.of(cohort)])
         assert chosen is None
-        assert note.startswith("1 cases of the last update")
+        assert note.startswith("1 case of the last update")
 
 
 def test_an_update_differs_enough_from_older_ones_too(member):

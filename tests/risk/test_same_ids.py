@@ -201,7 +201,7 @@ def test_corrections_count_once_against_a_record_of_the_release(cohort, basis):
     X[np.r_[np.flatnonzero(whole.y == 1)[:3], np.flatnonzero(whole.y == 0)[:3]]] += 1
     corrected = replace(whole, design=replace(whole.design, X=X))
     chosen, note = sendable(corrected, basis, [Behind.from_bytes(record_of_release(whole))])
-    assert (chosen, note[:7]) == (None, "6 cases")
+    assert (len(whole) - len(chosen), note[:6]) == (10, "10 of ")
 
 
 def test_a_member_is_told_which_ids_of_its_files_count_as_one(basis):
