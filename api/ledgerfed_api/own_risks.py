@@ -69,6 +69,8 @@ class OwnRisks:
         """Return the risks of a caller's cases; InvalidValueError: its rows cannot be used."""
         import pandas as pd
 
+        from ledgerfed.runtime.encoding_work import work_in
+
         with self._lock:
             now = self._present(number)
             predictor, notes = now.predictor
@@ -76,7 +78,7 @@ class OwnRisks:
         frames = _frames(predictor.basis, asked)
         cases = asked.cases and pd.DataFrame([case.model_dump(exclude_none=True) for case in asked.cases])
         with _as_invalid(ConfigurationError, NotFoundError):
-            found = predictor.predict(cases, frames, asked.level, log=log)
+            found = predictor.predict(cases, frames, asked.level, work_in(self._directory, None), log=log)
         items = [Risk(**row, **now.named) for row in _rows(found.frame, predictor.basis, asked.level)]
         return RiskAnswer(**now.source(asked.level, [*notes, *found.notes]), items=items)
 
@@ -155,15 +157,17 @@ class _Snapshot:
 
 
 def _version(member: RiskMember) -> str:
-    """Return what changes with the member's model or files, and from time to time if it reads a server."""
+    """Return what changes with the member's model, files or withdrawals; with a server, also with time."""
     from ledgerfed.runtime.cohort_files import SERVER_SECONDS
     from ledgerfed.runtime.inputs import file_stamp
+    from ledgerfed.runtime.withdrawal_file import FILE as WITHDRAWALS
     from ledgerfed.tables.read import files_of
 
     data, period = member.data, time.time() // SERVER_SECONDS
     places = data.source.place, *data.modalities.values()
     stamps = [[*map(file_stamp, files_of(place))] or period for place in places]
-    return sha256(repr((data, stamps)).encode()).hexdigest()[:16]
+    withdrawals = file_stamp(member.directory / WITHDRAWALS)
+    return sha256(repr((data, stamps, withdrawals)).encode()).hexdigest()[:16]
 
 
 def _outcome_known(member: RiskMember, cases: pd.DataFrame) -> list[bool]:

@@ -40,6 +40,7 @@ from ledgerfed.cli.status import status
 from ledgerfed.cli.terms import terms_app
 from ledgerfed.cli.up import up
 from ledgerfed.cli.upgrade import upgrade
+from ledgerfed.cli.withdraw import withdraw
 from ledgerfed.compat.commands import add_released_spellings
 from ledgerfed.errors import ConfigurationError, LedgerFedError, without_secrets
 from ledgerfed.files import disk_full
@@ -71,7 +72,7 @@ app.add_typer(statement_app, name="statement")
 for command in (
     *(init, up, invite, join, approve, remove, motions),
     *(status, peers, relay, backup, restore, upgrade),
-    *(forecast, accuracy, models, predict, model, pretrained, serve),
+    *(forecast, accuracy, models, predict, model, withdraw, pretrained, serve),
     *(simulate, compare, evaluate, demo),
 ):
     app.command()(command)

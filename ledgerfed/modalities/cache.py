@@ -4,6 +4,7 @@ Rules:
 - an entry belongs to one file and one recipe, and holds numbered rows, such as one for each window;
 - an entry is a SHA-256 and then float64 numbers. The hash covers them and the size and time of change of the
   source's files, so an entry that is damaged or out of date is computed again;
+- an entry's name begins with a hash of its file's path, so that a withdrawal can tell whose it is;
 - a cache that cannot be written costs time only.
 """
 
@@ -11,7 +12,9 @@ from __future__ import annotations
 
 import hashlib
 import json
-from collections.abc import Callable, Sequence
+import os
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
@@ -40,7 +43,11 @@ class Cache:
         `compute` gets the numbers of those that are not kept, ascending and each once.
         """
         name = hashlib.sha256(json.dumps([str(files[0].resolve()), self._recipe], sort_keys=True).encode())
-        entry = None if self._folder is None else self._folder / f"{name.hexdigest()}.features"
+        entry = None
+        if self._folder is not None:
+            entry = self._folder / f"{_source(files[0])}-{name.hexdigest()}.features"
+            with suppress(OSError):  # earlier releases named an entry by the second hash alone
+                (self._folder / f"{name.hexdigest()}.features").replace(entry)
         stamp = repr([(state.st_size, state.st_mtime_ns) for state in map(Path.stat, files)]).encode()
         kept = self._read(entry, stamp)
         missing = np.setdiff1d(wanted, kept[:, 0].astype(np.int64))
@@ -69,3 +76,28 @@ class Cache:
                 f"the cache {entry.parent} cannot be written ({error.strerror}), so the files will be "
                 "encoded again; choose another folder",
             )
+
+
+def erase_all_but(folder: Path, kept: Iterable[Path], erased: Iterable[Path] = ()) -> int:
+    """Delete all in a cache but the entries of the `kept` files that are not `erased`; return how many.
+
+    Entries of unknown files go too, since the rows that named them may have been deleted.
+    """
+    found = [path for path in folder.rglob("*") if path.is_file() or path.is_symlink()]
+    if not found:
+        return 0
+    sources = _sources(kept) - _sources(erased)
+    doomed = [path for path in found if path.name.partition("-")[0] not in sources]
+    for path in doomed:
+        path.unlink(missing_ok=True)
+    return len(doomed)
+
+
+def _sources(files: Iterable[Path]) -> set[str]:
+    """Return how entries of these files begin; a WFDB record goes by its header, however it is named."""
+    named = ((file, Path(f"{file}.hea"), file.parent / f"{file.stem}.hea") for file in files)
+    return {_source(path) for paths in named for path in paths}
+
+
+def _source(file: Path) -> str:
+    return hashlib.sha256(os.fsencode(os.path.realpath(file))).hexdigest()[:32]

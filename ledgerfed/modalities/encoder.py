@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Protocol, runtime_checkable
 import numpy as np
 import numpy.typing as npt
 
+from ledgerfed.modalities.withdrawn import NOBODY, Withdrawn
 from ledgerfed.protocol.encoding import Settings
 from ledgerfed.series.arrays import Floats
 
@@ -123,10 +124,14 @@ class Encoded:
 
 @dataclass(frozen=True, slots=True)
 class Work:
-    """Where encodings are cached, None for nowhere, and who is told (what, done, of how many)."""
+    """Where encodings are cached, None for nowhere, and who is told (what, done, of how many).
+
+    `withdrawn` returns the patients or machines that must not be encoded or used, as they are now.
+    """
 
     cache: Path | None = None
     on_progress: Callable[[str, int, int], None] = lambda _what, _done, _total: None
+    withdrawn: Callable[[], Withdrawn] = lambda: NOBODY
 
 
 class Encoder(Protocol):

@@ -11,6 +11,7 @@ Rules:
 from __future__ import annotations
 
 import secrets
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -60,11 +61,21 @@ class _Dealt:
 
 
 class Dealer:
-    """Makes the member's entries from its task, and answers the holders' requests."""
+    """Makes the member's entries from its task, and answers the holders' requests.
+
+    The shares of an entry never begin to leave once it `has_withdrawn` subjects. A later round gets another.
+    """
 
     def __init__(
-        self, node: NodeContext, shares: ShareStore, batches: Batches, spendings: Spendings, task: SumTask
+        self,
+        node: NodeContext,
+        shares: ShareStore,
+        batches: Batches,
+        spendings: Spendings,
+        task: SumTask,
+        has_withdrawn: Callable[[Sequence[str]], bool] = lambda _subjects: False,
     ) -> None:
+        self._has_withdrawn = has_withdrawn
         self._node, self._chain = node, node.chain
         self._shares = shares
         self._batches, self._spendings, self._task = batches, spendings, task
@@ -127,6 +138,9 @@ class Dealer:
         if self._dealt is None or self._dealt.batch.name != batch.name:
             data = self._shares.get(DEALING, batch.number, batch.name)
             self._dealt = None if data is None else _Dealt.from_bytes(batch, data)
+        spending = self._dealt and self._dealt.spending
+        if spending and not self._spendings.has(spending) and self._has_withdrawn(spending.subjects):
+            self._dealt = None
         return self._dealt
 
     def _deal(self, batch: Batch) -> bytes:

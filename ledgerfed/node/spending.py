@@ -94,6 +94,10 @@ class Spendings:
         spent = self.spent()
         return spending in self._records or not any(map(spent.touches, spending.spans))
 
+    def has(self, spending: Spending) -> bool:
+        """Return whether a record is in the journal, so that shares of its entry may have left."""
+        return spending in self._records
+
     def add(self, spending: Spending) -> None:
         """Write a record to the journal, unless it is there."""
         if spending not in self._records:

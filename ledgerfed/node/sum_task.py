@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError, NotFoundError
@@ -24,10 +24,17 @@ from ledgerfed.training.task import RoundStart
 class NodeSums:
     """The `NodeTask` around a member's `SumTask`; `renew` reads its data again if that is due.
 
-    It adds three roles to a node: `dealer`, and on the committee `holder` and `opener`.
+    It adds three roles to a node: `dealer`, and on the committee `holder` and `opener`. `has_withdrawn`
+    is the dealer's.
     """
 
-    def __init__(self, node: NodeContext, task: SumTask, renew: Callable[[], None] = lambda: None) -> None:
+    def __init__(
+        self,
+        node: NodeContext,
+        task: SumTask,
+        renew: Callable[[], None] = lambda: None,
+        has_withdrawn: Callable[[Sequence[str]], bool] = lambda _subjects: False,
+    ) -> None:
         self._node, self._chain, self._renew = node, node.chain, renew
         self._batches = batches = Batches(node.chain, node.archive)
         self._task, spans = task, (task.everything, self._upcoming)
@@ -36,7 +43,7 @@ class NodeSums:
             raise ConfigurationError(
                 "a node of a secure federation keeps shares; give its `Ports` a `shares` store"
             )
-        self.dealer = Dealer(node, shares, batches, self._spendings, task)
+        self.dealer = Dealer(node, shares, batches, self._spendings, task, has_withdrawn)
         self.holder = Holder(node, shares, batches, self.dealer.answer)
         self.opener = Opener(node, shares, batches, self._spendings, self.holder)
         self._batch = 0

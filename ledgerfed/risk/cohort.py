@@ -22,6 +22,7 @@ from ledgerfed.risk.likelihood import RiskRows
 from ledgerfed.risk.one_table import joined_by
 from ledgerfed.risk.row_identity import by_content
 from ledgerfed.risk.units import Design, design_of, modality_of_columns
+from ledgerfed.risk.withdrawn_cases import for_training
 from ledgerfed.series.arrays import Floats
 
 FOLDS: Final = 5
@@ -107,6 +108,7 @@ def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> Coho
     data = joined_by(basis, data)
     tables = read_tables(data.modalities, data.id_col, data.time_col)
     outcomes = labelled(data, tables, basis.outcome, basis.horizon, basis.every, from_entry=bool(basis.knots))
+    tables, outcomes = for_training(tables, outcomes, work.withdrawn())
     encoded = encode_all(basis.encodings, tables, outcomes.cases, work)
     origins = {name: table.origin for name, table in tables.items()}
     if not data.has_ids:

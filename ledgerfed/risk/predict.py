@@ -34,6 +34,7 @@ from ledgerfed.risk.reasons import reasons
 from ledgerfed.risk.shared_model import SharedModel, in_floats
 from ledgerfed.risk.since_entry import OwnLog, shown_since_entry, with_entry
 from ledgerfed.risk.units import Design, design_of, modality_of_columns
+from ledgerfed.risk.withdrawn_cases import for_prediction
 from ledgerfed.series.arrays import Floats
 
 if TYPE_CHECKING:
@@ -113,10 +114,13 @@ class Predictor:
         roles = Roles(self.basis.outcome, id_col, time_col, survival=bool(self.basis.horizon))
         cases, modalities = as_asked(self.basis, cases, modalities, roles)
         tables, found, frame = asked_cases(cases, modalities, id_col, time_col)
+        tables, found, frame, left_out = for_prediction(tables, found, frame, work.withdrawn())
         encoded = encode_asked(self.basis.encodings, tables, found, work)
         found, assumed = with_entry(self.basis, found, cases, tables, log, (id_col, time_col))
         columns = self.columns(encoded, len(found), level, found.since_entry)
-        return Predictions(frame.assign(**columns), (*doubts(self.basis, tables, encoded), *assumed))
+        return Predictions(
+            frame.assign(**columns), (*doubts(self.basis, tables, encoded), *assumed, *left_out)
+        )
 
     def columns(
         self, encoded: Mapping[str, Encoded], cases: int, level: float, since_entry: Floats | None = None

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.risk.cohort import Cohort
-from ledgerfed.risk.noise_task import NoisySums
+from ledgerfed.risk.noise_task import PATIENT, NoisySums
 from ledgerfed.risk.sum_task import RiskSums
 
 
@@ -15,3 +15,10 @@ def sums_of(config: FederationConfig, read: Callable[[], Cohort], secret: bytes)
     """Return the task for the cohort that `read` returns in the founding units; with noise, if agreed."""
     kind = NoisySums if config.privacy and config.privacy.noise else RiskSums
     return kind(read, read_risk_basis(config.basis), secret)
+
+
+def units_of(config: FederationConfig, subjects: Iterable[str]) -> list[str]:
+    """Return the ids of the patients or machines among the subjects that a batch has spent."""
+    if not (config.privacy and config.privacy.noise):
+        return [*subjects]
+    return [subject.removeprefix(PATIENT) for subject in subjects if subject.startswith(PATIENT)]

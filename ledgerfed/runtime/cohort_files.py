@@ -71,7 +71,10 @@ def cohort_in_words(
 
 
 class CohortFiles:
-    """Returns the member's cases when it is called: the same object, or error, until a file has changed."""
+    """Returns the member's cases when it is called: the same object, or error, until a file has changed.
+
+    A withdrawal takes effect at once, also while the files cannot be read.
+    """
 
     def __init__(
         self,
@@ -82,6 +85,7 @@ class CohortFiles:
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self._read_cohort = partial(own_cohort, source, places, basis, work)
+        self._withdrawn, self._left_out = work.withdrawn, work.withdrawn()
         self._clock, self._began = clock, clock()
         self._files = [files_of(place) for place in (source.place, *places.values())]
         self._read = self._seen = self._stamp()
@@ -91,6 +95,11 @@ class CohortFiles:
 
     def __call__(self) -> Cohort:
         now, stamp = self._clock(), self._stamp()
+        if (withdrawn := self._withdrawn()) != self._left_out:
+            self._left_out, self._read = withdrawn, []
+            if (gone := withdrawn.among(self._cohort.cases.units)).any():
+                self._cohort = self._cohort[~gone]
+            return self._cohort
         if stamp != self._seen:
             self._seen, self._seen_at = stamp, now
         elif stamp != self._read and now >= self._seen_at + SETTLED_SECONDS:

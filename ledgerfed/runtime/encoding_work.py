@@ -10,13 +10,14 @@ from typing import Final
 from ledgerfed.modalities.encoder import Work
 from ledgerfed.runtime.directory import ENCODINGS
 from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.withdrawal_file import read_record
 
 QUIET_SECONDS: Final = 2.0
 """Between two reports of progress, and before the first."""
 
 
 def work_in(home: Path | None, tell: Reporter | None, clock: Callable[[], float] = time.monotonic) -> Work:
-    """Return what caches encodings in a node's directory, and reports the progress of long work."""
+    """Return what caches encodings in a node's directory, knows its withdrawals, and reports progress."""
     told = clock()
 
     def on_progress(what: str, done: int, total: int) -> None:
@@ -25,4 +26,6 @@ def work_in(home: Path | None, tell: Reporter | None, clock: Callable[[], float]
             told = clock()
             tell("progress", f"{what}: {done} of {total}", done=done, total=total)
 
-    return Work(None if home is None else home / ENCODINGS, on_progress)
+    if home is None:
+        return Work(None, on_progress)
+    return Work(home / ENCODINGS, on_progress, lambda: read_record(home).withdrawn)

@@ -27,7 +27,7 @@ _FILES: Final = (
     *("chain.url", "chain.behind", "directory.version", "page.port", "seed", BASIS, EXTENT, MODELS),
     *("last-backup", "private", "deployments.sent", "block.seconds", "door.json", "doors.json"),
     *("votes.json", "votes.lock", "motions.json", "handovers.json", "history.cache"),
-    *("terms.json", "terms.lock"),
+    *("terms.json", "terms.lock", "withdrawals.json", "withdrawals.lock"),
     *("chain.place", "chain.vote", "followed.json", CERTIFIED, CLIENT_LOG, OWN_MODEL),
     *("member.lock", "key.lock", "guests.lock"),
     *("ledgerfed.sqlite", "ledgerfed.sqlite-wal", "ledgerfed.sqlite-shm"),

@@ -250,15 +250,22 @@ def _with_task(home: Path, own: Equipment, tell: Reporter, stack: ExitStack) -> 
         from ledgerfed.risk.noise import require_guarantee
 
         require_guarantee(privacy.noise)
-    return replace(own, task=partial(_risk_sums, own.file.config, files))
+    return replace(own, task=partial(_risk_sums, home, own.file.config, files))
 
 
-def _risk_sums(config: FederationConfig, files: Callable[[], Cohort], node: NodeContext) -> NodeSums:
+def _risk_sums(
+    home: Path, config: FederationConfig, files: Callable[[], Cohort], node: NodeContext
+) -> NodeSums:
     from ledgerfed.node.kept_cohort import KeptCohort
-    from ledgerfed.risk.sum_choice import sums_of
+    from ledgerfed.risk.sum_choice import sums_of, units_of
+    from ledgerfed.runtime.withdrawal_file import read_record
+
+    def has_withdrawn(subjects: Sequence[str]) -> bool:
+        return bool(read_record(home).withdrawn.among(units_of(config, subjects)).any())
 
     cohort = KeptCohort(node.reporter, files)
-    return NodeSums(node, sums_of(config, cohort, node.signing.lasting_secret(BATCHES)), cohort.renew)
+    task = sums_of(config, cohort, node.signing.lasting_secret(BATCHES))
+    return NodeSums(node, task, cohort.renew, has_withdrawn)
 
 
 def _agent(

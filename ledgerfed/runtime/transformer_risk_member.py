@@ -21,11 +21,13 @@ from ledgerfed.risk.data import encode_asked
 from ledgerfed.risk.doubtful_values import checked_values
 from ledgerfed.risk.predict import Predictions, asked_cases, doubts, require_round, traced
 from ledgerfed.risk.units import design_of
+from ledgerfed.risk.withdrawn_cases import for_prediction
 from ledgerfed.runtime.cohort_files import cohort_in_words, own_cohort, risk_data
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.member import MemberData, remembered
 from ledgerfed.runtime.network_member import NetworkMember, certified_in, open_network
 from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.withdrawal import Withdrawing
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -44,7 +46,7 @@ class Blended:
 
 
 @dataclass(frozen=True)
-class TransformerRiskMember:
+class TransformerRiskMember(Withdrawing):
     """A member's risks from the Transformer and its own linear model; made by `ledgerfed.open`.
 
     Each call reads the member's files and the last certified model again; `tell` hears of long work. Those
@@ -97,12 +99,13 @@ class TransformerRiskMember:
         if unused := [name for name in data.modalities if modalities and name not in modalities]:
             notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
         tables, asked, frame = asked_cases(cases, modalities or own.modalities, own.id_col, own.time_col)
+        tables, asked, frame, left_out = for_prediction(tables, asked, frame, work.withdrawn())
         encoded = encode_asked(self.basis.encodings, tables, asked, work)
         design = design_of(self.basis, without(encoded, last.ensemble.left_out), len(asked))
         columns = last.ensemble.columns(design, self._network.waveforms(tables, asked, work))
         checked = checked_values(self.basis, encoded, len(asked), last.ensemble.left_out)
         frame = traced(frame.assign(**columns, **checked), last.round, last.model)
-        return Predictions(frame, (*notes, *doubts(self.basis, tables, encoded)))
+        return Predictions(frame, (*notes, *doubts(self.basis, tables, encoded), *left_out))
 
     def predict(
         self,

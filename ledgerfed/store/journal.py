@@ -66,6 +66,13 @@ class Journal:
             found = connection.execute(query.order_by(c.round.desc()).limit(1)).first()
         return (0, None) if found is None else (found.round, found.data)
 
+    def steps(self, federation: Federation, prefix: str) -> list[tuple[int, bytes]]:
+        """Return round and bytes of all steps with this `prefix`, under any index, oldest first."""
+        place, c = {"chain_id": federation.chain_id, "contract": federation.contract}, journal.c
+        query = select(c.round, c.data).where(_where(place), c.step.startswith(prefix)).order_by(c.round)
+        with self._database.read() as connection:
+            return [(row.round, row.data) for row in connection.execute(query)]
+
     def federations(self) -> frozenset[Federation]:
         """Return the federations for which steps were written."""
         query = select(journal.c.chain_id, journal.c.contract).where(journal.c.chain_id != 0).distinct()
@@ -80,6 +87,14 @@ class Journal:
         with self._database.write(durable=True) as connection:
             number = (connection.execute(_LAST_RESTORE).scalar() or 0) + 1
             insert_new(connection, journal, _restore(number, "restored") | {"data": bytes((with_chain,))})
+
+    def awaits_start(self) -> bool:
+        """Return whether the journal comes from a backup, and its node has not run since."""
+        with self._database.read() as connection:
+            if (number := connection.execute(_LAST_RESTORE).scalar()) is None:
+                return False
+            begun = select(journal.c.data).where(_where(_restore(number, "begun anew")))
+            return connection.execute(begun).first() is None
 
     def restored(self, round_number: int) -> Restored | None:
         """Return when the journal was last restored, None if it never was.

@@ -1,0 +1,49 @@
+"""`ledgerfed withdraw`: takes a patient or machine out of a member's training and predictions."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import asdict
+from typing import Annotated
+
+import typer
+
+from ledgerfed.cli import options
+from ledgerfed.cli.output import emit
+from ledgerfed.cli.progress import Teller
+from ledgerfed.runtime.withdrawal import WAIT_SECONDS, Withdrawal
+
+
+def withdraw(
+    ids: Annotated[
+        list[str] | None,
+        typer.Argument(metavar="[ID]...", help="Patients or machines; default: list the withdrawals."),
+    ] = None,
+    directory: options.NodeDirectory = options.DEFAULT_NODE,
+    wait: Annotated[
+        float, typer.Option(min=0, help="Seconds to wait for the first model without them, if the node runs.")
+    ] = WAIT_SECONDS,
+    as_json: options.AsJson = False,
+) -> None:
+    """Withdraw a patient or machine from a risk federation, for good.
+
+    It is kept out of training and predictions, and its cached encodings are erased. Your files are not
+    changed. The answer names the first model without it, and what remains in the history; the same command
+    gives its state later.
+
+    Example: ledgerfed withdraw P023
+    """
+    from ledgerfed.runtime import withdrawing
+
+    tell = Teller(as_json=as_json)
+    found = withdrawing.withdraw(directory, ids, wait, tell) if ids else withdrawing.withdrawals(directory)
+    lines = [line for one in found for line in _lines(one)] or ["nobody has been withdrawn"]
+    emit({"withdrawals": [*map(asdict, found)]}, as_json=as_json, lines=lines)
+
+
+def _lines(one: Withdrawal) -> Iterator[str]:
+    name = f"withdrawal {one.reference}" if one.id is None else f"{one.id} (withdrawal {one.reference})"
+    yield f"{name}, since {one.withdrawn_at}: {one.state}"
+    yield f"  {one.summary}"
+    yield from (f"  remains: {line}" for line in one.remains)
+    yield from (f"  {line}" for line in one.notes)
