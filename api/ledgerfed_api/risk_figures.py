@@ -7,6 +7,8 @@ from functools import lru_cache
 
 from ledgerfed.consensus.sum_totals import basis_in_force, is_totals
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
+from ledgerfed.measures.defence_notes import notes_on
+from ledgerfed.measures.defences import Defences
 from ledgerfed.measures.figures import ROUNDS, RiskFigures, RiskRound, risk_round
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest
@@ -37,6 +39,21 @@ def fitted(view: View, found: RoundRecord) -> tuple[GlobalModel, Fit]:
     if decided is None or decided.fit is None:
         raise _no_model(view, found)
     return decode_model(view.store.blobs.get(decided.model)), decided.fit
+
+
+def defences_of(view: View, found: RoundRecord) -> Defences:
+    """Return the model that a round left, with what was done to it; NotFoundError: there is none here."""
+    decided, config = view.decided(found), view.config
+    if decided is None or config is None:
+        raise _no_model(view, found)
+    model = fitted(view, found)[0]
+    return Defences.published(config, basis_of(view, found), decided, model, view.store.blobs.get)
+
+
+def model_notes(view: View, found: RoundRecord) -> list[str]:
+    """Return what was done to the model that a round left; nothing unless it is a fitted risk model."""
+    decided = view.decided(found) if view.risk else None
+    return [] if decided is None or decided.fit is None else notes_on(defences_of(view, found))
 
 
 def basis_of(view: View, found: RoundRecord) -> RiskBasis:
@@ -80,7 +97,7 @@ def figures_of(view: View, found: RoundRecord) -> RiskFigures | None:
     rounds = [*filter(None, known)][::-1]
     if not rounds or rounds[-1].number != found.number:
         return None
-    return RiskFigures.of(basis_of(view, found), fitted(view, found)[0], rounds, is_noisy=is_noisy(view))
+    return RiskFigures.after(defences_of(view, found), rounds)
 
 
 def _no_model(view: View, found: RoundRecord) -> NotFoundError:

@@ -27,11 +27,24 @@ class OddsRatio(Schema):
     modality: str = Field(description="Empty for an intercept")
     feature: str
     coefficient: Real = Field(description="Log odds for one unit of the feature, or of its logarithm")
-    std_error: Real
+    std_error: Real | None
     per: Real = Field(description="The change, in such units, that the odds ratio is for")
-    odds_ratio: Real
-    lower: Real
-    upper: Real
+    odds_ratio: Real | None = Field(description="Null, like its interval and `std_error`, if it is withheld")
+    lower: Real | None
+    upper: Real | None
+    shrinkage: Real | None = Field(0, description="The share of its precision that is the ridge")
+    withheld: str = Field("", description="Why there is no odds ratio, such as `masked` or `separation`")
+
+
+class MemberCases(Schema):
+    """How many of a member's cases count in the model; null is what the ledger does not know."""
+
+    node: int
+    cases: int | None = Field(description="Those that it declares")
+    events: int | None
+    sent: int | None = Field(description="Those behind its update; 0 if it sent none")
+    counted: Real | None = Field(description="The same, times the update's weight")
+    reasons: list[str] = Field(description="Why fewer count")
 
 
 class OddsRatioList(Schema):
@@ -43,6 +56,8 @@ class OddsRatioList(Schema):
     horizon: str = Field(description="Empty unless the risk is that of an event within it")
     level: Level
     items: list[OddsRatio]
+    notes: list[str] = Field([], description="What weights, masks, limits and the ridge did to the model")
+    members: list[MemberCases] = Field([], description="How many of each member's cases count")
     notice: str = NO_DEVICE
     meta: Meta
 

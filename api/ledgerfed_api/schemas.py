@@ -594,6 +594,7 @@ class Model(Schema):
 
 class ModelAnswer(Schema):
     model: Model
+    notes: list[str] = Field([], description="What weights, masks, limits and the ridge did to a risk model")
     meta: Meta
 
 

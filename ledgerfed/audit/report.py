@@ -16,6 +16,7 @@ from ledgerfed.audit.statements import StatementSummary
 from ledgerfed.audit.sums import NOT_PROVED, UNREVIEWED, SumFigures, SumSummary
 from ledgerfed.audit.weights import CertifiedWeights
 from ledgerfed.errors import VerificationError
+from ledgerfed.measures.defence_notes import notes_on
 from ledgerfed.measures.figures import NO_DEVICE, NOISY, RiskFigures, modality_use
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, plain
@@ -428,6 +429,8 @@ def _risk_lines(figures: RiskFigures) -> Iterator[str]:
             f"{sum(member.gains for member in said.members)} of {len(said.members)} members report a lower "
             "log loss, without a confidence interval"
         )
+    if figures.defences is not None:
+        yield from notes_on(figures.defences)
     if figures.is_noisy:
         yield NOISY
     yield NO_DEVICE

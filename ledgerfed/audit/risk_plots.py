@@ -48,7 +48,7 @@ def calibration_plot(said: PooledValidation) -> Markup:
 
 def strongest(terms: Sequence[OddsRatio]) -> list[OddsRatio]:
     """Return the features whose coefficients are most standard errors from zero, highest odds ratio first."""
-    features = [term for term in terms if term.modality and term.std_error]
+    features = [term for term in terms if term.modality and term.std_error > 0]
     features.sort(key=lambda term: -abs(term.coefficient) / term.std_error)
     return sorted(features[:STRONGEST], key=lambda term: -term.odds_ratio)
 

@@ -15,6 +15,7 @@ from ledgerfed.audit import risk_plots
 from ledgerfed.audit.networks import Design
 from ledgerfed.audit.sums import GIVEN_UP, VERIFIED, SumFigures
 from ledgerfed.display.text import on_page
+from ledgerfed.measures.defence_notes import notes_on
 from ledgerfed.measures.figures import NOISY, UNREPORTED, RiskFigures, modality_use
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
@@ -45,6 +46,8 @@ def risk_sections(figures: RiskFigures, name: Callable[[int], str]) -> Markup:
             figures=figures,
             last=last,
             said=last.validation,
+            notes=notes_on(figures.defences, name) if figures.defences else [],
+            members=figures.defences.members if figures.defences and not last.hidden else (),
             modalities=modality_use(basis, last.summaries),
             changes={(column.modality, column.label): _change(basis, column) for column in basis.columns},
             meanings=_meanings(basis),

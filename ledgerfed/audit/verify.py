@@ -32,11 +32,11 @@ from ledgerfed.audit.sums import SumFigures, sum_summary
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.consensus.sum_totals import basis_in_force
 from ledgerfed.errors import InvalidValueError, NewerVersionError, UnprovableError, VerificationError
+from ledgerfed.measures.defences import Defences
 from ledgerfed.measures.figures import ROUNDS, RiskFigures, risk_round
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Reason, Verdict
-from ledgerfed.protocol.noise_budget import budget_of
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.transition import Fault
 from ledgerfed.replay.epochs import Epoch
@@ -209,8 +209,9 @@ def _risk_figures(case: Case) -> RiskFigures | None:
     if not newest:
         return None
     rounds = [risk_round(found.manifest, found.evidence, case.history.blobs.__getitem__) for found in newest]
-    basis = basis_in_force(case.config, newest[-1].manifest)
-    return RiskFigures.of(basis, newest[-1].model, rounds, is_noisy=budget_of(case.config) is not None)
+    last, blobs = newest[-1], case.history.blobs.__getitem__
+    basis = basis_in_force(case.config, last.manifest)
+    return RiskFigures.after(Defences.published(case.config, basis, last.manifest, last.model, blobs), rounds)
 
 
 def _sum_figures(case: Case) -> SumFigures | None:

@@ -106,7 +106,13 @@ def model(
     document |= {"coefficients": risk_text.json_columns(ratios), "rounds": risk_text.json_columns(rounds)}
     if member.privacy is not None:
         document["units"] = [column.document() for column in member.basis.columns]
-    lines = [heading, "", *risk_text.ratio_lines(ratios, level, top)]
+    try:
+        notes = [*member.model_notes(member.cohort())]
+    except LedgerFedError:  # the comparison below reads the same files, and says what is wrong with them
+        notes = [*member.model_notes()]
+    cases = member.cases()
+    document["members"] = risk_text.json_columns(cases)
+    lines = [heading, *notes, "", *risk_text.counted_lines(cases), *risk_text.ratio_lines(ratios, level, top)]
     lines += [
         "",
         *risk_text.table_lines(rounds.drop(columns="model")),
@@ -116,10 +122,10 @@ def model(
     try:
         compared = member.compare()
     except LedgerFedError as error:
-        document |= {"compare": None, "notes": [str(error)]}
+        document |= {"compare": None, "notes": [str(error), *notes]}
         lines.append(f"no comparison with your local model: {error}")
     else:
-        document |= {"compare": risk_text.json_columns(compared), "notes": []}
+        document |= {"compare": risk_text.json_columns(compared), "notes": notes}
         lines += [risk_text.comparison_heading(member.privacy), *risk_text.table_lines(compared)]
     emit(document, as_json=as_json, lines=lines)
 

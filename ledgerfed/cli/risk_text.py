@@ -85,11 +85,24 @@ def doubt_lines(risks: pd.DataFrame) -> Iterator[str]:
 
 def ratio_lines(ratios: pd.DataFrame, level: float, top: int) -> list[str]:
     """Return the `top` odds ratios, by descending size in standard errors; intercepts are none."""
-    terms = ratios[ratios["modality"] != ""]
+    terms = ratios[(ratios["modality"] != "") & ratios["odds_ratio"].notna()]
     order = (terms["coefficient"] / terms["std_error"]).abs().sort_values(ascending=False).index[:top]
     shown = terms.loc[order, ["modality", "feature", "per", "odds_ratio", "lower", "upper"]]
+    if (terms["shrinkage"] > 0).any():
+        shown = shown.assign(shrinkage=terms["shrinkage"])
     heading = f"odds ratios for a rise by `per`, with {level:g}% confidence intervals"
     return [f"{heading}; the clearest {len(shown)} of {len(terms)}:", *table_lines(shown)]
+
+
+def counted_lines(cases: pd.DataFrame) -> list[str]:
+    """Return the members whose cases count for less than they are, those that lose most first."""
+    lighter = cases[cases["why"] != ""]
+    if lighter.empty:
+        return []
+    order = (lighter["counted"] - lighter["cases"]).sort_values(kind="stable").index[:_NAMED]
+    shown = lighter.loc[order].round({"counted": 0}).astype({"counted": "Int64"})
+    more = f"; the first {len(shown)} of {len(lighter)}, --json has all" * (len(lighter) > len(shown))
+    return [f"members whose cases do not count fully{more}:", *table_lines(shown), ""]
 
 
 def sum_lines(privacy: SecureSum | None) -> Iterator[str]:

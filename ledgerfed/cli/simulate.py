@@ -81,6 +81,9 @@ def simulate(
     predictors: options.Predictors = None,
     categories: options.Categories = None,
     min_events: options.MinEvents = None,
+    ridge: Annotated[
+        float | None, typer.Option(help="Risk: the ridge penalty, 0 for inference; default: by vote.")
+    ] = None,
 ) -> None:
     """Simulate federated learning on your own tables.
 
@@ -118,10 +121,12 @@ def simulate(
             ignore=ignore or (),
             categories=categories or (),
             min_events=min_events,
+            ridge=ridge,
         )
         simulate_risk(risks, output, as_json=as_json)
         return
     _require_absent(RISK, cases=cases, epsilon=epsilon is not None, delta=delta is not None)
+    _require_absent(RISK, ridge=ridge is not None)
     _require_absent(RISK, predictors=predictors, categories=categories, min_events=min_events)
     settings = {
         "hostile": dict(map(_attack, hostile or ())),

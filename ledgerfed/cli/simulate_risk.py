@@ -36,6 +36,7 @@ class Asked:
     ignore: Sequence[str] = ()
     categories: Sequence[str] = ()
     min_events: int | None = None
+    ridge: float | None = None
 
     def __post_init__(self) -> None:
         if len(self.files) != 1:
@@ -73,12 +74,14 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
         ignore=asked.ignore,
         categories=asked.categories,
         min_events=asked.min_events or RiskOptions().min_events,
+        ridge=RiskOptions().ridge if asked.ridge is None else asked.ridge,
     )
     level = next(iter(asked.levels), 95)
     found = {
         "compare": federation.compare(),
         "coefficients": federation.coefficients(level),
         "rounds": federation.rounds(),
+        "members": federation.cases(),
     }
     notes, lines = list(federation.notes), []
     if asked.cases is not None or output is not None:
@@ -96,9 +99,12 @@ def simulate_risk(asked: Asked, output: Path | None, *, as_json: bool) -> None:
     document["gain"] = federation.held_out().gain().document()
     compared = [
         "",
+        *risk_text.counted_lines(found["members"]),
         "on each member's held-out patients or machines:",
         *risk_text.table_lines(found["compare"]),
         *federation.summary(),
     ]
     ended = f"{len(found['rounds'])} rounds; --json has them, and the odds ratios"
+    if asked.ridge == 0:
+        compared += ["", *risk_text.ratio_lines(found["coefficients"], level, risk_text.SHOWN)]
     emit(document, as_json=as_json, lines=[*notes, *compared, ended, *lines])

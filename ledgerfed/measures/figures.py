@@ -8,6 +8,8 @@ from math import sqrt
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.measures.defence_notes import member_rows, notes_on
+from ledgerfed.measures.defences import Defences
 from ledgerfed.measures.odds_ratios import OddsRatio, odds_ratios
 from ledgerfed.measures.reported import LEVEL, PooledValidation, pooled_validation
 from ledgerfed.protocol.encoding import Encoding
@@ -93,19 +95,26 @@ class ModalityUse:
 class RiskFigures:
     """A risk model: its `terms` with 95 % intervals, and the `rounds` that led to it, oldest first.
 
-    `basis` is the one in force. A model that `is_noisy` was fitted under differential privacy.
+    `basis` is the one in force. A model that `is_noisy` was fitted under differential privacy. `defences`
+    are what was done to it.
     """
 
     basis: RiskBasis
     terms: tuple[OddsRatio, ...]
     rounds: tuple[RiskRound, ...]
     is_noisy: bool = False
+    defences: Defences | None = None
+
+    @classmethod
+    def after(cls, defences: Defences, rounds: Sequence[RiskRound]) -> RiskFigures:
+        """Return the figures of the model that the last of the rounds left, with what was done to it."""
+        return cls(defences.basis, tuple(defences.terms(LEVEL)), tuple(rounds), defences.is_noisy, defences)
 
     @classmethod
     def of(
         cls, basis: RiskBasis, model: GlobalModel, rounds: Sequence[RiskRound], *, is_noisy: bool = False
     ) -> RiskFigures:
-        """Return the figures of the `model` that the last of the rounds left."""
+        """Return the figures of the `model` that the last of the rounds left, without `defences`."""
         return cls(basis, tuple(odds_ratios(basis, model, rounds[-1].fit, LEVEL)), tuple(rounds), is_noisy)
 
     def document(self) -> dict[str, Any]:
@@ -115,7 +124,9 @@ class RiskFigures:
             "outcome": self.basis.outcome,
             "horizon": self.basis.horizon,
             "round": last.number,
-            "coefficients": [*map(asdict, self.terms)],
+            "coefficients": [term.document() for term in self.terms],
+            "defences": notes_on(self.defences) if self.defences else [],
+            "members": member_rows(self.defences) if self.defences else [],
             "validation": None if (said := last.validation) is None else asdict(said),
             "convergence": [one.document() for one in self.rounds],
             "modalities": [use.document() for use in modality_use(self.basis, last.summaries)],

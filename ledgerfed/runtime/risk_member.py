@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import warnings
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -32,6 +32,7 @@ from ledgerfed.store import BlobStore
 if TYPE_CHECKING:
     import pandas as pd
 
+    from ledgerfed.measures.defences import Defences
     from ledgerfed.modalities.source import Data
     from ledgerfed.risk.cohort import Cohort
     from ledgerfed.risk.predict import Predictions
@@ -121,11 +122,30 @@ class RiskMember:
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """Messages on what of the member's files is used, and what is not."""
+        """Messages on what of the member's files is used, and the `model_notes` once there is a model."""
         from ledgerfed.runtime.cohort_files import cohort_in_words
 
-        hidden = self.privacy is not None
-        return tuple(cohort_in_words(self.cohort(), self.data.modalities, self.basis, hidden=hidden))
+        cohort, last = self.cohort(), self._last()
+        of_files = cohort_in_words(cohort, self.data.modalities, self.basis, hidden=self.privacy is not None)
+        return (*of_files, *(self.model_notes(cohort) if last and last.fit else ()))
+
+    def model_notes(self, cohort: Cohort | None = None) -> tuple[str, ...]:
+        """Return what weights, masks, limits and the ridge did to the model, and to the member's `cohort`."""
+        from ledgerfed.measures.defence_notes import notes_on
+        from ledgerfed.risk.own_defences import notes_on_own
+
+        done, name = self._defences(), self._names()
+        own = () if cohort is None else notes_on_own(done, cohort, self.data.index)
+        return (*notes_on(done, lambda node: repr(name(node))), *own)
+
+    def cases(self) -> pd.DataFrame:
+        """Return each member's `cases`, those that it `sent`, as how many they `counted`, and `why` fewer.
+
+        They are what the members declare; with secure sums, the ledger has none of them.
+        """
+        from ledgerfed.measures.defence_notes import member_table
+
+        return member_table(self._defences(), self._names())
 
     def cohort(self) -> Cohort:
         """Read the member's cases with their outcomes."""
@@ -207,13 +227,13 @@ class RiskMember:
         return found.frame
 
     def coefficients(self, level: float = 95) -> pd.DataFrame:
-        """Return the odds ratios of the shared model, with their confidence intervals."""
+        """Return the odds ratios of the shared model, with their confidence intervals.
+
+        One that would mislead is NaN, and `withheld` says why.
+        """
         import pandas as pd
 
-        from ledgerfed.measures.odds_ratios import odds_ratios
-
-        last = self.certified()
-        return pd.DataFrame(map(asdict, odds_ratios(self.basis, last.model, last.fit, level)))
+        return pd.DataFrame(map(asdict, self._defences().terms(level)))
 
     def compare(self) -> pd.DataFrame:
         """Return the member's local model against the federated one, on its own held-out units."""
@@ -258,6 +278,17 @@ class RiskMember:
     @property
     def _founding(self) -> RiskBasis:
         return basis_in_force(self._config, None)
+
+    def _defences(self) -> Defences:
+        from ledgerfed.measures.defences import Defences
+
+        last, blobs = self.certified(), BlobStore(self.directory / "blobs")
+        manifest = Manifest.from_bytes(self._blob(self.data.manifests[str(last.round)]))
+        return Defences.published(self._config, self.basis, manifest, last.model, blobs.get)
+
+    def _names(self) -> Callable[[int], str]:
+        names = self._file().names
+        return lambda node: names[node] if node < len(names) else f"member {node}"
 
     def _of_round(self, number: int) -> Certified:
         from ledgerfed.risk.predict import require_round

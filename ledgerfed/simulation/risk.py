@@ -12,7 +12,10 @@ import numpy as np
 import pandas as pd
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.measures.odds_ratios import normal_quantile, odds_ratios
+from ledgerfed.measures.defence_notes import Grave, member_table, notes_on
+from ledgerfed.measures.defences import Defences
+from ledgerfed.measures.odds_ratios import normal_quantile
+from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.read import Data
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
@@ -29,6 +32,7 @@ from ledgerfed.risk.predict import doubts, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.played import absences
 from ledgerfed.simulation.risk_comparison import HeldOut, cross_validated, on_test_cases
+from ledgerfed.simulation.risk_defences import defences_of
 from ledgerfed.simulation.risk_federation import ATTACKS, Attack, RiskFederation
 from ledgerfed.simulation.risk_sites import (
     Progress,
@@ -42,6 +46,7 @@ from ledgerfed.simulation.risk_sites import (
 from ledgerfed.simulation.risk_sums import Hidden
 
 SHOWN: Final = 8
+WITH_WHY: Final = 3
 
 
 @one_thread()
@@ -119,35 +124,39 @@ def simulate_risk(
         *found.notes,
         *follow_up_notes(basis, found.outcomes, found.encoded, origins),
         *leaks(found.outcomes, found.encoded, origins),
-        *_about(cohorts, basis, is_open=hidden is None),
+        *_about(cohorts),
     ]
     warn(doubtful)
     hostile, home = _attacks(attacks or {}, cohorts), Path(workspace) if workspace else None
     secure = hidden.configuration(basis, cohorts) if hidden else None
     with shown.steps() as tell:
         federation = RiskFederation.train(basis, cohorts, hostile, tell, home, secure)
+    done, names = defences_of(federation), [*cohorts]
+    changes = notes_on(done, lambda node: repr(names[node]))
     of_rounds = (*federation.rounds.notes, *_sat_out(federation))
-    warn(of_rounds)
+    warn((*of_rounds, *(line for line in changes if isinstance(line, Grave))))
     notes = (
         *doubtful,
         *notes_of(found.encoded),
         *left_out,
         *_lacking(cohorts, basis),
         *of_rounds,
+        *map(str, changes),
     )
     return RiskSimulation(
-        federation, Sites(federation.basis, cohorts, data, member_col, shown), hostile, notes
+        federation, Sites(federation.basis, cohorts, data, member_col, shown), hostile, notes, done
     )
 
 
 @dataclass(frozen=True, eq=False, repr=False)
 class RiskSimulation:
-    """A trained risk federation; made by `simulate_risk`. `notes` say what was not used as given."""
+    """A trained risk federation; made by `simulate_risk`. `notes` say what changed or dropped any data."""
 
     _federation: RiskFederation
     _sites: Sites
     _attacks: Mapping[str, Attack]
     notes: tuple[str, ...]
+    _done: Defences | None = None
 
     def __repr__(self) -> str:
         rounds = self._federation.rounds
@@ -245,9 +254,15 @@ class RiskSimulation:
         return on_test_cases(federation, tests)
 
     def coefficients(self, level: float = 95) -> pd.DataFrame:
-        """Return the global model's odds ratios with confidence intervals (`measures.odds_ratios`)."""
-        rounds = self._federation.rounds
-        return pd.DataFrame(map(asdict, odds_ratios(self.basis, rounds.model, rounds.fit, level)))
+        """Return the global model's odds ratios with confidence intervals (`measures.odds_ratios`).
+
+        One that would mislead is NaN, and `withheld` says why.
+        """
+        return pd.DataFrame(map(asdict, self._defences.terms(level)))
+
+    def cases(self) -> pd.DataFrame:
+        """Return each member's `cases`, those that it `sent`, as how many they `counted`, and `why` fewer."""
+        return member_table(self._defences, self.members.__getitem__)
 
     def rounds(self) -> pd.DataFrame:
         """Return the certified rounds: admitted and refused updates, the step's size, the model's hash."""
@@ -287,27 +302,33 @@ class RiskSimulation:
         values = np.hstack([found.values for found in encoded.values()])
         return pd.concat([frame, pd.DataFrame(values, index=frame.index, columns=names)], axis=1)
 
+    @property
+    def _defences(self) -> Defences:
+        return self._done or defences_of(self._federation)
+
     @cached_property
     def _cross_validated(self) -> HeldOut:
         with self._sites.progress.steps() as tell:
             return cross_validated(self._federation, self._attacks, tell)
 
 
-def _about(cohorts: Mapping[str, Cohort], basis: RiskBasis, *, is_open: bool) -> Iterator[str]:
+def _about(cohorts: Mapping[str, Cohort]) -> Iterator[str]:
     for name, cohort in cohorts.items():
         yield from cohort.notes
-        if is_open and (short := shortage(cohort, basis)):
-            yield f"{name!r} has {short}"
         if empty := int((~cohort.design.present.any(1)).sum()):
             yield f"{name!r} has {empty} cases without any data by their time; check their ids and ds"
 
 
 def _sat_out(federation: RiskFederation) -> Iterator[str]:
-    """Yield why members sent no step, except those of whom `_about` says that they have too few events."""
+    """Yield why members sent no step, for a few; those with too few events have a line together."""
     short = [not federation.secure and shortage(c, federation.basis) for c in federation.cohorts.values()]
-    return absences(
-        [*federation.cohorts], (one for one in federation.rounds.sat_out if not short[one.index]), ()
+    sat_out = [one for one in federation.rounds.sat_out if not short[one.index]]
+    members = [*dict.fromkeys(one.index for one in sat_out)]
+    yield from absences(
+        [*federation.cohorts], (one for one in sat_out if one.index in members[:WITH_WHY]), ()
     )
+    if members[WITH_WHY:]:
+        yield f"{counted(len(members) - WITH_WHY, 'further member')} sat out; `verdicts()` has the rounds"
 
 
 def _lacking(cohorts: Mapping[str, Cohort], basis: RiskBasis) -> Iterator[str]:

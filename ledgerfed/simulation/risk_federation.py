@@ -11,6 +11,7 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.consensus.sum_totals import basis_in_force
+from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
@@ -24,6 +25,7 @@ from ledgerfed.risk.newton import newton_step
 from ledgerfed.risk.noise_task import NoisySums
 from ledgerfed.risk.own_weight import own_weight
 from ledgerfed.risk.predict import Predictor, require_round
+from ledgerfed.risk.rare_cases import without_rare
 from ledgerfed.risk.ridge import choose_ridge, first_ridge
 from ledgerfed.risk.shared_model import SharedModel, penalty_matrix, solved, total
 from ledgerfed.risk.sum_choice import sums_of
@@ -32,7 +34,7 @@ from ledgerfed.risk.task import MOST_ROUNDS, RiskTask
 from ledgerfed.risk.totals import in_units
 from ledgerfed.risk.units import Design
 from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation.risk_rounds import RiskRounds, play_risk
+from ledgerfed.simulation.risk_rounds import NAME, RiskRounds, play_risk
 from ledgerfed.simulation.risk_shortage import require_senders
 from ledgerfed.simulation.risk_sums import play_sums
 from ledgerfed.training.sum_task import SumTask
@@ -84,7 +86,8 @@ class RiskFederation:
         if secure is not None:
             return cls._from_sums(secure, cohorts, attacks, on_progress, workspace)
         require_senders(basis, cohorts)
-        tasks = {name: RiskTask(cohort, basis) for name, cohort in cohorts.items()}
+        config = risk_configuration(NAME, basis, len(cohorts))
+        tasks = {name: RiskTask(without_rare(cohort, config), basis) for name, cohort in cohorts.items()}
         played = {name: attacks[name](task) if name in attacks else task for name, task in tasks.items()}
         return cls(basis, cohorts, tasks, play_risk(basis, played, on_progress, workspace))
 
@@ -148,8 +151,9 @@ class RiskFederation:
         )
 
     def _local(self, member: str) -> LocalFit:
-        cohort = self.cohorts[member]
-        return fit_alone(cohort, self.basis) if shortage(cohort, self.basis) else self.tasks[member].local
+        cohort, task = self.cohorts[member], self.tasks[member]
+        is_same = task.cohort is cohort and not shortage(cohort, self.basis)
+        return task.local if is_same else fit_alone(cohort, self.basis)
 
     @cached_property
     def _pooled(self) -> SharedModel:

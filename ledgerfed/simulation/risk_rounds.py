@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from time import time
 from typing import TYPE_CHECKING, Final
@@ -28,12 +28,25 @@ if TYPE_CHECKING:
 NAME: Final = "simulation"
 
 
+@dataclass(frozen=True, slots=True)
+class Given:
+    """So many `cases` that a member gave to a secure sum, and their `weight` in cases; None with noise.
+
+    The model has `kept` a share of that sum, unless it was `for_units`.
+    """
+
+    cases: int
+    weight: float | None = None
+    kept: float = 1.0
+    for_units: bool = False
+
+
 @dataclass(frozen=True, slots=True, eq=False)
 class RiskRounds:
-    """The last certified `model` with its `fit`, the certified manifests, and why the rounds ended early.
+    """The last certified `model` with its `fit`, the certified manifests, and why a round was aborted.
 
     `sat_out` says who sent no step, and why. Rounds in memory also keep each certified round's model, and the
-    bytes of each round's updates by index.
+    bytes of each round's updates by index. `given` is what each member put into secure sums.
     """
 
     model: GlobalModel
@@ -43,6 +56,7 @@ class RiskRounds:
     sat_out: tuple[SatOut, ...] = ()
     models: tuple[GlobalModel, ...] = ()
     payload_sizes: tuple[Mapping[int, int], ...] = ()
+    given: Mapping[int, Sequence[Given]] = field(default_factory=dict)
 
 
 def play_risk(
@@ -81,10 +95,7 @@ def _until_converged(
     on_progress: Callable[[str], None],
 ) -> RiskRounds:
     """Play rounds; `play` returns a round's manifest, or why it was aborted."""
-    decided, notes = (
-        list[Manifest](),
-        [f"the fit has not converged in {MOST_ROUNDS} rounds; choose a larger `ridge`"],
-    )
+    decided, notes = list[Manifest](), list[str]()
     for number in range(1, MOST_ROUNDS + 1):
         found = play(number)
         on_progress(f"round {number} is over")
@@ -93,7 +104,6 @@ def _until_converged(
             break
         decided.append(found)
         if found.fit is not None and found.fit.converged:
-            notes = []
             break
     if not decided or decided[-1].fit is None:
         raise FitError(notes[0])

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from statistics import median_low
 
+from ledgerfed.consensus.sum_risk import KEPT, batches_in, plan_of
+from ledgerfed.consensus.sum_totals import totals_are_due
 from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
 from ledgerfed.membership.noise_defaults import with_noise
 from ledgerfed.membership.risk_defaults import risk_configuration, risk_privacy
@@ -16,9 +18,10 @@ from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.noise import noise_terms
-from ledgerfed.simulation.risk_rounds import NAME, RiskRounds, on_ledger
+from ledgerfed.simulation.risk_rounds import NAME, Given, RiskRounds, on_ledger
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.training.sum_task import SumTask
 
@@ -73,13 +76,14 @@ def play_sums(
         decided, model = tuple(federation.agents[0].manifests()), federation.agents[0].base_model()
     if len(decided) < len(found.decided) or decided[-1].fit is None:
         raise FitError(f"the nodes certified {len(decided)} of {len(found.decided)} sums in {workspace}")
-    return RiskRounds(model, decided[-1].fit, decided, found.notes, found.sat_out)
+    return RiskRounds(model, decided[-1].fit, decided, found.notes, found.sat_out, given=found.given)
 
 
 def _in_memory(
     config: FederationConfig, tasks: Mapping[str, SumTask], on_progress: Callable[[str], None]
 ) -> RiskRounds:
     run, decided, notes = SumRun(config, [*tasks.values()]), list[Manifest](), list[str]()
+    given: dict[int, list[Given]] = {}
     while not (run.last and run.last.fit and run.last.fit.converged):
         outcome = run.play()
         on_progress(f"round {run.round} is over")
@@ -87,12 +91,27 @@ def _in_memory(
             notes.append(f"round {run.round} was not certified: {outcome}")
             break
         decided.append(outcome.manifest())
+        given = _with_sum(given, run)
     if run.last is None or run.last.fit is None:
         first = run.sat_out[-1]
         raise FitError(f"{notes[0]}; {[*tasks][first.index]!r} sat out: {first.why}")
     # a small member that has given all its batches lacks nothing
     trained = {index for one in decided if one.fit and one.sums for index in one.sums.roster}
     sat_out = tuple(one for one in run.sat_out if one.index not in trained)
+    models = tuple(run.models[1:])
     return RiskRounds(
-        run.models[-1], run.last.fit, tuple(decided), tuple(notes), sat_out, tuple(run.models[1:])
+        run.models[-1], run.last.fit, tuple(decided), tuple(notes), sat_out, models, given=given
     )
+
+
+def _with_sum(given: Mapping[int, list[Given]], run: SumRun) -> dict[int, list[Given]]:
+    """Return what the members have given, with the newest sum of a run."""
+    before = run.sums[-1][0]
+    for_units = totals_are_due(before)
+    plan = None if for_units or before.privacy.noise else plan_of(before)
+    kept = KEPT / ONE if plan and batches_in(before) == 1 else 1.0
+    found = {index: [replace(one, kept=one.kept * kept) for one in own] for index, own in given.items()}
+    for index, summand in run.summands.items():
+        weight = plan.weight_of(summand.values, 1) / ONE if plan else None
+        found.setdefault(index, []).append(Given(summand.cases, weight, for_units=for_units))
+    return found

@@ -169,7 +169,7 @@ def test_a_ring_that_adapts_to_the_scores_does_little_harm():
 def test_a_member_with_one_event_sends_nothing_and_still_gets_risks():
     outcomes, tables = sites()
     outcomes.loc[:119, "y"] = [1] + [0] * 119
-    with pytest.warns(UserWarning, match="'s0' has 1 event .* receives the model but sends nothing"):
+    with pytest.warns(UserWarning, match="1 of 6 members sent nothing.* 's0' has 1 event in"):
         fed = trained(outcomes, tables)
     assert set(fed.verdicts().query("member == 's0'").reason) == {"absent"}
     assert auroc(TEST.y.to_numpy(), fed.predict(CASES.assign(site="s0"), TEST_TABLES).risk.to_numpy()) > 0.75

@@ -8,16 +8,15 @@ from typing import Annotated
 from fastapi import APIRouter, Query
 from fastapi.responses import Response
 
+from ledgerfed.measures.defence_notes import member_rows, notes_on
 from ledgerfed.measures.figures import NO_DEVICE, NOISY, SELF_REPORTED, UNREPORTED, modality_use
-from ledgerfed.measures.odds_ratios import odds_ratios
 from ledgerfed.measures.reported import LEVEL
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed_api.paging import PageAsked, cut
 from ledgerfed_api.replies import reply, reply_live
 from ledgerfed_api.risk_figures import (
-    basis_of,
     certified_rounds,
-    fitted,
+    defences_of,
     is_noisy,
     require_risk,
     round_as_known,
@@ -25,6 +24,7 @@ from ledgerfed_api.risk_figures import (
 )
 from ledgerfed_api.risk_schemas import (
     Convergence,
+    MemberCases,
     Modality,
     ModalityList,
     NewtonStep,
@@ -49,14 +49,16 @@ def list_coefficients(
         found = view.round(round_id)
 
         def build() -> OddsRatioList:
-            basis, (model, fit) = basis_of(view, found), fitted(view, found)
+            done = defences_of(view, found)
             return OddsRatioList(
                 round=found.number,
-                model=to_hex(model.hash()),
-                outcome=basis.outcome,
-                horizon=basis.horizon,
+                model=to_hex(done.model.hash()),
+                outcome=done.basis.outcome,
+                horizon=done.basis.horizon,
                 level=level,
-                items=[OddsRatio(**asdict(term)) for term in odds_ratios(basis, model, fit, level)],
+                items=[OddsRatio(**term.document()) for term in done.terms(level)],
+                notes=notes_on(done),
+                members=[MemberCases(**row) for row in member_rows(done)],
                 notice=f"{NOISY} {NO_DEVICE}" if is_noisy(view) else NO_DEVICE,
                 meta=view.meta(found),
             )

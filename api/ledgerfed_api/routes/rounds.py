@@ -18,6 +18,7 @@ from ledgerfed_api import present
 from ledgerfed_api.paging import PageAsked, cut, cut_list
 from ledgerfed_api.present_certificates import certificate
 from ledgerfed_api.replies import reply, reply_document, reply_live
+from ledgerfed_api.risk_figures import model_notes
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundId
 from ledgerfed_api.schemas import (
     CertificateAnswer,
@@ -215,13 +216,12 @@ def get_round_model(desk: DeskOf, federation: FederationId, round_id: RoundId) -
         digest = found.model
         if digest is None:
             raise NotFoundError(f"round {found.number} left no model; its base is {to_hex(found.base_model)}")
-        return reply(
-            view,
-            found,
-            round_id,
-            "model",
-            lambda: ModelAnswer(model=present.model(view, found, digest), meta=view.meta(found)),
-        )
+
+        def build() -> ModelAnswer:
+            model = present.model(view, found, digest)
+            return ModelAnswer(model=model, notes=model_notes(view, found), meta=view.meta(found))
+
+        return reply(view, found, round_id, "model", build)
 
 
 @router.get("/{round_id}/manifest", response_model=dict, summary="The manifest, as it was hashed")

@@ -1,0 +1,19 @@
+"""What the defences do to a member's own cases; the ledger does not know it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from ledgerfed.measures.defence_notes import own_notes
+from ledgerfed.measures.defences import Defences
+from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.column_marks import at_limit
+from ledgerfed.risk.disclosure import shortage
+from ledgerfed.risk.masking import masked
+
+
+def notes_on_own(found: Defences, cohort: Cohort, node: int | None) -> Iterator[str]:
+    """Yield how many of the cases of the member with this registry index count, are masked, or are cut."""
+    basis, design = found.basis, cohort.design
+    sent = design if found.is_hidden or shortage(cohort, basis) else masked(design, basis)
+    return own_notes(found, node, len(cohort), (sent.X != design.X).sum(0), at_limit(sent.X, basis).sum(0))
