@@ -27,7 +27,7 @@ SYSTEMS ?= --universal --python-version 3.11
 UPGRADE ?= --upgrade
 COMPILE = $(UV) pip compile --quiet $(UPGRADE) $(SYSTEMS) --generate-hashes --custom-compile-command "make update"
 # What a member's server may need besides PyTorch.
-EXTRAS := $(addprefix --extra ,dicom noise parquet postgresql recordings time-stamps)
+EXTRAS := $(addprefix --extra ,dicom noise parquet postgresql recordings statistics time-stamps)
 
 # Python keeps compiled tests, whatever the environment says: rewriting their assertions takes ten seconds.
 unexport PYTHONDONTWRITEBYTECODE
@@ -218,7 +218,7 @@ test-locks: $(UV)
 	$(COMPILE) pyproject.toml --resolution $(or $(RESOLUTION),highest) \
 		$(if $(RESOLUTION),--constraints requirements/lowest.in) --output-file $(LOCKS)/demo.txt
 	$(COMPILE) pyproject.toml --extra test --extra compare --extra dicom --extra noise --extra parquet \
-		--extra recordings --override requirements/overrides.txt \
+		--extra recordings --extra statistics --override requirements/overrides.txt \
 		--constraints $(LOCKS)/demo.txt --constraints $(LOCKS)/build.txt --output-file $(LOCKS)/test.txt
 
 $(UV):

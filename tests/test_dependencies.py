@@ -8,7 +8,7 @@ from lowest_imports import ROOT, declared, imported, modules_of, used
 from packaging.utils import canonicalize_name
 from packaging.version import Version
 
-SERVERS_EXTRAS = ("dicom", "noise", "parquet", "postgresql", "recordings", "time-stamps")
+SERVERS_EXTRAS = ("dicom", "noise", "parquet", "postgresql", "recordings", "statistics", "time-stamps")
 
 
 @pytest.fixture(scope="module")

@@ -36,7 +36,7 @@ def pin_variables(found: Variables, options: Options) -> tuple[list[str], dict[s
         if name in levels or variable is None:
             names.append(name)
         elif variable.name in categories or variable.is_category():
-            if common := _common_levels(variable, asked=bool(chosen) or variable.name in categories):
+            if common := common_levels(variable, asked=bool(chosen) or variable.name in categories):
                 names.append(name)
                 levels[name] = common
         elif chosen or not np.isnan(variable.numbers()).all():
@@ -83,7 +83,7 @@ def _named(found: Variables, options: Options, name: str) -> str:
     return variable.name
 
 
-def _common_levels(variable: Variable, *, asked: bool) -> list[str]:
+def common_levels(variable: Variable, *, asked: bool) -> list[str]:
     """Return the levels that may be published, the most frequent first; none for free text."""
     import pandas as pd
 

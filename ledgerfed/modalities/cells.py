@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ledgerfed.modalities.encoder import Flags, Texts
-from ledgerfed.modalities.labels import Codes, coded
+from ledgerfed.modalities.labels import Codes, coded, label
 from ledgerfed.series.arrays import Floats
 from ledgerfed.tables.numbers import (
     DOTS,
@@ -21,6 +21,7 @@ from ledgerfed.tables.numbers import (
     read_numbers,
 )
 from ledgerfed.tables.table import Column, Kind
+from ledgerfed.tables.value_labels import Labelled
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -42,6 +43,9 @@ class Cells:
     Some words may be levels of a category, and have a reading among numbers: `marks`, such as ?, are missing
     there, and for `limits`, such as <0.01, the limit stands in. The dots of SAS and Stata are marks and no
     words. A cell is one of these whatever the others hold.
+
+    In a column that is `labelled`, the texts are a statistics program's value labels, and the numbers their
+    codes.
     """
 
     numbers: Floats
@@ -52,6 +56,7 @@ class Cells:
     note: str | None = None
     marks: Flags | None = None
     limits: Flags | None = None
+    labelled: bool = False
 
 
 def read_cells(column: pd.Series, doubt: str | None = None) -> Cells:
@@ -59,6 +64,11 @@ def read_cells(column: pd.Series, doubt: str | None = None) -> Cells:
     if column.dtype.kind in "iufb":
         return Cells(column.to_numpy(dtype=np.float64, na_value=np.nan))
     codes, texts = coded(column)
+    if len(column) and isinstance(column.iloc[np.argmax((texts != "")[codes])], Labelled):
+        stored = {label(cell): getattr(cell, "code", np.nan) for cell in column.dropna().unique()}
+        none = np.zeros(len(texts), np.bool_)
+        values = np.array([stored.get(text, np.nan) for text in texts])[codes]
+        return Cells(values, codes, texts, none, marks=none, limits=none, labelled=True)
     numeric = np.array([is_number(text) for text in texts])
     small = [text.lower() for text in texts]
     words = ~numeric & np.array([text not in MISSING and text not in DOTS for text in small])

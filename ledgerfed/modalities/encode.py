@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
 from datetime import timedelta
 from numbers import Integral, Real
 from typing import Any, Final
@@ -15,31 +16,38 @@ import numpy as np
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.modalities import image_files, recording_files
 from ledgerfed.modalities.clocks import require_same_clock, time_text
+from ledgerfed.modalities.code_lists import lists_events
 from ledgerfed.modalities.durations import duration_text
 from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, FetchingEncoder, ModalityTable, Work
 from ledgerfed.modalities.labels import counted, label, positions
+from ledgerfed.modalities.redcap import is_export, tidied
 from ledgerfed.modalities.registry import load_encoder
-from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.encoding import Encoding, Settings
 
 _BY_SUFFIX: Final = {"bands": recording_files.SUFFIXES, "image": image_files.SUFFIXES}
+_EVENTS: Final = "events"
+_OF_VARIABLES: Final = ("static", "columns", "window", "autoregression", _EVENTS)
 _SAMPLE: Final = 20
 """So many cells of a column are looked at to see whether it names files."""
 
 
-def settle(name: str, table: ModalityTable, chosen: Mapping[str, Any] | None = None) -> Encoding:
+def settle(
+    name: str, table: ModalityTable, chosen: Mapping[str, Any] | None = None, expected: Collection[str] = ()
+) -> Encoding:
     """Return the encoding of a modality: the `chosen` settings, and for the others what suits the table.
 
     The key "encoder" of `chosen` names the encoder. Without it, paths of recordings get "bands", paths of
-    images "image", another table with times "window", and one without "static".
+    images "image", a list of codes and MEDS "events", another table with times "window", and one without
+    "static". A list is also told by the `expected` units that have no row in it.
     Raises:
         NotFoundError: there is no such encoder.
         InvalidValueError: a setting is unknown or malformed, or the table does not suit the encoder.
     """
     settings = {key: _pinnable(value) for key, value in (chosen or {}).items() if value is not None}
-    kind = str(settings.pop("encoder", "") or _inferred(table))
+    kind = str(settings.pop("encoder", "") or _default(table, settings, expected))
     encoder = load_encoder(kind)
     with _one_line(kind, table):
-        settings = _pinnable(encoder.settle(table, settings))
+        settings = _pinnable(encoder.settle(_prepared(kind, table, settings), settings))
         return Encoding(name, kind, settings, encoder.weights(settings))
 
 
@@ -52,6 +60,7 @@ def encode(encoding: Encoding, table: ModalityTable, cases: Cases, work: Work = 
     """
     encoder = load_encoder(encoding.encoder)
     require_same_clock(table, table.origin, cases, "the cases")
+    table = _prepared(encoding.encoder, table, encoding.settings)
     notes = (*table.notes, *_unmatched(table, cases))
     with _one_line(encoding.encoder, table):
         settings = encoding.settings
@@ -80,6 +89,32 @@ def _pinnable(value: Any) -> Any:
     if isinstance(value, Real) and not isinstance(value, Integral):
         return label(float(value))
     return os.fspath(value) if isinstance(value, os.PathLike) else value
+
+
+def _prepared(kind: str, table: ModalityTable, settings: Settings) -> ModalityTable:
+    """Return the table as an encoder takes it: only "events" knows rows without a time among others."""
+    if kind != _EVENTS and table.clock is not Clock.NONE and (static := np.isneginf(table.times)).any():
+        note = f"{table.origin}: left out {counted(int(static.sum()), 'row')} without a time"
+        table = replace(table[~static], notes=(*table.notes, note))
+    if kind not in _OF_VARIABLES or not is_export(table.frame):
+        return table
+    named = {key: settings.get(key, []) for key in ("variables", "attributes", "categories", "levels")}
+    names = {
+        key: [*map(label, one)] if isinstance(one, list | Mapping) else [label(one)]
+        for key, one in named.items()
+    }
+    pinned = [name for some in names.values() for name in some]
+    return tidied(table, pinned, [*names["categories"], *names["levels"]])
+
+
+def _default(table: ModalityTable, chosen: Settings, expected: Collection[str]) -> str:
+    """Return the encoder for a table; settings of variables say that it is none of events."""
+    kind = _inferred(table)
+    if kind not in _OF_VARIABLES:
+        return kind
+    of_variables = chosen.keys() & {"variables", "categories", "levels", "flags"}
+    are_events = chosen.keys() & {"codes", "column"} or (not of_variables and lists_events(table, expected))
+    return _EVENTS if are_events else kind
 
 
 def _inferred(table: ModalityTable) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities import image_files, recording_files
@@ -11,6 +11,13 @@ from ledgerfed.modalities.labels import counted
 
 if TYPE_CHECKING:
     import pandas as pd
+
+_SUFFIXES: Final = (*recording_files.SUFFIXES, *image_files.SUFFIXES)
+
+
+def has_files(folder: Path) -> bool:
+    """Return whether a folder holds a recording or an image."""
+    return any(entry.suffix.lower() in _SUFFIXES for entry in folder.iterdir())
 
 
 def folder_table(folder: Path, id_col: str) -> tuple[pd.DataFrame, tuple[str, ...]]:
@@ -24,8 +31,7 @@ def folder_table(folder: Path, id_col: str) -> tuple[pd.DataFrame, tuple[str, ..
     entries = sorted(entry for entry in folder.iterdir() if not entry.name.startswith("."))
     records = {entry.stem for entry in entries if entry.suffix == ".hea"}
     entries = [entry for entry in entries if entry.suffix == ".hea" or entry.stem not in records]
-    suffixes = (*recording_files.SUFFIXES, *image_files.SUFFIXES)
-    files = [entry for entry in entries if entry.suffix.lower() in suffixes]
+    files = [entry for entry in entries if entry.suffix.lower() in _SUFFIXES]
     if not files:
         raise InvalidValueError(
             f"{folder} holds no recordings or images, such as 17.wav; give a table instead"

@@ -52,6 +52,16 @@ def long_columns(table: ModalityTable, pinned: Collection[str]) -> tuple[str, st
     return names[0], values[0]
 
 
+def name_columns(columns: Iterable[str]) -> list[str]:
+    """Return the columns whose headings say that they name variables."""
+    return _among(columns, _NAMES)
+
+
+def value_column(columns: Iterable[str]) -> str | None:
+    """Return the first column whose heading says that it has the values of a long table."""
+    return next(iter(_among(columns, _VALUES)), None)
+
+
 def seems_long(table: ModalityTable, column: str) -> bool:
     """Return whether units mostly have several rows at a time, which this column tells apart."""
     import pandas as pd

@@ -10,13 +10,14 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.modalities.answers import answers_of
 from ledgerfed.modalities.cells import read_cells
 from ledgerfed.modalities.clocks import require_same_clock, time_column, time_text
 from ledgerfed.modalities.encoder import Cases, Clock, Flags, ModalityTable, Texts
 from ledgerfed.modalities.labels import Codes, counted, label, labels, listed
 from ledgerfed.modalities.source import Data, Source, open_source
+from ledgerfed.modalities.standard_headings import MEDS_LABEL
 from ledgerfed.series.arrays import Floats
+from ledgerfed.tables.answers import answers_of
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -73,6 +74,7 @@ def read_outcomes(
         source.require(time_col, "the time of each event")
     if member_col is not None:
         source.require(member_col, "the member")
+    outcome = source.find(outcome) or source.find(MEDS_LABEL) or outcome
     events_only = log and source.find(outcome) is None
     y, read_as = (np.ones(len(source.frame)), []) if events_only else _answers(source, outcome)
     known = ~np.isnan(y)

@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.modalities.encoder import ModalityTable
+from ledgerfed.modalities.clocks import Times
+from ledgerfed.modalities.encoder import Clock, ModalityTable, Texts
 from ledgerfed.modalities.labels import coded, counted
-from ledgerfed.modalities.source import Data, open_source
+from ledgerfed.modalities.redcap import at_entry, is_export
+from ledgerfed.modalities.source import Data, Source, open_source
+from ledgerfed.modalities.standard_headings import is_meds
 
 __all__ = ["Data", "read_modality"]
 
@@ -23,7 +28,8 @@ def read_modality(
 ) -> ModalityTable:
     """Return a modality's table. Without the column `time_col`, its rows are known from the start.
 
-    Rows without an id or a time are left out with a note. The column `member_col`, if the table has it, is no
+    Rows without an id or a time are left out with a note; but the static rows of MEDS, and a REDCap record's
+    first, are known from the start. The column `member_col`, if the table has it, is no
     variable. Of a database, `query` is read, by default the table `name`.
     Raises:
         NotFoundError: there is no such file, or no column `id_col`.
@@ -32,7 +38,7 @@ def read_modality(
     source = open_source(name, data, (id_col, member_col), time_col, query)
     id_col = source.require(id_col, "the id of the patient or machine")
     codes, names = coded(source.frame[id_col])
-    times = source.times(time_col, -np.inf)
+    times = _times(source, time_col, names[codes])
     frame = source.frame.drop(columns=[id_col, *filter(None, map(source.find, (time_col, member_col)))])
     if not len(frame.columns):
         raise InvalidValueError(
@@ -63,3 +69,15 @@ def read_modality(
             f"{source.origin} has no row with both {id_col!r} and {time_col!r}; fill them in"
         )
     return table if usable.all() else table[usable]
+
+
+def _times(source: Source, time_col: str, units: Texts) -> Times:
+    """Return each row's time: minus infinity if it is known from the start, NaN if it lacks one."""
+    frame, column = source.frame, source.find(time_col)
+    if column is not None and is_meds(frame.columns) and frame[column].isna().all():
+        return Times(np.full(len(frame), -np.inf), Clock.NONE)
+    times = source.times(time_col, -np.inf)
+    static = np.isnan(times.values)
+    if static.any() and not is_meds(frame.columns):
+        static &= is_export(frame) and at_entry(frame, units)
+    return replace(times, values=np.where(static, -np.inf, times.values))

@@ -14,6 +14,7 @@ _BUILT_IN: Final = {
     "autoregression": "ledgerfed.modalities.autoregression:Autoregression",
     "bands": "ledgerfed.modalities.bands:BandEnergies",
     "columns": "ledgerfed.modalities.columns:OwnColumns",
+    "events": "ledgerfed.modalities.events:Events",
     "image": "ledgerfed.modalities.images:ImageEmbedding",
     "static": "ledgerfed.modalities.static:StaticAttributes",
     "window": "ledgerfed.modalities.window:WindowStatistics",

@@ -6,12 +6,12 @@ import csv
 import os
 import re
 import unicodedata
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 
@@ -20,10 +20,14 @@ from ledgerfed.modalities.cells import sign_in_doubt
 from ledgerfed.modalities.clocks import Times, read_clock
 from ledgerfed.modalities.durations import DAY
 from ledgerfed.modalities.encoder import Clock
-from ledgerfed.modalities.labels import listed
+from ledgerfed.modalities.labels import counted, listed
 from ledgerfed.modalities.large_files import has_codes, read_parquet, read_regular
+from ledgerfed.modalities.standard_headings import IDS, usual_headings
 from ledgerfed.tables.numbers import MISSING, is_number
-from ledgerfed.tables.read import EXCEL, PARQUET, read_table
+from ledgerfed.tables.parquet import PARQUET
+from ledgerfed.tables.read import EXCEL, read_table
+from ledgerfed.tables.shards import shards_of
+from ledgerfed.tables.statistics_files import STATISTICS
 from ledgerfed.tables.table import Column, Kind, Table
 from ledgerfed.tables.times import is_clock
 
@@ -31,8 +35,10 @@ if TYPE_CHECKING:
     import pandas as pd
     from narwhals.typing import IntoDataFrame
 
-Data: TypeAlias = "pd.DataFrame | IntoDataFrame | str | Path | Source"
+Data: TypeAlias = "pd.DataFrame | IntoDataFrame | str | Path | Source | Changed"
 """A pandas, polars or pyarrow frame, the path of a file, the URL of a database, or a table that is open."""
+_OPTIONAL: Final = frozenset(("numeric_value", "text_value"))
+"""The columns that a shard of MEDS may lack."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -75,6 +81,15 @@ class Source:
         return replace(times, notes=(*times.notes, note))
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class Changed:
+    """A table that is opened with a `change`; `names` are the columns that this renames, by their own."""
+
+    data: Data
+    change: Callable[[Source], Source]
+    names: Mapping[str, str]
+
+
 def find_name(names: Iterable[str], name: str) -> str | None:
     """Return `name` if it is there, else the only one with the same `plain` name."""
     alike = [other for other in names if plain(other) == plain(name)]
@@ -92,13 +107,25 @@ def open_source(
     """Return a table. `name` is what a frame is called in messages, and a database's table without `query`.
 
     In a file, the columns `texts` stay text whatever they look like. A folder is the table of its recordings
-    or images, whose names are the ids in the first of those columns.
+    or images, whose names are the ids in the first of those columns; or that of its Parquet files.
+    The ids and times of MEDS and REDCap get the names that are asked for.
     Raises:
         NotFoundError: there is no such file.
         InvalidValueError: it is no table, or has no rows.
     """
     if isinstance(data, Source):
         return data
+    id_col = next(filter(None, texts))
+    if isinstance(data, Changed):
+        own = [own for own, usual in data.names.items() if usual in (*texts, time_col)]
+        return data.change(open_source(name, data.data, (*texts, *own), time_col, query))
+    source = _opened(name, data, (*texts, *IDS), time_col, query)
+    headings = usual_headings(source.frame, id_col, time_col)
+    doubts = {headings.get(column, column): doubt for column, doubt in source.doubts.items()}
+    return replace(source, frame=source.frame.rename(columns=headings), doubts=doubts) if headings else source
+
+
+def _opened(name: str, data: Data, texts: Collection[str | None], time_col: str, query: str | None) -> Source:
     keys = {*texts, time_col}
     if not isinstance(data, str | os.PathLike):
         return _checked(Source(f"the table {name!r}", _pandas(name, data)), keys)
@@ -107,13 +134,33 @@ def open_source(
         return _from_table(read_table(place, query or name), Path(), texts, time_col)
     path = Path(place).expanduser()
     if query is None and path.is_dir():
-        from ledgerfed.modalities.folder import folder_table
+        from ledgerfed.modalities.folder import folder_table, has_files
 
+        if not has_files(path) and (shards := shards_of(path)):
+            return _checked(_of_shards(path, shards), keys)
         frame, notes = folder_table(path, next(filter(None, texts)))
         return Source(str(path), frame, path, notes)
     if query is None and path.is_file() and (frame := _directly(path, keys)) is not None:
         return _checked(Source(str(path), frame, path.parent), keys)
     return _from_table(read_table(str(path), query), path.parent, texts, time_col)
+
+
+def _of_shards(folder: Path, shards: Collection[Path]) -> Source:
+    """Return the rows of several Parquet files; InvalidValueError: they are not parts of one table."""
+    import pandas as pd
+
+    frames = {shard: _pandas(shard.stem, read_parquet(shard)) for shard in shards}
+    first, *others = frames
+    for shard in others:
+        if {*frames[shard].columns} - _OPTIONAL != {*frames[first].columns} - _OPTIONAL:
+            raise InvalidValueError(
+                f"{shard} has the columns {listed(frames[shard].columns)}, and {first} has "
+                f"{listed(frames[first].columns)}; give a folder with the parts of one table"
+            )
+    frame = pd.concat([one for one in frames.values() if len(one)] or [frames[first]], ignore_index=True)
+    parts = listed(sorted({str(shard.parent.relative_to(folder)) for shard in shards}))
+    note = f"{folder}: read {counted(len(shards), 'Parquet file')} in {parts} as one table"
+    return Source(str(folder), frame, folder, (note,))
 
 
 def _directly(path: Path, keys: Collection[str | None]) -> pd.DataFrame | None:
@@ -122,7 +169,7 @@ def _directly(path: Path, keys: Collection[str | None]) -> pd.DataFrame | None:
 
     if path.suffix.lower() in PARQUET:
         return _pandas(path.stem, read_parquet(path))
-    if path.suffix.lower() in EXCEL:
+    if path.suffix.lower() in (*EXCEL, *STATISTICS):
         return None
     with (
         suppress(OSError, UnicodeDecodeError, csv.Error),

@@ -10,7 +10,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.categories import pin_variables
-from ledgerfed.modalities.code_settings import chosen_codes, pin_codes, without_codes
+from ledgerfed.modalities.code_settings import BOUNDS, chosen_bounds, chosen_codes, pin_codes, without_codes
 from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Scale, Work
 from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.options import Options
@@ -18,7 +18,7 @@ from ledgerfed.modalities.tabular import Plan, encode_variables
 from ledgerfed.modalities.variables import Variable, variables_of
 from ledgerfed.protocol.encoding import Settings
 
-_SETTINGS: Final = ("variables", "categories", "levels", "flags", "missing")
+_SETTINGS: Final = ("variables", "categories", "levels", "flags", "missing", BOUNDS)
 
 
 class StaticAttributes:
@@ -62,9 +62,10 @@ class StaticAttributes:
             options.levels(),
             keep_empty=True,
             codes=chosen_codes(options),
+            bounds=chosen_bounds(options),
         )
         encoded = encode_variables(found, cases, plan, work)
-        return replace(encoded, notes=(*encoded.notes, *_cleared(encoded, flags, table.origin)))
+        return replace(encoded, notes=(*encoded.notes, *cleared_flags(encoded, flags, table.origin)))
 
 
 def _is_flag(variable: Variable | None, codes: Sequence[float] | None) -> bool:
@@ -75,7 +76,7 @@ def _is_flag(variable: Variable | None, codes: Sequence[float] | None) -> bool:
     return bool(len(known) and np.isin(known, (0, 1)).all())
 
 
-def _cleared(encoded: Encoded, flags: Sequence[str], origin: str) -> Iterator[str]:
+def cleared_flags(encoded: Encoded, flags: Sequence[str], origin: str) -> Iterator[str]:
     """Make the values of flags unknown that are neither 0 nor 1, and yield a note on each such flag."""
     for feature, values in zip(encoded.features, encoded.values.T, strict=True):
         if feature.name in flags and (other := ~np.isnan(values) & ~np.isin(values, (0, 1))).any():

@@ -21,7 +21,7 @@ class Plan:
 
     `features` returns those of a variable with numbers, and `statistics` their values for a history, each as
     [variables, cases]. With `keep_empty`, an empty cell replaces an older value. `codes` are the
-    numbers that stand for a missing value, by variable.
+    numbers that stand for a missing value, by variable; outside its `bounds`, all usual codes do.
     """
 
     variables: Sequence[str]
@@ -32,6 +32,7 @@ class Plan:
     delay: float = 0.0
     keep_empty: bool = False
     codes: Mapping[str, Sequence[float]] = field(default_factory=dict)
+    bounds: Mapping[str, Sequence[float]] = field(default_factory=dict)
 
 
 def encode_variables(found: Variables, cases: Cases, plan: Plan, work: Work) -> Encoded:
@@ -77,7 +78,7 @@ def _numbers(found: Variables, plan: Plan, notes: list[str]) -> Iterator[Series]
         if name in plan.levels:
             continue
         if (variable := found.find(name)) is not None:
-            values, on_codes = without_codes(variable, plan.codes.get(name))
+            values, on_codes = without_codes(variable, plan.codes.get(name), plan.bounds.get(name))
             notes += [*variable.stand_ins(), *on_codes]
             yield Series(name, variable.rows, values)
         elif found.is_long:

@@ -13,9 +13,10 @@ from ledgerfed.modalities.cells import NO_LEVEL, Cells, read_cells
 from ledgerfed.modalities.encoder import ModalityTable, Texts
 from ledgerfed.modalities.labels import Codes, coded, counted, label, listed
 from ledgerfed.modalities.long_tables import long_columns, seems_long
+from ledgerfed.modalities.other_names import renaming, similar_name
 from ledgerfed.modalities.source import find_name, plain
 from ledgerfed.series.arrays import Floats
-from ledgerfed.tables.numbers import DOTS
+from ledgerfed.tables.numbers import DOTS, is_number
 from ledgerfed.tables.table import UNNAMED
 
 _LARGEST: Final = 1e100
@@ -38,6 +39,8 @@ class Variable:
         """Return whether it holds words rather than numbers, some of which may be mistyped."""
         if self.cells.codes is None or self.cells.words is None or self.cells.texts is None:
             return self.categorical
+        if self.cells.labelled:
+            return True
         used = np.unique(self.cells.codes[self.rows])
         words = self.cells.words[used]
         numbers = sum(any(map(str.isdigit, text)) for text in self.cells.texts[used[~words]])
@@ -89,11 +92,13 @@ class Variable:
     def levels(self, pinned: Collection[str] = ()) -> tuple[Codes, Texts]:
         """Return each row's place among the different levels, and those; the level "" is an empty cell.
 
-        So is a dot of SAS or Stata, unless it is a `pinned` level.
+        So is a dot of SAS or Stata, unless it is a `pinned` level. Value labels give way to their codes if
+        the pinned levels are numbers.
         """
         import pandas as pd
 
-        if self.cells.codes is None or self.cells.texts is None:
+        by_code = self.cells.labelled and bool(pinned) and all(map(is_number, pinned))
+        if self.cells.codes is None or self.cells.texts is None or by_code:
             return coded(pd.Series(self.cells.numbers[self.rows]))
         codes, used = pd.factorize(self.cells.codes[self.rows])
         texts = self.cells.texts[used]
@@ -133,14 +138,19 @@ class Variables:
                 f"{origin}: left out {listed(unused)}, which the setting 'variables' does not name; by "
                 "default it omits what at the founder is empty, free text, or a category of too few units"
             )
-        return notes
+        return notes + [
+            f"{origin} lacks {name!r} and has {other!r}; if they are the same, write {renaming(other, name)} "
+            "into your column settings"
+            for name in lacking
+            if (other := similar_name(name, unused))
+        ]
 
     def require_any(self, pinned: Sequence[str]) -> None:
         """Raise InvalidValueError if a wide table has none of the pinned variables: it is another table."""
         if not self.is_long and not any(map(self.find, pinned)):
             raise InvalidValueError(
                 f"{self.table.origin} has none of the variables {listed(pinned)}, only {listed(self.named)}; "
-                "name the columns as the federation does"
+                "name the columns as the federation does, in the table or in your column settings"
             )
 
 

@@ -9,7 +9,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.modalities.categories import pin_variables
-from ledgerfed.modalities.code_settings import chosen_codes, pin_codes
+from ledgerfed.modalities.code_settings import BOUNDS, chosen_bounds, chosen_codes, pin_codes
 from ledgerfed.modalities.durations import DAY, duration_text
 from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Scale, Work
 from ledgerfed.modalities.history import History
@@ -21,7 +21,17 @@ from ledgerfed.protocol.encoding import Settings
 from ledgerfed.series.arrays import Floats
 
 DEFAULT_STATISTICS: Final = ("last", "recent", "change", "count", "recent_std", "std")
-_SETTINGS: Final = ("variables", "statistics", "window", "recent", "delay", "categories", "levels", "missing")
+_SETTINGS: Final = (
+    "variables",
+    "statistics",
+    "window",
+    "recent",
+    "delay",
+    "categories",
+    "levels",
+    "missing",
+    BOUNDS,
+)
 _RECENT, _MOST_RECENT = 10, 1_000_000
 
 
@@ -84,7 +94,7 @@ class WindowStatistics:
     def settle(self, table: ModalityTable, chosen: Settings) -> Settings:
         """Return all settings; InvalidValueError: one is malformed, or the table has no times or values."""
         options = Options(self.name, _SETTINGS, chosen, table)
-        _plan(options)
+        window_plan(options)
         found = variables_of(
             table, [*options.names("variables"), *options.names("categories"), *options.levels()]
         )
@@ -92,8 +102,7 @@ class WindowStatistics:
         return {
             "variables": variables,
             "levels": levels,
-            "statistics": options.names("statistics", DEFAULT_STATISTICS),
-            "recent": options.whole("recent", _RECENT, _MOST_RECENT),
+            **window_settings(options),
             **{key: duration_text(chosen.get(key, "")) for key in ("window", "delay")},
             **pin_codes(found, [name for name in variables if name not in levels], options),
         }
@@ -104,11 +113,20 @@ class WindowStatistics:
 
     def encode(self, table: ModalityTable, cases: Cases, settings: Settings, work: Work) -> Encoded:
         """Return the statistics; InvalidValueError: a variable of numbers holds something else."""
-        plan = _plan(Options(self.name, _SETTINGS, settings, table))
+        plan = window_plan(Options(self.name, _SETTINGS, settings, table))
         return encode_variables(variables_of(table, plan.variables), cases, plan, work)
 
 
-def _plan(options: Options) -> Plan:
+def window_settings(options: Options) -> Settings:
+    """Return the settings that say which statistics a variable gets."""
+    return {
+        "statistics": options.names("statistics", DEFAULT_STATISTICS),
+        "recent": options.whole("recent", _RECENT, _MOST_RECENT),
+    }
+
+
+def window_plan(options: Options) -> Plan:
+    """Return what the settings ask for; InvalidValueError: one is malformed, or the table has no times."""
     options.require_clock()
     names = options.names("statistics", DEFAULT_STATISTICS)
     if not names or not set(names) <= set(_STATISTICS):
@@ -125,7 +143,8 @@ def _plan(options: Options) -> Plan:
 
     window, delay = options.duration("window"), options.duration("delay", zero=True) or 0.0
     variables, levels = options.names("variables"), options.levels()
-    return Plan(variables, features, statistics, levels, window, delay, codes=chosen_codes(options))
+    codes, bounds = chosen_codes(options), chosen_bounds(options)
+    return Plan(variables, features, statistics, levels, window, delay, codes=codes, bounds=bounds)
 
 
 def _ratio(above: Floats, below: Floats) -> Floats:

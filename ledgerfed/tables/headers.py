@@ -35,6 +35,8 @@ _EDGE: Final = 25
 
 Head = Sequence[Sequence[str]]
 """The first rows of a sheet."""
+_OF_EACH_FORM: Final = ("Complete?", "Survey Timestamp")
+"""The headings that a labelled export of REDCap repeats."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -76,6 +78,8 @@ class Body:
         for at, given in enumerate(self.names):
             cells = self.rows.column(at)
             name = given or f"{UNNAMED} {at + 1}"
+            if name in columns and name in _OF_EACH_FORM:
+                name = f"{name} {at + 1}"
             if name in columns:
                 raise InvalidValueError(f"{place} has two columns {name!r}; rename one of them")
             if given or any(cells):

@@ -9,11 +9,13 @@ from __future__ import annotations
 import re
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.tables.sheets import require_shape, require_size
 from ledgerfed.tables.table import UNNAMED
+
+PARQUET: Final = (".parquet", ".pq")
 
 
 def read_columns(path: Path, *, series: bool) -> dict[str, list[Any]]:

@@ -1,4 +1,4 @@
-"""Reads tables from files (text, Excel, Parquet) and databases.
+"""Reads tables from files (text, Excel, Parquet, Stata, SPSS, SAS) and databases.
 
 `read_table` takes a table as it stands, `read_dated` one of series as it is published (`tables.dated`).
 
@@ -25,16 +25,20 @@ from ledgerfed.tables.delimited import Dialect, TextTable, read_text, split_text
 from ledgerfed.tables.dialect import DIGITS, PLAIN, Writing
 from ledgerfed.tables.headers import Body, series_body
 from ledgerfed.tables.numbers import cells_of, read_numbers
-from ledgerfed.tables.parquet import read_columns
+from ledgerfed.tables.parquet import PARQUET, read_columns
 from ledgerfed.tables.row_names import with_row_names
+from ledgerfed.tables.shards import shards_of
 from ledgerfed.tables.sheets import Sheet, require_size
+from ledgerfed.tables.statistics_files import STATISTICS, catalog_of, read_statistics
 from ledgerfed.tables.table import Column, Kind, Places, Table, text_column
 from ledgerfed.tables.time_parts import with_clock
 from ledgerfed.tables.times import REGULAR, is_clock, read_times, regularity, sample
+from ledgerfed.tables.value_labels import Labelled
 from ledgerfed.tables.workbooks import read_sheet
 
-PARQUET: Final = (".parquet", ".pq")
 EXCEL: Final = (".xlsx", ".xlsm")
+_TYPED: Final = (*PARQUET, *STATISTICS)
+"""The files that store values with their types, and not as text."""
 _DAY_WITH_DOTS: Final = re.compile(r"\d{1,2}\.\d{1,2}\.\d{2}")
 _SWISS: Final = re.compile(r"-?\d{1,3}(['’]\d{3})+")
 _ENOUGH: Final = 100_000
@@ -54,7 +58,7 @@ def read_table(place: str, query: str | None = None, *, sheet: str | None = None
             remedy.
     """
     path = _file(place, query, sheet)
-    if path is None or path.suffix.lower() in PARQUET:
+    if path is None or path.suffix.lower() in _TYPED:
         return _typed(*_values(place, query, path, series=False))
     if path.suffix.lower() in EXCEL:
         cells, notes = read_sheet(path, sheet, series=False)
@@ -78,11 +82,12 @@ def read_dated(
     target, *others = named or [None]
     parts = (part for given in filter(None, others) for part in (given, *given.split(",")))
     said, path = Said(time, target, tuple(parts)), _file(place, query, sheet)
-    if path is None or path.suffix.lower() in PARQUET:
-        place, name, columns = _values(place, query, path, series=True)
+    if path is None or path.suffix.lower() in _TYPED:
+        place, name, columns, read_as = _values(place, query, path, series=True, target=target)
         cells = np.array([cells_of(values) for values in columns.values()], dtype=object).T
         rows = Sheet(place, cells, np.arange(1, len(cells) + 1), np.full(len(cells), len(columns)))
-        return dated_table(Body(list(columns), rows), name, said, word="row")
+        table = dated_table(Body(list(columns), rows), name, said, word="row")
+        return replace(table, notes=(*read_as, *table.notes))
     if path.suffix.lower() in EXCEL:
         rows, notes = read_sheet(path, sheet, series=True)
         return _dated(rows, Dialect(notes=notes), path.stem, said)
@@ -92,7 +97,8 @@ def read_dated(
 def files_of(place: str) -> list[Path]:
     """Return the files that `read_table` reads for a place; none for a database on a server."""
     if "://" not in place:
-        return [Path(place)]
+        path = Path(place)
+        return [path, *(shards_of(path) if path.is_dir() else filter(None, [catalog_of(path)]))]
     from ledgerfed.tables.sql import sqlite_files
 
     return sqlite_files(place)
@@ -159,18 +165,22 @@ def _file(place: str, query: str | None, sheet: str | None) -> Path | None:
 
 
 def _values(
-    place: str, query: str | None, path: Path | None, *, series: bool
-) -> tuple[str, str, Mapping[str, Sequence[Any]]]:
-    """Return the place for messages, the name and the columns of a database's answer or a Parquet file."""
+    place: str, query: str | None, path: Path | None, *, series: bool, target: str | None = None
+) -> tuple[str, str, Mapping[str, Sequence[Any]], Sequence[str]]:
+    """Return the place for messages, the name, the columns and notes of a database's answer or typed file."""
+    columns: Mapping[str, Sequence[Any]]
+    notes: Sequence[str] = ()
     if path is None:
         from ledgerfed.tables.sql import run_query
 
         place, name, columns = run_query(place, query)
+    elif path.suffix.lower() in STATISTICS:
+        name, (columns, notes) = path.stem, read_statistics(path, series=series, target=target)
     else:
         name, columns = path.stem, read_columns(path, series=series)
     if not len(next(iter(columns.values()), ())):
         raise InvalidValueError(f"{place} holds no rows")
-    return place, name, columns
+    return place, name, columns, notes
 
 
 @lru_cache(maxsize=1)
@@ -217,17 +227,24 @@ def _whole(path: Path) -> bytes:
         time.sleep(_SETTLED / 5)
 
 
-def _typed(place: str, name: str, columns: Mapping[str, Sequence[Any]]) -> Table:
+def _typed(place: str, name: str, columns: Mapping[str, Sequence[Any]], notes: Sequence[str]) -> Table:
     """Return a table of typed values; columns of text may still hold times and numbers."""
     where = Places("row", np.arange(len(next(iter(columns.values())))) + 1)
     numbers = {name: values for name, values in columns.items() if _all_numbers(values)}
     texts = {name: cells_of(values) for name, values in columns.items()}
-    read = _columns({name: cells for name, cells in texts.items() if name not in numbers}, where, "")
+    labelled = {name: values for name, values in columns.items() if _are_labels(values)}
+    others = {name: cells for name, cells in texts.items() if name not in numbers and name not in labelled}
+    read = _columns(others, where, "")
+    read |= {name: text_column([cell or "" for cell in values]) for name, values in labelled.items()}
     read |= {
         name: Column(Kind.NUMBER, np.array(values, dtype=np.float64), texts[name], _infinite(values, where))
         for name, values in numbers.items()
     }
-    return Table(place, name, {name: read[name] for name in columns if name in read})
+    return Table(place, name, {name: read[name] for name in columns if name in read}, tuple(notes))
+
+
+def _are_labels(values: Sequence[Any]) -> bool:
+    return isinstance(next((value for value in values if value is not None), None), Labelled)
 
 
 def _all_numbers(values: Sequence[Any]) -> bool:

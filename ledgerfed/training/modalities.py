@@ -169,6 +169,7 @@ def _settled(name: str, table: ModalityTable, chosen: Mapping[str, Any], frequen
     window = length_text(frequency.period, table.clock)
     suited: dict[str, dict[str, Any]] = {
         "window": {"statistics": STATISTICS, "window": window},
+        "events": {"statistics": STATISTICS, "window": window},
         "image": {"width": EMBEDDING},
     }
     found = settle(name, table, chosen)

@@ -1,0 +1,109 @@
+"""Tells a table of events, where a row says that something occurred, from one of measurements or attributes.
+
+That is decided once, on the founder's table, and pinned as the encoder.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.modalities.cells import read_cells
+from ledgerfed.modalities.encoder import Clock, ModalityTable
+from ledgerfed.modalities.labels import coded
+from ledgerfed.modalities.long_tables import long_columns
+from ledgerfed.modalities.source import plain
+from ledgerfed.modalities.standard_headings import is_meds
+from ledgerfed.modalities.variables import Variable
+from ledgerfed.tables.table import UNNAMED
+
+_OF_CODES: Final = re.compile(
+    r"(diagnos[ie]s|diagnosen?|diag|dx|icd(9|10|11)?(cm)?|snomed|atc|cpt|procedure|condition|problem|drug"
+    r"|comorbidit(y|ies)|medication|alarm|alert|fault|error|fehler|event|code|aedecod|mhdecod|cmdecod)"
+    r"s?(code|id|name|type|number|no)?s?"
+)
+_NUMBERED: Final = re.compile(r"code|icd|snomed|cpt|diag|dx|alarm|fault|(id|number|no)$")
+_BESIDE: Final = re.compile(
+    r".*(description|desc|text|message|title|label|name|comment|note|severity|priority|version|system|source"
+    r"|type|status|state|rank|position|seqnum|seq|primary|acknowledged|duration|id)"
+)
+"""What a list may hold besides its codes."""
+_LIKE_CODES: Final = re.compile(r"[A-Z]{1,4}[-_]?\d{2}[\w.]*([;|, ]+[A-Z]{1,4}[-_]?\d{2}[\w.]*)*")
+_LACKING: Final = 0.1
+"""Where so large a share of the units has no row, a row tells something by being there."""
+
+
+def code_column(table: ModalityTable) -> str | None:
+    """Return the column that has the codes if the table is a list; None if it cannot be one."""
+    frame = table.frame
+    columns = [
+        n for n in frame.columns if frame[n].dtype.kind not in "Mm" and not plain(n).startswith(UNNAMED)
+    ]
+    columns = [name for name in columns if not _says_present(table, name)]
+    headed = [name for name in columns if _OF_CODES.fullmatch(_bare(name))]
+    headed.sort(key=lambda name: ("code" not in _bare(name), _bare(name).endswith("id")))
+    candidates = headed or [
+        name for name in columns if len(columns) == 1 or not _BESIDE.fullmatch(_bare(name))
+    ]
+    if not candidates:
+        return None
+    name = candidates[0]
+    if not all(other in (name, *headed) or _BESIDE.fullmatch(_bare(other)) for other in columns):
+        return None
+    variable = Variable(name, table, slice(None), read_cells(frame[name]))
+    if variable.is_category():
+        return name
+    # Under "error" or "condition", numbers are rather measured than names.
+    numbered = _NUMBERED.search(_bare(name)) and not {*coded(frame[name])[1]} <= {"", "0", "1"}
+    return name if headed and numbered else None
+
+
+def lists_events(table: ModalityTable, expected: Collection[str] = ()) -> bool:
+    """Return whether a table is one of events; as one of attributes, it would have the `expected` units."""
+    import pandas as pd
+
+    if is_meds(table.frame.columns) or (table.clock is not Clock.NONE and np.isneginf(table.times).any()):
+        return True
+    if long := long_columns(table, ()):
+        cells = read_cells(table.frame[long[1]])
+        bare = (cells.numbers == 1) | np.isnan(cells.numbers)
+        if cells.words is not None and cells.words.sum() > 1:
+            bare &= ~cells.words[cells.codes]
+        return bool(
+            2 * pd.Series(bare).groupby(coded(table.frame[long[0]])[0]).transform("all").sum() > len(bare)
+        )
+    if (column := code_column(table)) is None:
+        return False
+    codes, names = coded(table.frame[column])
+    rows = pd.DataFrame({"unit": table.units, "time": table.times, "code": codes}).drop_duplicates()
+    filled = names[names != ""]
+    if rows.duplicated(["unit", "time"]).sum() > len(rows) / 50 or any(re.search("[;|]", n) for n in filled):
+        return True
+    named = bool(_OF_CODES.fullmatch(_bare(column))) or all(map(_LIKE_CODES.fullmatch, filled))
+    if named and (
+        table.clock is not Clock.NONE or len(rows) > len({*table.units}) or any(map(_are_several, filled))
+    ):
+        return True
+    return len({*expected} - {*table.units}) > _LACKING * len(expected)
+
+
+def _bare(name: str) -> str:
+    return re.sub(r"[_-]", "", plain(name))
+
+
+def _says_present(table: ModalityTable, name: str) -> bool:
+    return {text.lower() for text in coded(table.frame[name].head(10_000))[1]} <= {
+        "",
+        "1",
+        "x",
+        "y",
+        "yes",
+        "true",
+    }
+
+
+def _are_several(cell: str) -> bool:
+    return "," in cell or (" " in cell and bool(_LIKE_CODES.fullmatch(cell)))
