@@ -15,6 +15,7 @@ from ledgerfed.store import open_store
 from ledgerfed_api import problems
 from ledgerfed_api.cursors import open_cursor_key
 from ledgerfed_api.guard import Guard
+from ledgerfed_api.ignored import HEADER, Ignored
 from ledgerfed_api.memory import Memory
 from ledgerfed_api.openapi import TAGS, describe
 from ledgerfed_api.own_risks import OwnRisks
@@ -65,6 +66,7 @@ def create_app(settings: Settings) -> FastAPI:
             CORSMiddleware,
             allow_origins=[origin.strip() for origin in settings.origins.split(",")],
             allow_headers=["Authorization", "Last-Event-ID"],
+            expose_headers=[HEADER],
         )
     app.state.bell = live.Bell()
     app.state.balances = None  # the same: addresses -> what each owns, in wei
@@ -89,6 +91,7 @@ def bare_app(lifespan: Lifespan[FastAPI] | None = None) -> FastAPI:
         redirect_slashes=False,
     )
     problems.install(app)
+    app.add_middleware(Ignored)
     app.add_middleware(Memory)
     for routes in (
         federations,

@@ -16,7 +16,7 @@ from pathlib import Path
 from threading import BoundedSemaphore, Lock
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.limits import checked_horizon, require_at_most, some_of
 from ledgerfed_api.problems import BusyError
 
@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from ledgerfed.exchange import Basis
+    from ledgerfed.forecasting.result import Forecast
+    from ledgerfed.runtime.member import Member
 
 MOST_SERIES: Final = 200
 MOST_ROWS: Final = 20_000
@@ -58,6 +60,11 @@ class Asked:
         return cls(None if horizon is None else _horizon(horizon), levels, series, tuple(unknown))
 
     @property
+    def is_plain(self) -> bool:
+        """Whether the request is for what the node has stored."""
+        return self.horizon is None and not self.levels and self.series is None
+
+    @property
     def notes(self) -> list[str]:
         """A note on unknown parameters; they are no error, since clients add some to get past caches."""
         names = some_of([repr(name) for name in self.unknown])
@@ -75,17 +82,47 @@ def forecasts_json(directory: Path, asked: Asked) -> str:
     from ledgerfed.forecasting.accuracy import newest_forecasts
     from ledgerfed.runtime.member import open_node
 
-    if asked.horizon is None and not asked.levels and asked.series is None:
+    if asked.is_plain:
         return _json(open_node(directory).basis, newest_forecasts(directory), asked.notes, _STORED_DECIMALS)
     with _in_turn():
         return _computed(directory, asked)
 
 
+def models_json(directory: Path, asked: Asked) -> str:
+    """Return the answer of /v1/forecasts/models: those behind `forecasts_json`; it raises what that does."""
+    from ledgerfed.forecasting.tried import as_document, tried
+    from ledgerfed.runtime.kept_models import KeptModels, kept_models
+    from ledgerfed.runtime.member import open_node
+
+    notes = asked.notes
+    if not asked.is_plain:
+        with _in_turn():
+            member = open_node(directory)
+            found, notes = _made(member, asked)
+        kept = KeptModels(member.data.family, tried(found))
+    elif (stored := kept_models(directory)) is None:
+        raise NotFoundError("there are no models to list yet; the node lists them with its next forecasts")
+    else:
+        kept = stored
+    return json.dumps(as_document(kept.series, dict.fromkeys(kept.series, kept.family)) | {"notes": notes})
+
+
 def _computed(directory: Path, asked: Asked) -> str:
-    from ledgerfed.forecasting.accuracy import LEVELS, forecast_table, kept_manifest
+    from ledgerfed.forecasting.accuracy import forecast_table, kept_manifest
     from ledgerfed.runtime.member import open_node
 
     member = open_node(directory)
+    data, (found, notes) = member.data, _made(member, asked)
+    table = forecast_table(found).assign(round=data.round, model=data.model)
+    if data.round is not None and (manifest := kept_manifest(directory, data.round, data.model)):
+        table["manifest"] = manifest
+    return _json(member.basis, table, notes, _ALL_DECIMALS)
+
+
+def _made(member: Member, asked: Asked) -> tuple[Sequence[Forecast], list[str]]:
+    """Return new forecasts, and all notes."""
+    from ledgerfed.forecasting.accuracy import LEVELS
+
     member.global_model()  # before a large table is read, say if there is none
     data, rows = member.data, member.read()
     count, steps = len(rows.panels) if asked.series is None else 1, asked.horizon or data.horizon
@@ -93,10 +130,7 @@ def _computed(directory: Path, asked: Asked) -> str:
     what = f"{count:,} series, {steps:,} rows ahead, make {{}} forecasts"
     require_at_most(what, count * steps, MOST_ROWS, f"choose a shorter horizon, {_ELSEWHERE}")
     found = member.forecasts_from(rows, steps, asked.levels or LEVELS, asked.series)
-    table = forecast_table(found.found).assign(round=data.round, model=data.model)
-    if data.round is not None and (manifest := kept_manifest(directory, data.round, data.model)):
-        table["manifest"] = manifest
-    return _json(member.basis, table, [*asked.notes, *rows.notes, *found.notes], _ALL_DECIMALS)
+    return found.found, [*asked.notes, *rows.notes, *found.notes]
 
 
 def _json(basis: Basis, table: pd.DataFrame, notes: Sequence[str], decimals: int) -> str:

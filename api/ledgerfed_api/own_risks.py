@@ -60,10 +60,11 @@ class OwnRisks:
         self._directory, self._lock = directory, Lock()
         self._kept: dict[bool, _Snapshot] = {}
 
-    def ranking(self, number: int | None = None) -> Ranking:
+    def ranking(self, number: int | None = None, level: float = LEVEL) -> Ranking:
         """Return every unit of the member's files at its newest time, by a round's model or the last."""
         with self._lock, _as_invalid(ConfigurationError):
-            return self._present(number).ranking
+            now = self._present(number)
+            return now.ranking if level == LEVEL else now.ranking_at(level)
 
     def predict(self, asked: RiskRequest, number: int | None = None) -> RiskAnswer:
         """Return the risks of a caller's cases; InvalidValueError: its rows cannot be used."""
@@ -123,20 +124,24 @@ class _Snapshot:
     @cached_property
     def ranking(self) -> Ranking:
         """The risks of all units."""
+        return self.ranking_at(LEVEL)
+
+    def ranking_at(self, level: float) -> Ranking:
+        """Return the risks of all units, with intervals of this level."""
         from ledgerfed.runtime.cohort_files import own_tables
         from ledgerfed.runtime.encoding_work import work_in
 
         member, (predictor, notes) = self._member, self.predictor
         data = own_tables(member.data.source, member.data.modalities, member.basis)
         work = work_in(member.directory, None)
-        found = predictor.predict(None, data.modalities, LEVEL, work, data.id_col, data.time_col, self.log)
+        found = predictor.predict(None, data.modalities, level, work, data.id_col, data.time_col, self.log)
         frame = found.frame.sort_values("risk", ascending=False, kind="stable")
-        rows = zip(_rows(frame, member.basis, LEVEL), _outcome_known(member, frame), strict=True)
+        rows = zip(_rows(frame, member.basis, level), _outcome_known(member, frame), strict=True)
         risks = [
             RankedRisk(**row, **self.named, rank=k, outcome_known=known)
             for k, (row, known) in enumerate(rows, 1)
         ]
-        return Ranking(self.version, self.source(LEVEL, [*notes, *found.notes]), risks)
+        return Ranking(self.version, self.source(level, [*notes, *found.notes]), risks)
 
     @cached_property
     def log(self) -> OwnLog | None:

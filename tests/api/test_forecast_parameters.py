@@ -127,3 +127,14 @@ def test_with_a_full_queue_only_stored_forecasts_are_served(client, monkeypatch)
     answer = client.get("/v1/forecasts?horizon=1")
     assert (answer.status_code, answer.json()["code"], answer.headers["retry-after"]) == (503, "busy", "2")
     assert client.get("/v1/forecasts").status_code == 200
+
+
+def test_the_models_are_those_behind_the_forecasts_with_the_same_parameters(home, client):
+    answer = client.get("/v1/forecasts/models", params={"series": "S&üd", "horizon": 9, "round": 1})
+    listed = called("models", "--dir", str(home), "--json", "--series=S&üd", "--horizon=9").document
+    assert answer.json()["series"] == listed["series"]
+    assert [one["series"] for one in listed["series"]] == ["S&üd"]
+    assert answer.json()["notes"][0].startswith("ignored: 'round'")
+    assert answer.headers["Ignored-Parameters"] == "round"
+    assert client.get("/v1/forecasts/models?series=nowhere").status_code == 404
+    assert client.get("/v1/forecasts/models?horizon=0").status_code == 422

@@ -97,3 +97,4 @@ class ForecastModels(BaseModel):
 
     series: list[SeriesModels]
     summary: list[TriedModelSummary]
+    notes: list[str] = Field([], description="What was not used, and which series have no forecast")

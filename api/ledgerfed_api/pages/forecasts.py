@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Set
 from hashlib import sha256
 from itertools import islice
@@ -13,7 +12,7 @@ import numpy as np
 
 from ledgerfed.display.numbers import readable
 from ledgerfed.errors import ConfigurationError, NotFoundError
-from ledgerfed_api.own_forecasts import Asked, forecasts_json
+from ledgerfed_api.own_forecasts import Asked, forecasts_json, models_json
 from ledgerfed_api.pages.figures import Axis, Band, Curve, figure
 
 if TYPE_CHECKING:
@@ -104,12 +103,7 @@ def newest_models(directory: Path) -> str:
     Raises:
         NotFoundError: the node has made no forecasts that list their models.
     """
-    from ledgerfed.forecasting.tried import as_document
-    from ledgerfed.runtime.kept_models import kept_models
-
-    if (kept := kept_models(directory)) is None:
-        raise NotFoundError("there are no models to list yet; the node lists them with its next forecasts")
-    return json.dumps(as_document(kept.series, dict.fromkeys(kept.series, kept.family)))
+    return models_json(directory, Asked())
 
 
 def shown_series(name: str, table: pd.DataFrame, panel: Panel | None, frequency: Frequency) -> dict[str, Any]:

@@ -14,7 +14,7 @@ from fastapi.responses import HTMLResponse, JSONResponse, Response
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed_api.access import is_at_home, require_home, require_reader
 from ledgerfed_api.event_names import event_place
-from ledgerfed_api.own_forecasts import Asked, forecasts_json
+from ledgerfed_api.own_forecasts import Asked, forecasts_json, models_json
 from ledgerfed_api.pages.contexts import Page
 from ledgerfed_api.pages.forecast_schemas import PARAMETERS, ForecastModels, Forecasts
 from ledgerfed_api.pages.reference import resources
@@ -169,13 +169,19 @@ def get_forecasts(request: Request, desk: DeskOf) -> Response:
     return Response(forecasts_json(desk.settings.workspace, asked), media_type=JSON, headers=HEADERS)
 
 
-@router.get("/v1/forecasts/models", response_model=ForecastModels, summary="The models behind them", **_OWN)
+@router.get(
+    "/v1/forecasts/models",
+    response_model=ForecastModels,
+    summary="The models behind them",
+    responses={422: {"description": "A value is not allowed"}},
+    openapi_extra={"parameters": PARAMETERS},
+    **_OWN,
+)
 def get_forecast_models(request: Request, desk: DeskOf) -> Response:
-    """As `ledgerfed models` lists them. Only on the member's machine, or with a reader's key."""
-    from ledgerfed_api.pages.forecasts import newest_models
-
+    """For the same parameters as /v1/forecasts. Only on the member's machine, or with a reader's key."""
     require_reader(request, desk.settings.workspace, "forecasts")
-    return Response(newest_models(desk.settings.workspace), media_type=JSON, headers=HEADERS)
+    asked = Asked.of(request.query_params.multi_items())
+    return Response(models_json(desk.settings.workspace, asked), media_type=JSON, headers=HEADERS)
 
 
 @router.get("/model", summary="Page: the risk model, or the network", **_PAGE)

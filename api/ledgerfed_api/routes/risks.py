@@ -12,8 +12,9 @@ from fastapi.routing import APIRoute
 from pydantic import BaseModel
 from starlette.types import Message
 
+from ledgerfed.errors import InvalidValueError
 from ledgerfed_api.access import require_reader
-from ledgerfed_api.own_risks import OwnRisks
+from ledgerfed_api.own_risks import LEVEL, OwnRisks
 from ledgerfed_api.paging import Key, PageAsked, cut
 from ledgerfed_api.problems import CursorStaleError, TooLargeError
 from ledgerfed_api.replies import JSON
@@ -74,6 +75,9 @@ def _round(desk: DeskOf, name: RoundQuery = "latest") -> int | None:
 
 
 Round = Annotated[int | None, Depends(_round)]
+LevelQuery = Annotated[
+    float | None, Query(ge=1, lt=100, description="Of the confidence intervals, in percent; default: 95")
+]
 
 
 @router.get("", response_model=RiskList, summary="The member's own risks, highest first; POST: of new cases")
@@ -84,9 +88,10 @@ def list_risks(
     unique_id: Annotated[list[str] | None, Query(description="Only this unit; may be repeated")] = None,
     outcome_known: Annotated[bool | None, Query(description="Only units with, or without, one")] = None,
     number: Round = None,
+    level: LevelQuery = None,
 ) -> Response:
     """Each unit of the member's files at its newest time. Only on its machine, or with a reader's key."""
-    ranking = own.ranking(number)
+    ranking = own.ranking(number, level or LEVEL)
 
     def behind(after: Key | None, limit: int) -> Sequence[RankedRisk]:
         if after is not None and after[0] != ranking.version:
@@ -111,10 +116,17 @@ def list_risks(
 
 @router.post("", response_model=RiskAnswer, summary="The risks of cases that are sent with their rows")
 def predict_risks(
-    own: Own, asked: Annotated[RiskRequest, Body(examples=[EXAMPLE])], number: Round = None
+    own: Own,
+    asked: Annotated[RiskRequest, Body(examples=[EXAMPLE])],
+    number: Round = None,
+    level: LevelQuery = None,
 ) -> Response:
     """Nothing is stored, and no file can be named. Only on the member's machine, or with a reader's key."""
-    return _private(own.predict(asked, number))
+    if level is not None and "level" in asked.model_fields_set and level != asked.level:
+        raise InvalidValueError(
+            f"the level is {level:g} in the query and {asked.level:g} in the body; keep one"
+        )
+    return _private(own.predict(asked.model_copy(update={"level": level or asked.level}), number))
 
 
 def _private(document: BaseModel) -> Response:
