@@ -27,6 +27,7 @@ from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.member import FILE, Member, MemberData, open_node, refusals, remembered
 from ledgerfed.runtime.network_member import NetworkMember, open_network
 from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.withdrawal import Withdrawing
 from ledgerfed.store import BlobStore
 
 if TYPE_CHECKING:
@@ -95,7 +96,7 @@ class Certified:
 
 
 @dataclass(frozen=True)
-class RiskMember:
+class RiskMember(Withdrawing):
     """A member's risks, the odds ratios and the rounds behind them; made by `ledgerfed.open`.
 
     Each call reads the member's files and the last certified model again; `tell` hears of long work.
