@@ -35,6 +35,7 @@ from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.behind import Behind, Present
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.disclosure import sendable
+from ledgerfed.risk.rare_cases import without_rare
 from ledgerfed.risk.refit import first_refit, last_with
 from ledgerfed.risk.task import MOST_ROUNDS, RiskTask
 from ledgerfed.training.self_check import unless_refused
@@ -190,7 +191,7 @@ class NodeRisk:
         """Return what the next update is made from; say once what is held back, and why."""
         if self._offered is None:
             cohort, basis, secret = self._cohort(), self._basis, self._node.signing.lasting_secret(_LOTS)
-            cases, note = sendable(cohort, basis, self._behind.so_far(), secret)
+            cases, note = sendable(self._without_rare(cohort), basis, self._behind.so_far(), secret)
             self._reporter.unhindered(HELD_BACK)
             if note is not None:
                 self._reporter.note(NO_UPDATE if cases is None else "note", note, EVER)
@@ -202,6 +203,13 @@ class NodeRisk:
             drops = retracts if cases is None or cases is cohort else _Retractions(cases, basis)
             self._offered = _Offer(RiskTask(cases, basis), record, as_written, retracts, drops)
         return self._offered
+
+    def _without_rare(self, cohort: Cohort) -> Cohort:
+        fitted = without_rare(cohort, self._chain.config)
+        if left_out := len(cohort) - len(fitted):
+            said = f"{left_out} of {len(cohort)} cases are left out for a value too rare to send"
+            self._reporter.note("note", said, EVER)
+        return fitted
 
     def _is_due(self) -> bool:
         """Return whether all members have a reason for a round."""
