@@ -3,7 +3,8 @@
 A column gets no odds ratio if it is
 - masked: more than MOST_HIDDEN of the cases that inform it are, or may be, hidden;
 - cut: most of its unusual values are at the limit, so the model has not seen their size;
-- separating: one of its sides has a single outcome, or without a ridge its coefficient runs away;
+- separating: one of its sides has a single outcome, or without a ridge its coefficient runs away. If
+  such a model is certain of nearly every case, no column has an estimate;
 - collinear: the other columns explain all but 1 / INFLATED of its variance. With few cases for the columns
   that always happens, and only duplicates count;
 - constant: no member's cases tell anything of it.
@@ -33,6 +34,8 @@ MOST_HIDDEN: Final = 0.1
 """Hiding this share of a column's cases moves its estimate by about a third of a standard error."""
 INFLATED: Final = 500.0
 CASES_PER_COLUMN: Final = 5
+CERTAIN: Final = 0.02
+"""A model is certain if its cases keep this share of the variance that their outcomes have without it."""
 RUNAWAY: Final = 3.0
 """A coefficient and a standard error of so many log odds for one scale are no estimate."""
 
@@ -66,16 +69,21 @@ class ColumnFacts:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Findings:
-    """The `used` [p] columns, those without an odds ratio by their `reasons`, and the `collinear` groups."""
+    """The `used` [p] columns, those without an odds ratio by their `reasons`, and the `collinear` groups.
+
+    `lost_intercept` is the position of the intercept if separation leaves it without an estimate.
+    """
 
     used: Flags
     reasons: Mapping[str, Flags] = field(default_factory=dict)
     collinear: tuple[tuple[int, ...], ...] = ()
+    lost_intercept: int | None = None
 
     def withheld(self) -> dict[int, str]:
         """Return why a column has no odds ratio, by its position."""
         said = (", ".join(why for why, has in self.reasons.items() if has[j]) for j in range(len(self.used)))
-        return {j: why for j, why in enumerate(said) if why}
+        intercept = {} if self.lost_intercept is None else {self.lost_intercept: SEPARATION}
+        return {j: why for j, why in enumerate(said) if why} | intercept
 
 
 def levels_of(basis: RiskBasis) -> list[list[int]]:
@@ -104,27 +112,42 @@ def findings(basis: RiskBasis, model: GlobalModel, fit: Fit, facts: ColumnFacts,
     """Return which columns of a model that was fitted to so many `cases` get no odds ratio."""
     p, used = len(basis.columns), penalties(basis, fit) < SWITCHED_OFF
     is_masked = facts.hidden > MOST_HIDDEN * (facts.hidden + facts.shown)
-    separates = np.isin(facts.sides, (EVENTS, NON_EVENTS)).any(1) | np.isin(np.arange(p), facts.together)
-    is_flat, is_vague, groups = np.zeros(p, np.bool_), np.zeros(p, np.bool_), list[tuple[int, ...]]()
+    one_sided = np.isin(facts.sides, (EVENTS, NON_EVENTS))
+    separates = one_sided.any(1) | np.isin(np.arange(p), facts.together)
+    is_flat, groups = np.zeros(p, np.bool_), list[tuple[int, ...]]()
+    is_free = not basis.is_penalised and facts.products is not None
+    if is_free and _is_certain(basis, model, fit):
+        separates[:] = True
     if facts.products is not None:
-        if not basis.is_penalised:
-            is_vague = np.diag(np.linalg.inv(precision_of(model)))[:p] > RUNAWAY**2
-            separates |= is_vague & (np.abs(np.ldexp(model.theta.values, -model.theta.scale)[:p]) > RUNAWAY)
         # the information of a model that separates has vanished, though the columns vary
-        vanished = (separates | (is_vague & separates.any())) & (
-            not facts.is_exact and not basis.is_penalised
-        )
-        is_flat = (np.diag(facts.products) <= 0) & ~vanished
-        groups = [*_collinear(facts.products, np.flatnonzero(used & ~is_flat & ~vanished), cases)]
+        judged = used & ~(separates & is_free & (not facts.is_exact))
+        is_flat = judged & (np.diag(facts.products) <= 0)
+        groups = [*_collinear(facts.products, np.flatnonzero(judged & ~is_flat), cases)]
     is_collinear = np.isin(np.arange(p), [j for group in groups for j in group])
+    if is_free:
+        separates |= _runs_away(model)[:p] & ~is_collinear
     reasons = {
         MASKED: is_masked,
         CUT: facts.mostly_cut,
-        SEPARATION: separates | (is_vague & separates.any() & ~is_collinear & ~is_flat & ~is_masked),
+        SEPARATION: separates,
         COLLINEAR: is_collinear,
-        CONSTANT: is_flat & ~is_masked,
+        CONSTANT: is_flat & ~is_masked & ~separates,
     }
-    return Findings(used, {why: has & used for why, has in reasons.items()}, tuple(groups))
+    # the intercept is the log odds on the lower side of every column
+    is_lost = is_free and bool(one_sided[:, 1].any() or separates.all())
+    reasons = {why: has & used for why, has in reasons.items()}
+    return Findings(used, reasons, tuple(groups), basis.width - 1 if is_lost else None)
+
+
+def _is_certain(basis: RiskBasis, model: GlobalModel, fit: Fit) -> bool:
+    """Return whether nearly all risks of the fitted cases are 0 or 1, as under complete separation."""
+    by_chance = fit.events * (1 - fit.events / max(1, fit.cases))
+    return not basis.site_intercepts and bool(precision_of(model)[-1, -1] < CERTAIN * by_chance)
+
+
+def _runs_away(model: GlobalModel) -> Flags:
+    errors = np.sqrt(np.abs(np.diag(np.linalg.inv(precision_of(model)))))
+    return np.asarray(np.minimum(errors, np.abs(np.ldexp(model.theta.values, -model.theta.scale))) > RUNAWAY)
 
 
 def _collinear(products: Floats, places: Counts, cases: int) -> Iterator[tuple[int, ...]]:
