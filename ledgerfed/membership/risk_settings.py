@@ -14,6 +14,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.defaults import WINDOWS
 from ledgerfed.membership.noise_defaults import with_noise
 from ledgerfed.membership.risk_defaults import risk_configuration, risk_privacy
+from ledgerfed.membership.risk_sum_defaults import with_risk_sums
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.settings import Terms
 from ledgerfed.network.links import DEGREE, FULL
@@ -89,9 +90,10 @@ class RiskDecisions(Terms):
         config = self.applied(risk_configuration(self.name, basis, members), block_seconds)
         if wanted is None:
             return config
-        config = wanted.applied(
-            config, risk_privacy(basis, wanted.cases or 1, wanted.patients, wanted.batches)
-        )
+        usual = risk_privacy(basis, wanted.cases or 1, wanted.patients, wanted.batches)
+        if units := wanted.patients or wanted.cases:
+            return with_risk_sums(config, wanted, usual, [units] * members)
+        config = wanted.applied(config, usual)
         if wanted.epsilon is None:
             return config
         from ledgerfed.risk.noise import noise_terms

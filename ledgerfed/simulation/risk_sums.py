@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
-from statistics import median_low
 
-from ledgerfed.consensus.sum_risk import KEPT, batches_in, plan_of
+from ledgerfed.consensus.sum_risk import KEPT, batches_in, plan_of, usual_size
 from ledgerfed.consensus.sum_totals import totals_are_due
 from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
 from ledgerfed.membership.noise_defaults import with_noise
 from ledgerfed.membership.risk_defaults import risk_configuration, risk_privacy
+from ledgerfed.membership.risk_sum_defaults import with_risk_sums
 from ledgerfed.membership.secure_settings import SecureSettings, require_mode
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
@@ -45,12 +45,14 @@ class Hidden:
         return cls() if mode == SECURE_SUM else None
 
     def configuration(self, basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> FederationConfig:
-        """Return a founder's default configuration, with bounds that are made for the median member."""
-        units, cases = median_low((cohort.units, len(cohort)) for cohort in cohorts.values())
+        """Return a founder's default configuration, with bounds that are made for the `usual_size`."""
+        units = [cohort.units for cohort in cohorts.values()]
         config = risk_configuration(NAME, basis, len(cohorts))
         events = sum(min(cohort.events, len(cohort) - cohort.events) for cohort in cohorts.values())
-        config = SecureSettings().applied(config, risk_privacy(basis, cases, units, events=events))
-        return config if self.noise is None else with_noise(config, self.noise, len(cohorts))
+        usual = risk_privacy(basis, usual_size(map(len, cohorts.values())), usual_size(units), events=events)
+        if self.noise is None:
+            return with_risk_sums(config, SecureSettings(), usual, units)
+        return with_noise(SecureSettings().applied(config, usual), self.noise, len(cohorts))
 
 
 def play_sums(

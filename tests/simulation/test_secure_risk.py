@@ -111,8 +111,8 @@ def test_choices_that_clash_get_one_line(options, message):
 
 def test_too_few_members_with_a_batch_get_the_reason():
     outcomes, modalities = sites(members=4, each=60)
-    few = outcomes[outcomes.site.isin(["s0", "s1"]) | (outcomes.unique_id % 60 < 2)]
-    with pytest.raises(FitError, match=r"2 members have a batch; a sum needs 3; 's3' sat out: 2 units"):
+    few = outcomes[outcomes.site.isin(["s0", "s1"]) | (outcomes.unique_id % 60 < 1)]
+    with pytest.raises(FitError, match=r"2 members have a batch; a sum needs 3; 's3' sat out: 1 unit "):
         trained(few, modalities, **SECURE)
 
 
