@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import hmac
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from functools import cached_property
 from itertools import compress
 from typing import Final
@@ -31,6 +32,7 @@ from ledgerfed.risk.behind import Behind, Case, Present, changes
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.holding_back import Groups
 from ledgerfed.risk.masking import masked as masked
+from ledgerfed.risk.row_identity import is_row
 
 DRAWS: Final = 20
 """A draw fails if it takes a unit with most of the events, or cases that cancel against new ones with the
@@ -63,11 +65,21 @@ def sendable(
         return None, short
     if not before:
         return cohort, None
-    history = _History(Present.of(cohort), before, basis)
+    present = Present.of(cohort)
+    history = _History(
+        present, before, _without_ids(basis, present, before) if is_row(cohort.patients[0]) else basis
+    )
     sent = next((one for one in history.choices(secret) if not shortage(cohort[one], basis)), None)
     if sent is not None and sent.all():
         return cohort, None
     return None if sent is None else cohort[sent], history.in_words(sent)
+
+
+def _without_ids(basis: RiskBasis, present: Present, before: Sequence[Behind]) -> RiskBasis:
+    """Return higher limits, up to double, where a vanished case and a new one may be one corrected row."""
+    twice = 2 * max(min(map(len, changes(frozenset(present.cases), present.named(one)))) for one in before)
+    events, units = (min(limit + min(limit, twice), 1 << 20) for limit in (basis.min_events, basis.min_units))
+    return replace(basis, min_events=events, min_units=units)
 
 
 class _History:

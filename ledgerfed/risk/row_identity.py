@@ -46,6 +46,11 @@ def by_content(outcomes: Outcomes, attributes: Encoded) -> Outcomes:
     return replace(outcomes, cases=replace(outcomes.cases, units=names[owner]))
 
 
+def is_row(patient: str) -> bool:
+    """Return whether a patient was named by `by_content`."""
+    return _NAME.fullmatch(patient) is not None
+
+
 def with_corrections(spent: Spent, patients: Iterable[str], prefix: str = "") -> Spent:
     """Return what is spent, and those `patients` who may be spent under another name.
 
@@ -53,7 +58,7 @@ def with_corrections(spent: Spent, patients: Iterable[str], prefix: str = "") ->
     """
     present = {*patients}
     before = {subject.removeprefix(prefix) for subject in spent.spans if subject.startswith(prefix)}
-    rows, spent_rows = ({name for name in names if _NAME.fullmatch(name)} for names in (present, before))
+    rows, spent_rows = ({*filter(is_row, names)} for names in (present, before))
     if not rows and not spent_rows:
         return spent
     doubtful: Collection[str] = present

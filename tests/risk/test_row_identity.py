@@ -61,6 +61,15 @@ def test_an_inserted_or_deleted_row_is_one_patient():
     assert line.startswith("1 new case")
 
 
+@pytest.mark.parametrize("each", [1, 3])
+def test_a_corrected_row_does_not_count_as_two_patients_behind_a_difference(each):
+    rows = TABLE.groupby("DIED").head(each).index
+    now = cohort(TABLE.assign(AGE=TABLE["AGE"].mask(TABLE.index.isin(rows), TABLE["AGE"] + 0.5)))
+    sent, _ = sendable(now, BASIS, [Behind.of(cohort(TABLE))], b"secret")
+    held = Counter(now.y[~np.isin(now.patients, sent.patients)])
+    assert min(held[0], held[1]) + each >= BASIS.min_events
+
+
 def test_new_twins_of_summed_patients_are_unspent_with_their_own_outcomes():
     both = pd.concat([LATER, TABLE]).sort_values("DIED")
     found, fresh = cohort(both), {*unspent(both)}
