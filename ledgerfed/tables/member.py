@@ -4,6 +4,7 @@ Rules:
 - the basis fixes the grid and the covariates, with which `tables.panels` makes the panels;
 - a channel of the basis is the column named `modality/channel`, or `channel` alone; it must exist. For
   holidays, the one column whose name means holidays in some language will do;
+- an indicator such as `promotion=tv` may come from a column of text (`tables.level_columns`);
 - a member may lack an observed covariate. Modalities with a source of their own are added by
   `training.reading`;
 - the public holidays of a basis are no column: they are those of the member's `country`;
@@ -31,6 +32,7 @@ from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.series.panel import Panel
 from ledgerfed.tables.faulty_rows import without_faulty_rows
 from ledgerfed.tables.holidays import tells_of_holidays
+from ledgerfed.tables.level_columns import agreed_levels, with_indicators
 from ledgerfed.tables.panels import Covariate, Wanted, to_panels
 from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY
 from ledgerfed.tables.read import read_dated
@@ -122,11 +124,14 @@ def read_member(source: Source, basis: Basis) -> MemberRows:
         InvalidValueError: the table cannot be used, or is being written; the message names the value and the
             remedy.
     """
-    table = source.read()
+    as_read = source.read()
+    levels = agreed_levels(as_read, [name for term in basis.channels for name in term.channels])
+    table = with_indicators(as_read, levels.values())
     channels = _channels(table, basis)
     used = sorted(set(channels.values()))
+    taken = [*used, *levels]
     layout = lay_out(
-        table, source.target, source.time, source.series, basis.target, used, summed=source.agg is not None
+        table, source.target, source.time, source.series, basis.target, taken, summed=source.agg is not None
     )
     table = without_faulty_rows(table, layout)
     for (modality, _), column in channels.items():
@@ -143,21 +148,29 @@ def read_member(source: Source, basis: Basis) -> MemberRows:
         basis.target, basis.unit, 0, basis.frequency, timing, source.keep_unusual, calendar=calendar
     )
     found = to_panels(source.rows(table, layout, used), wanted, lambda *_: covariates)
+    doubts = (*found.doubts, *(doubt for one in levels.values() for doubt in one.doubts()))
     notes = (
-        usage(table, layout, used, found.as_read, "which the federation does not use"),
+        usage(
+            _without(table, as_read),
+            layout,
+            [n for n in taken if n in as_read.columns],
+            found.as_read,
+            "which the federation does not use",
+        ),
+        *(one.note() for one in levels.values()),
         *_taken_for(table, layout, channels, basis),
         *found.notes,
         *(["the country is not used: the federation has no public holidays"] * (timing != source.timing)),
         *_observed(table, found.series, channels, basis),
         *found.closed,
-        *found.doubts,
+        *doubts,
         *_unknown_ahead(found.series, channels, basis, layout.targets[0]),
         *table.notes,
         *layout.notes,
         *table.notes_on((*layout.columns, *used)),
     )
     by_name = {rows.name: rows for rows in found.series}
-    return MemberRows(found.panels, notes, layout.series, layout.time, found.doubts, found.newest, by_name)
+    return MemberRows(found.panels, notes, layout.series, layout.time, doubts, found.newest, by_name)
 
 
 def values_to_train(basis: Basis) -> int:
@@ -176,6 +189,11 @@ def usage(table: Table, layout: Layout, others: Sequence[str], series: Sequence[
     names = [rows.name for rows in series]
     shown = ", ".join(names[:_SHOWN]) + (", …" if len(names) > _SHOWN else "")
     return line + (f"; {len(names)} series: {shown}" if len(names) > 1 else "")
+
+
+def _without(table: Table, as_read: Table) -> Table:
+    """Return the table without the columns that were added since it was read."""
+    return replace(table, columns={name: table.columns[name] for name in as_read.columns})
 
 
 def _channels(table: Table, basis: Basis) -> dict[Channel, str]:

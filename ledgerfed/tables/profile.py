@@ -23,6 +23,8 @@ from ledgerfed.series.frequency import Frequency
 from ledgerfed.series.panel import Panel
 from ledgerfed.tables.faulty_rows import without_faulty_rows
 from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
+from ledgerfed.tables.level_columns import own_levels, with_indicators
+from ledgerfed.tables.levels import MOST_LEVELS, Levels
 from ledgerfed.tables.member import MemberRows, Source, usage
 from ledgerfed.tables.panels import KNOWN, Covariate, Wanted, all_covariates, to_panels
 from ledgerfed.tables.schema import Layout, lay_out
@@ -82,8 +84,11 @@ def survey(
     texts = [n for n in table.of(Kind.TEXT) if n in free]
     others += [name for name in texts if are_marks(marks(table.columns[name].cells))]
     wanted = Wanted(layout.target, timing=source.timing, keep_unusual=source.keep_unusual, keep_closed=True)
-    rows = source.rows(table, layout, others)
-    found = to_panels(rows, wanted, lambda series, *_: _covariates(series, others, texts))
+    levels = own_levels(table, layout, [name for name in texts if name not in others])
+    indicators = [name for one in levels for name in one.indicators]
+    others += indicators
+    rows = source.rows(with_indicators(table, levels), layout, others)
+    found = to_panels(rows, wanted, lambda series, *_: _covariates(series, others, texts, indicators))
     series, step = found.series, found.frequency
     known = tuple(name for name in others if Covariate(name, KNOWN, name, True) in found.covariates)
     flags = tuple(name for name in known if is_flag(np.concatenate([rows.columns[name] for rows in series])))
@@ -99,7 +104,7 @@ def survey(
         known,
         flags,
         int(np.floor(np.log10(_ordinary([rows.target for rows in series])))),
-        (*_notes(table, layout, series, step, known, observed), *found.notes, *found.doubts),
+        (*_notes(table, layout, series, step, known, observed, levels), *found.notes, *found.doubts),
         tuple(replace(panel, modalities=()) for panel in found.panels),
         layout.series,
         observed,
@@ -127,10 +132,11 @@ def _ordinary(targets: Sequence[Floats]) -> float:
 
 
 def _covariates(
-    series: Sequence[SeriesRows], columns: Sequence[str], texts: Sequence[str]
+    series: Sequence[SeriesRows], columns: Sequence[str], texts: Sequence[str], indicators: Sequence[str]
 ) -> list[Covariate]:
     """Return the columns that are known ahead, and those that may be observed covariates."""
-    return all_covariates(series, [name for name in columns if _is_known(name, series, name in texts)], texts)
+    known = [name for name in columns if _is_known(name, series, name in texts)]
+    return all_covariates(series, known, [*texts, *indicators])
 
 
 def _is_known(name: str, series: Sequence[SeriesRows], text: bool) -> bool:
@@ -154,12 +160,15 @@ def _notes(
     step: Frequency,
     known: Sequence[str],
     observed: Sequence[Observed],
+    levels: Sequence[Levels],
 ) -> tuple[str, ...]:
-    others = (*known, *(covariate.column for covariate in observed if covariate.modality == PAST))
+    levels = [one for one in levels if one.indicators.keys() <= {*known}]
+    others = [name for name in known if name in table.columns] + [one.column for one in levels]
+    others += [covariate.column for covariate in observed if covariate.modality == PAST]
     target, used = layout.target, (*layout.columns, *others)
     texts = [name for name in table.of(Kind.TEXT) if name not in used]
     worded = [name for name in texts if marks(table.columns[name].cells).mean() > 0.5]
-    why = f"not known where {target!r} is still to come" + " or text with levels" * bool(worded)
+    why = f"not known where {target!r} is still to come"
     return (
         f"{target!r}, one row every {step}",
         usage(table, layout, others, series, why),
@@ -167,8 +176,10 @@ def _notes(
         *([f"observed: {', '.join(map(str, observed))}"] if observed else []),
         *(counted(name) for name in known if name in table.of(Kind.TEXT)),
         *_remedies(table, used, target),
+        *(f"{one.note()}; partners learn the names of the others" for one in levels),
         *(
-            f"{name!r} is text, whose levels nodes do not use; give each a column of 0 and 1"
+            f"{name!r} is text, which is used if it has 2 to {MOST_LEVELS} levels that recur, both in the "
+            f"rows so far and in those to come, which have an empty {target!r}"
             for name in worded
         ),
         *table.notes,

@@ -1,4 +1,4 @@
-"""Text with a few levels is a future covariate in simulations, and a true note says where it is none."""
+"""Text with a few levels is a future covariate, and a true note says where it is none."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ import polars as pl
 import pytest
 
 import ledgerfed as lf
+from ledgerfed.membership.first_settings import decide
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.member import Source, read_member
 from ledgerfed.tables.profile import survey
 
 SALES = {"regular": 100, "flyer": 150, "tv": 250}
@@ -67,7 +68,24 @@ def test_other_text_is_not_used_and_the_note_says_what_would_be(frame):
     assert any(note.startswith("not used: promotion. Text is used if") for note in found.notes)
 
 
-def test_a_founder_is_told_that_nodes_do_not_use_levels(tmp_path):
+def test_a_founder_shares_the_levels_and_a_partner_reads_its_own_text_by_them(tmp_path):
     sales().to_csv(tmp_path / "a.csv", index=False)
-    notes = survey(Source(str(tmp_path / "a.csv"))).notes
-    assert "'promotion' is text, whose levels nodes do not use; give each a column of 0 and 1" in notes
+    found = survey(Source(str(tmp_path / "a.csv")))
+    assert found.known == found.flags == ("promotion=flyer", "promotion=tv")
+    assert not any("ignored" in note for note in found.notes)
+    basis = decide(found, None, 4).basis()
+    theirs = sales(["TV", "radio", "flyer"]).rename(columns={"promotion": "Promotion"})
+    theirs.drop(columns="unique_id").to_csv(tmp_path / "b.csv", index=False)
+    rows = read_member(Source(str(tmp_path / "b.csv")), basis)
+    assert rows.panels[0].modalities[0].values[-3:].tolist() == [[0, 1], [0, 0], [1, 0]]
+    assert rows.notes[0] == "120 of 123 rows, 3 of 3 columns"
+    assert any("radio, which no row had in training; counted as 'regular'" in doubt for doubt in rows.doubts)
+
+
+def test_a_founder_without_levels_in_the_rows_to_come_is_told_what_would_be_used(tmp_path):
+    sales([]).to_csv(tmp_path / "a.csv", index=False)
+    found = survey(Source(str(tmp_path / "a.csv")))
+    assert (found.known, found.observed) == ((), ())
+    assert any(
+        note.startswith("'promotion' is text, which is used if it has 2 to 12") for note in found.notes
+    )
