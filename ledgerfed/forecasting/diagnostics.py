@@ -1,4 +1,4 @@
-"""Writes the notes beside a forecast: on missing values, closed days, covariates and level shifts."""
+"""Writes the notes beside a forecast: on missing values, closed days, covariates, bounds and level shifts."""
 
 from __future__ import annotations
 
@@ -11,10 +11,13 @@ from ledgerfed.exchange import Basis
 from ledgerfed.exchange.future_covariates import never_met, shortfalls
 from ledgerfed.exchange.imputation import missing_rows
 from ledgerfed.exchange.observed import observed_in
+from ledgerfed.forecasting.level_shifts import LEAST
 from ledgerfed.forecasting.narrowing import MOST_LATE, lateness
+from ledgerfed.forecasting.restating import restated
 from ledgerfed.forecasting.result import Forecast
 from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Floats, Times
+from ledgerfed.series.bounds import bounds
 from ledgerfed.series.closed_days import ClosedDays, closed_days
 from ledgerfed.series.frequency import DAY, YEAR, Frequency, Rule
 from ledgerfed.training.local import until
@@ -26,16 +29,15 @@ _BEFORE: Final = 8
 """A level shift is sought between the `_NEWEST` seasons and so many before them."""
 _MORE: Final = 1.5
 """How many times the largest earlier change the newest one must be."""
-_LEAST: Final = 0.1
-"""Smaller changes, as a share of the usual level, matter to nobody."""
 
 
 def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Iterator[str]:
     """Yield what the table lacked, and what else a reader of the forecast should know."""
     if found.rests:
         yield found.rests
-    if change := moved(panel):
+    if (change := moved(panel)) and moved(restated(until(panel, 0), 0)[0]):  # else that has its own note
         yield change
+    yield from _at_bounds(panel, found)
     closed, late = closed_days(panel), rows_late(panel, found.after)
     if closed != ClosedDays():
         yield f"never has values on {closed}; they are left out"
@@ -55,6 +57,14 @@ def reservations(panel: Panel, basis: Basis, found: Forecast, steps: int) -> Ite
             f"too few rows to measure errors more than {found.measured} rows ahead; from there on the width "
             "of the bands is extrapolated, and may be too little"
         )
+
+
+def _at_bounds(panel: Panel, found: Forecast) -> Iterator[str]:
+    """Yield a note on each bound but 0 that a forecast or an interval reaches."""
+    made = np.concatenate([found.mean, *(end for ends in found.bands.values() for end in ends)])
+    for bound, side in zip(bounds(panel.target), ("below", "above"), strict=True):
+        if bound and np.isclose(made, bound, atol=0).any():
+            yield f"it often stands at {bound:,.10g} and was never {side}, so no forecast goes {side} that"
 
 
 def _missing(panel: Panel, basis: Basis, closed: ClosedDays, late: int) -> Times:
@@ -100,7 +110,7 @@ def moved(panel: Panel) -> str:
     now = np.arange(newest + before, len(sums))
     usual = (sums[now - newest] - sums[now - newest - before]) / before
     changes = (sums[now] - sums[now - newest]) / newest - usual
-    least = max(_MORE * np.abs(changes[:-newest]).max(), _LEAST * abs(usual[-1]))
+    least = max(_MORE * np.abs(changes[:-newest]).max(), LEAST * abs(usual[-1]))
     if abs(changes[-1]) <= least:
         return ""
     if panel.rule is not Rule.STEPS and _as_last_year(panel.times[known], values, newest, before):

@@ -21,6 +21,7 @@ from ledgerfed.forecasting.residuals import reliability
 from ledgerfed.forecasting.result import Bands, Forecast, ModelForecast, Part
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
+from ledgerfed.series.bounds import bounds
 
 GLOBAL: Final = "global"
 PRETRAINED: Final = "chronos-2"
@@ -88,7 +89,7 @@ def heaviest_first(parts: Iterable[Part]) -> tuple[Part, ...]:
 
 
 def with_own_model(found: Forecast, panel: Panel, added: AddedModels) -> Forecast:
-    """Return a finished forecast with the member's own model added, if it has one.
+    """Return a finished forecast with the member's own model added, if it has one, within the series' bounds.
 
     InvalidValueError: the model failed, or did not return a plausible number for each row.
     """
@@ -96,4 +97,7 @@ def with_own_model(found: Forecast, panel: Panel, added: AddedModels) -> Forecas
         return found
     so_far = Ensemble(found.mean, found.alone, found.bands, found.parts)
     new = add(so_far, OWN, own_forecast(added.own, panel, found.times))
-    return replace(found, mean=new.mean, alone=new.alone, bands=new.bands, parts=new.parts)
+    low, high = bounds(panel.target)
+    bands = {level: (a.clip(low, high), b.clip(low, high)) for level, (a, b) in new.bands.items()}
+    mean, alone = new.mean.clip(low, high), new.alone.clip(low, high)
+    return replace(found, mean=mean, alone=alone, bands=bands, parts=new.parts)

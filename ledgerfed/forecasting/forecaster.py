@@ -27,6 +27,7 @@ from ledgerfed.forecasting.intervals import optimism
 from ledgerfed.forecasting.network import Network, Shared, linear_part
 from ledgerfed.forecasting.network_weight import with_network
 from ledgerfed.forecasting.own_models import Combined, own_forecast
+from ledgerfed.forecasting.restating import restated
 from ledgerfed.forecasting.result import Part
 from ledgerfed.forecasting.selection import AUTO, named_family
 from ledgerfed.forecasting.validation import unseen_errors
@@ -40,7 +41,10 @@ SEEN_SEASONS: Final = 1.25
 
 
 class OwnModels:
-    """A series whose last `ahead` rows are not trained on, with the member's own `forecast` by horizon."""
+    """A series whose last `ahead` rows are not trained on, with the member's own `forecast` by horizon.
+
+    Its `panel` is restated (`forecasting.restating`) and may begin later; `notes` say what was changed.
+    """
 
     def __init__(self, panel: Panel, basis: Basis, ahead: int, family: str) -> None:
         values = int((~np.isnan(panel.target[: max(0, len(panel) - ahead)])).sum())
@@ -48,8 +52,10 @@ class OwnModels:
             raise InvalidValueError(
                 f"{panel.name!r} has {values} value{'s' * (values != 1)}, a forecast needs {needed}"
             )
-        self.panel, self.ahead, self.named = panel, ahead, named_family(family)
-        self.candidates = Candidates(own_view(panel, basis, ahead))
+        self.panel, changes = restated(panel, ahead)
+        self.ahead, self.named = ahead, named_family(family)
+        self.candidates = Candidates(own_view(self.panel, basis, ahead))
+        self.notes = (*changes, *self.candidates.view.notes)
         self.forecast = cache(partial(own_forecast, self.candidates, named=self.named))
 
 

@@ -23,6 +23,7 @@ from ledgerfed.forecasting.cold_start import FEWEST_VALUES, fewest_values
 from ledgerfed.forecasting.diagnostics import rows_late
 from ledgerfed.forecasting.ensemble import PRETRAINED, Ensemble, add, heaviest_first
 from ledgerfed.forecasting.forecaster import Forecaster, trained
+from ledgerfed.forecasting.idle_rows import error_sizes, idle_rows
 from ledgerfed.forecasting.intervals import excesses, half_widths, telling, trend_doubt
 from ledgerfed.forecasting.network import Network, Shared
 from ledgerfed.forecasting.own_models import Combined
@@ -31,9 +32,8 @@ from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.zero_shot import pretrained_forecast
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.models.chronos import Chronos
-from ledgerfed.models.intermittent import is_intermittent
 from ledgerfed.series import Panel
-from ledgerfed.series.arrays import Booleans, Times
+from ledgerfed.series.arrays import Booleans, Floats, Times
 from ledgerfed.series.closed_days import ClosedDays, closed_days
 from ledgerfed.series.frequency import HOUR
 from ledgerfed.training.local import until
@@ -87,7 +87,7 @@ def forecast(
         return made(value, value, value, dict.fromkeys(levels, (value, value)), len(rows), ALWAYS_THE_SAME)
     member = trained(asked, basis, steps, model, family, added)
     together, alone = member.forecasts(steps)
-    mean, own = together.coming(known), alone.coming(known)
+    mean, own = together.coming(member.trained), alone.coming(member.trained)
     if np.isnan(mean[rows]).any():
         raise InvalidValueError(
             f"{panel.name!r} lacks readings of a column that its models need, in its newest rows"
@@ -106,7 +106,7 @@ def forecast(
         max(1, measured - late),
         together.rests or BY_OTHERS_YEARS * member.view.profile.untested,
         parts=combined.parts,
-        notes=together.notes,
+        notes=(*member.own.notes, *together.notes),
     )
 
 
@@ -140,17 +140,31 @@ def _next_times(
 def _bands(member: Forecaster, found: Combined, levels: Iterable[float]) -> tuple[Bands, int]:
     """Return the prediction intervals of the rows after the known ones, and how many were measured.
 
-    Those of intermittent demand begin at its least value, so only errors above the forecast count.
+    Those of idle rows (`forecasting.idle_rows`), such as all of intermittent demand, begin at the least
+    value, so only errors above the forecast count. Other rows are measured without the idle ones.
     """
     steps, frequency, mean = len(found.paths), member.view.basis.frequency, found.coming(member.trained)
     missed, middle = telling(member.errors(found), frequency), member.standard(mean)
-    newest = member.values[: member.trained][-missed.shape[1] :]
+    known, rows = member.values[: member.trained], missed.shape[1]
     wider = trend_doubt(missed, frequency, steps, int((~np.isnan(member.values)).sum()))
-    bands, doubt, one_sided = {}, member.view.profile.doubt(steps), is_intermittent(newest)
+    idle, usual = idle_rows(known, frequency.cycles, rows, steps)
+    resting, running = _errors_in(missed, idle[:rows]), _errors_in(missed, ~idle[:rows])
+    sizes, doubt = error_sizes(running, usual), member.view.profile.doubt(steps)
+    bands = {}
     for level in levels:
-        measured = (excesses if one_sided else half_widths)(missed, level / 100)
-        measured = np.pad(measured, (0, steps - len(missed)), mode="edge")
+        above, around = (
+            np.pad(measured, (0, steps - len(missed)), mode="edge")
+            for measured in (excesses(resting, level / 100), half_widths(running / sizes[:rows], level / 100))
+        )
+        measured = np.where(idle[rows:], above, around * sizes[rows:])
         half = np.hypot(wider * measured, NormalDist().inv_cdf(0.5 + level / 200) * doubt)
-        lower = np.minimum(np.nanmin(newest), mean) if one_sided else member.in_unit(middle - half)
+        least = np.minimum(np.nanmin(known[-rows:]), mean)
+        lower = np.where(idle[rows:], least, member.in_unit(middle - half))
         bands[level] = lower, np.maximum(mean, member.in_unit(middle + half))
     return bands, len(missed)
+
+
+def _errors_in(errors: Floats, rows: Booleans) -> Floats:
+    """Return the `errors` [h, T] with NaN outside these `rows`; all of them if a horizon would have none."""
+    found = np.where(rows, errors, np.nan)
+    return errors if np.isnan(found).all(axis=1).any() else found

@@ -4,7 +4,9 @@ Rules:
 - a member's own view follows from the series and nothing else: its features, its observed covariates, its
   transform and its yearly profile. Of the federation's basis it takes only the names of future covariates;
 - the federation's view has the shared basis, narrowed to the covariates that serve the series;
-- models forecast the series less its yearly profile, on a basis without the waves of the year.
+- models forecast the series less its yearly profile, on a basis without the waves of the year. The profile
+  also holds the effect of flags (`forecasting.marked_days`), and an unusual day that is under way
+  (`forecasting.unusual_days`).
 """
 
 from __future__ import annotations
@@ -26,8 +28,9 @@ from ledgerfed.exchange.design import (
 )
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.screening import screen
+from ledgerfed.forecasting.marked_days import marked_effect
 from ledgerfed.forecasting.narrowing import MOST_LATE, lateness, narrowed, without_year
-from ledgerfed.forecasting.unusual_days import with_usual_days
+from ledgerfed.forecasting.unusual_days import usual_days
 from ledgerfed.forecasting.yearly import Profile, yearly_profile
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Standardisation, Window, align, standardisation
@@ -48,13 +51,17 @@ _MOST_VARIANCE: Final = 2.0
 
 @dataclass(frozen=True, slots=True, eq=False)
 class View:
-    """A `panel` less its yearly `profile`, of which the first `seen` rows may be trained on."""
+    """A `panel` less its `profile`, of which the first `seen` rows may be trained on.
+
+    `notes` say which of its values were replaced.
+    """
 
     panel: Panel
     basis: Basis
     scale: Standardisation
     profile: Profile
     seen: int
+    notes: tuple[str, ...] = ()
 
     @property
     def y(self) -> Floats:
@@ -113,15 +120,29 @@ def shared_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel) -> t
 def adjusted_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel | None = None) -> View:
     """Return a series on a basis, less the yearly profile that it and the global `model`, if given, show."""
     aligned, seen = align(panel), len(panel) - ahead
-    if panel.frequency.within_day:
-        panel = replace(panel, target=with_usual_days(panel, seen, _flagged(aligned, basis)))
     scale = standardisation(aligned, Window(0, seen), logarithm=basis.logarithm)
-    profile = yearly_profile(aligned, basis, scale, seen, model)
-    if profile.values.any():
-        rest = standardised_target(aligned, basis, scale) - profile.values
-        panel = replace(panel, target=target_in_unit(rest, basis, scale))
-    waveless = VARIATION in basis.calendar or profile.values.any()
-    return View(panel, basis.without_year() if waveless else basis, scale, profile, seen)
+    standard, flags = partial(standardised_values, basis=basis, scale=scale), _flags(aligned, basis)
+
+    def less(series: Panel, effect: Floats) -> Panel:
+        if not effect.any():
+            return series
+        return replace(series, target=target_in_unit(standard(series.target) - effect, basis, scale))
+
+    days = usual_days(panel, seen, flags.any(axis=0))
+    marked = marked_effect(panel, seen, flags, standard, less_mean=model is not None)
+    today = np.nan_to_num(standard(days.today) - standard(days.usual))
+    yearly = yearly_profile(less(aligned, marked), basis, scale, seen, model)
+    profile = replace(yearly, values=yearly.values + marked + today, guessed=today)
+    rest = replace(panel, target=np.where(today != 0, panel.target, days.target))
+    waveless = VARIATION in basis.calendar or yearly.values.any()
+    return View(
+        less(rest, profile.values),
+        basis.without_year() if waveless else basis,
+        scale,
+        profile,
+        seen,
+        days.notes,
+    )
 
 
 def affordable(panel: Panel, basis: Basis, steps: int, ahead: int) -> Panel:
@@ -144,13 +165,14 @@ def _grows_by_shares(past: Panel) -> bool:
     return bool(positive and not past.frequency.within_day and log_gain(past) > least)
 
 
-def _flagged(aligned: Panel, basis: Basis) -> Booleans:
-    """Return the rows that a flag among the future covariates marks, bool [T]."""
-    flags = [(t.modality, name) for t in basis.channels if t.transform == ANY for name in t.channels]
+def _flags(aligned: Panel, basis: Basis) -> Booleans:
+    """Return the rows that each flag among the future covariates marks, bool [k, T]."""
+    terms = [term for term in basis.channels if term.transform == ANY]
+    flags = dict.fromkeys((term.modality, name) for term in terms for name in term.channels)
     columns = [
         aligned.modality(modality).column(name) for modality, name in flags if aligned.has(modality, name)
     ]
-    return np.asarray(np.nan_to_num(columns).reshape(-1, len(aligned)).any(axis=0))
+    return np.asarray(np.nan_to_num(columns).reshape(-1, len(aligned)) != 0)
 
 
 def _future_terms(aligned: Panel, basis: Basis) -> Iterator[ChannelTerm]:

@@ -28,6 +28,8 @@ NOTABLE: Final = 1.0
 """A profile with a smaller range, in the series' standard deviations, raises no doubt."""
 UNTESTED: Final = 0.4
 """The expected error of an untested profile, as a share of its change since the newest value."""
+GUESSED: Final = 0.25
+"""The expected error in the rest of an unusual day, as a share of its distance from a usual one."""
 YOUNG: Final = 2.5
 """With fewer years of its own, a series owes much of its profile to the federation."""
 
@@ -37,19 +39,22 @@ class Profile:
     """A yearly profile in a series' standardised units, float64 [T]; 0 if it has none.
 
     `borrowed`: much of it is the federation's. `untested`: all of it is, and the series has no earlier year.
+    `guessed` is the part of it that continues an unusual day, float64 [T].
     """
 
     values: Floats
     borrowed: bool = False
     untested: bool = False
+    guessed: Floats | None = None
 
     def doubt(self, steps: int) -> Floats:
         """Return the standard deviation of what the profile may miss in the last `steps` rows; [steps].
 
-        Past errors show that, unless the profile is untested.
+        Past errors show that, unless the profile is untested or guessed.
         """
         changes = np.abs(self.values[-steps:] - self.values[-steps - 1])
-        return np.asarray(self.untested * UNTESTED * np.maximum.accumulate(changes))
+        guessed = 0.0 if self.guessed is None else GUESSED * self.guessed[-steps:]
+        return np.asarray(np.hypot(self.untested * UNTESTED * np.maximum.accumulate(changes), guessed))
 
 
 def yearly_profile(

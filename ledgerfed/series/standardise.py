@@ -18,6 +18,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.arrays import Floats, usual_size
+from ledgerfed.series.bounds import bounds
 from ledgerfed.series.panel import Panel
 from ledgerfed.series.split import Window
 
@@ -37,7 +38,8 @@ class Standardisation:
 
     The deviation is 0 where the column was constant or missing. `bend` is the u of a target in logarithms,
     None for others. `limits` are the smallest and largest possible forecasts of the target: 0 if the series
-    never had that sign, and `FARTHEST` times its largest size for logarithms.
+    never had that sign, a bound at which it stands (`series.bounds`), and `FARTHEST` times its largest size
+    for logarithms.
     """
 
     moments: Mapping[str, tuple[float, float]]
@@ -99,7 +101,10 @@ def _usual_spread(values: Floats) -> float:
 
 def _limits(values: Floats, logarithm: bool) -> tuple[float, float]:
     most = FARTHEST * float(np.nanmax(np.abs(values))) if logarithm else np.inf
-    return 0.0 if np.nanmin(values) >= 0 else -most, 0.0 if np.nanmax(values) <= 0 else most
+    low, high = bounds(values)
+    return max(low, 0.0 if np.nanmin(values) >= 0 else -most), min(
+        high, 0.0 if np.nanmax(values) <= 0 else most
+    )
 
 
 def _moments(values: Floats) -> tuple[float, float]:

@@ -141,7 +141,7 @@ class _Test:
             member = trained(recent, self.basis, self.ahead, self.model, family)
         except InvalidValueError:  # its forecast takes the cold start then, or says why not
             return None
-        return _from_every_row(member, recent.instants(recent.times), self.h, self.rows)
+        return _from_every_row(member, recent.instants(member.own.panel.times), self.h, self.rows)
 
     def _from_cutoffs(self, panel: Panel, family: str) -> Losses:
         made: list[Forecast] = []
