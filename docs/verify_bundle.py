@@ -1569,6 +1569,18 @@ def calibrated(state, y, noise, prior):
     return level, information, error, slopes, centres, variances
 
 
+def offsets_after(offsets, y, prior):
+    """Return the log odds at the knots of the time since entry, after their observed and expected events."""
+    observed, expected = chunks([max(value, 0) for value in y], len(offsets))
+    ratio, found = U, []
+    for old, seen, value in zip(offsets, observed, expected, strict=True):
+        due = value * sum(observed) // max(sum(expected), 1)
+        if seen + due > 3 * prior:
+            ratio = max(over(seen + by(prior, ratio), due + prior), U >> 8)
+        found.append(within(old + ln(ratio << 8) - 8 * 2977044472, 16 * U))
+    return found
+
+
 def noisy_task(config, base):
     """As `units_task`, under differential privacy."""
     basis, privacy, done, state = config["basis"], config["privacy"], base["opened"], base["state"]
@@ -1578,6 +1590,11 @@ def noisy_task(config, base):
     weights = [2 * weight for weight in weights] if is_last else weights + [14 * feature] * p
     if not done:
         weights = [4 * tenth, *[14 * feature] * p, 3 * tenth, *[7 * feature] * p, *[5 * feature] * p]
+    knots, n = basis.get("knots", []), len(weights)
+    spans = [
+        max(4, b - a) for a, b in zip([0, *knots], [*knots[1:], *(2 * k for k in knots[-1:])], strict=False)
+    ]
+    weights += [U // 2] * len(knots) + [U // (2 if done else 2 * span) for span in spans]
     honest = config["min_updates"] - faults_of(config["committee"])
     sigma = isqrt(privacy["noise"]["scale"] ** 2 // honest) + 1
 
@@ -1585,15 +1602,24 @@ def noisy_task(config, base):
         y = [over(value * U // CLIP, weight) for value, weight in zip(total, weights, strict=True)]
         noise = [over(sigma * isqrt(len(cases) << 64) // CLIP, weight) for weight in weights]
         level, information, error, slopes, centres, variances = (
-            calibrated(state, y, noise, 4 if done == 1 else 11)
+            calibrated(state[: 3 + 3 * p], y[:n], noise[:n], 4 if done == 1 else 11)
             if done
-            else discriminant(y, noise, 4 * basis["intervals"] if basis["horizon"] else 1)
+            else discriminant(
+                y[:n], noise[:n], 16 if knots else 4 * basis["intervals"] if basis["horizon"] else 1
+            )
         )
+        offsets = knots and offsets_after(state[3 + 3 * p :] or [0] * len(knots), y[n:], U + noise[n])
+        changes = [b - a for a, b in pairwise(offsets)]
         level, slopes = within(level, 16 * U), [within(slope, 16 * U) for slope in slopes]
         information, error = min(information, U << 20), min(max(error, 256), U)
         between = basis["intervals"] - 1
         theta, centre = (
-            [*slopes, *[0] * between, level - (dot(slopes, centres) >> 32)],
+            [
+                *slopes,
+                *[0] * (between - len(changes)),
+                *changes,
+                level + sum(offsets[:1]) - (dot(slopes, centres) >> 32),
+            ],
             [*centres, *[0] * between, U],
         )
         diagonal, upper = [*(over(variance, error) for variance in variances), *[U << 20] * between, 0], []
@@ -1605,7 +1631,7 @@ def noisy_task(config, base):
         fit = {"ridge": [0] * (1 + max(column["group"] for column in basis["columns"])), "converged": is_last}
         fit |= {"step": (dot(map(by, moves, moves), variances) >> 32) * ONE // (error * p)}
         fit |= {"cases": 0, "events": 0, "design_effect": ONE}
-        found = [level, information, error, *slopes, *centres, *variances]
+        found = [level, information, error, *slopes, *centres, *variances, *offsets]
         return model_hash(config, len(cases), theta, upper), fit, {"state": found}
 
     return [(len(weights), privacy["rows"] * CLIP + sigma * (isqrt(len(weights)) + 15))], advance

@@ -7,7 +7,8 @@
 
 Rules:
 - a patient sends quantities, each times its weight; the weights make the usual vector about as long as CLIP;
-- the hazard is the same in all intervals of a horizon;
+- the hazard is the same in all intervals of a horizon, but for the time since entry. With knots, every sum
+  ends with the observed and the expected events about each knot, whose ratio corrects the hazard there;
 - numbers are integers with 32 binary places, and every product and quotient is rounded down.
 """
 
@@ -16,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto
+from itertools import pairwise
 from math import isqrt
 from typing import Final
 
@@ -55,7 +57,8 @@ class Stage(Enum):
 class Estimate:
     """Log odds are `level` + `slopes` (x - `centres`); `variances` are those of the features.
 
-    `information` is the precision of the level, and `error` the variance of a standardised slope.
+    `information` is the precision of the level, and `error` the variance of a standardised slope. `offsets`
+    are added to the log odds at the knots of the time since entry.
     """
 
     level: int
@@ -64,18 +67,20 @@ class Estimate:
     slopes: tuple[int, ...]
     centres: tuple[int, ...]
     variances: tuple[int, ...]
+    offsets: tuple[int, ...] = ()
 
     @classmethod
-    def of(cls, state: Sequence[int]) -> Estimate:
-        """Return the estimate that `Sums.state` holds after the first sum."""
-        p = len(state) // 3 - 1
+    def of(cls, state: Sequence[int], knots: int = 0) -> Estimate:
+        """Return the estimate that `Sums.state` holds after the first sum, for a basis with so many knots."""
+        p = (len(state) - knots) // 3 - 1
         slopes, centres, variances = (tuple(state[3 + k * p : 3 + (k + 1) * p]) for k in range(3))
-        return cls(state[0], state[1], state[2], slopes, centres, variances)
+        return cls(state[0], state[1], state[2], slopes, centres, variances, tuple(state[3 + 3 * p :]))
 
     @property
     def state(self) -> tuple[int, ...]:
         """The numbers for `Sums.state`."""
-        return (self.level, self.information, self.error, *self.slopes, *self.centres, *self.variances)
+        by_column = (*self.slopes, *self.centres, *self.variances)
+        return (self.level, self.information, self.error, *by_column, *self.offsets)
 
 
 def terms_of(before: Before) -> tuple[RiskBasis, Noise]:
@@ -95,6 +100,19 @@ def stage_of(before: Before) -> Stage:
 def weights_of(before: Before) -> tuple[int, ...]:
     """Return the weight of each quantity of the next sum."""
     basis, stage = terms_of(before)[0], stage_of(before)
+    return (*_model_weights(basis, stage), *_knot_weights(basis.knots, stage))
+
+
+def _knot_weights(knots: Sequence[int], stage: Stage) -> tuple[int, ...]:
+    """Return the weights of the events and of those expected; at first, intervals stand for the latter."""
+    events = (UNIT // 2,) * len(knots)
+    if not knots or stage is not Stage.MOMENTS:
+        return events * 2
+    ends = (0, *knots, 2 * knots[-1])
+    return (*events, *(UNIT // (2 * max(4, ends[k + 2] - ends[k])) for k in range(len(knots))))
+
+
+def _model_weights(basis: RiskBasis, stage: Stage) -> tuple[int, ...]:
     p, tenth = len(basis.columns), UNIT // 10
     if basis.horizon and stage is not Stage.MOMENTS:
         tenth //= 3  # a history spans several horizons, and clipping it would bias the calibration
@@ -119,10 +137,14 @@ def _advance(before: Before, opened: Opened) -> After:
     scale = noise.member_scale(honest_members(before.config)) * _root(opened.members * UNIT) // CLIP
     sums = [_over(total * UNIT // CLIP, weight) for total, weight in zip(opened.total, weights, strict=True)]
     noises = [_over(scale, weight) for weight in weights]
+    knots, own = len(basis.knots), len(weights) - 2 * len(basis.knots)
     if (stage := stage_of(before)) is Stage.MOMENTS:
-        found = _discriminant(sums, noises, FOLLOWED * basis.intervals if basis.horizon else 1)
+        found = _discriminant(sums[:own], noises[:own], FOLLOWED * basis.parts if basis.horizon else 1)
     else:
-        found = _newton(Estimate.of(before.sums.state), sums, noises, first=before.sums.opened == 1)
+        old = Estimate.of(before.sums.state, knots)
+        found = _newton(old, sums[:own], noises[:own], first=before.sums.opened == 1)
+    if knots:
+        found = _by_time(found, sums[own:], noises[own])
     found = replace(
         found,
         level=_within(found.level, _LARGEST),
@@ -208,10 +230,29 @@ def _stepped(
     )
 
 
+def _by_time(found: Estimate, sums: Sequence[int], noise: int) -> Estimate:
+    """Return the estimate with each knot's offset moved by its share of the events over that expected.
+
+    The ratio is shrunk towards that of the knot before, by as many events as the `noise` of a count. A knot
+    whose counts are within the noise takes that ratio as it is.
+    """
+    counts, knots = [max(total, 0) for total in sums], len(sums) // 2
+    observed, prior = counts[:knots], UNIT + noise
+    expected = [count * sum(observed) // max(sum(counts[knots:]), 1) for count in counts[knots:]]
+    ratio, offsets = UNIT, []
+    for seen, due, old in zip(observed, expected, found.offsets or (0,) * knots, strict=True):
+        if seen + due > 3 * prior:
+            ratio = max(_over(seen + _times(prior, ratio), due + prior), UNIT >> 8)
+        offsets.append(_within(old + _log(ratio << 8) - 8 * _LOG_2, _LARGEST))
+    return replace(found, offsets=tuple(offsets))
+
+
 def _model(before: Before, basis: RiskBasis, found: Estimate, members: int) -> GlobalModel:
     """Return the model, whose precision takes the level and the slopes to be independent."""
     config, between = before.config, [0] * (basis.intervals - 1)
-    theta = (*found.slopes, *between, found.level - (dot(found.slopes, found.centres) >> PLACES))
+    changes = [later - earlier for earlier, later in pairwise(found.offsets)]
+    level = found.level + sum(found.offsets[:1]) - (dot(found.slopes, found.centres) >> PLACES)
+    theta = (*found.slopes, *between[len(changes) :], *changes, level)
     centre = (*found.centres, *between, UNIT)
     diagonal = (*(_over(v, found.error) for v in found.variances), *(UNIT << 20 for _ in between), 0)
     precision: list[int] = []
@@ -224,7 +265,11 @@ def _model(before: Before, basis: RiskBasis, found: Estimate, members: int) -> G
 
 def _moved(before: Before, found: Estimate) -> int:
     """Return the mean square of the slopes' moves in standard errors, Q16."""
-    old = Estimate.of(before.sums.state).slopes if before.sums.opened else (0,) * len(found.slopes)
+    old = (
+        Estimate.of(before.sums.state, len(found.offsets)).slopes
+        if before.sums.opened
+        else (0,) * len(found.slopes)
+    )
     squares = [_square(new - was) for new, was in zip(found.slopes, old, strict=True)]
     return (dot(squares, found.variances) >> PLACES) * ONE // (found.error * len(old))
 

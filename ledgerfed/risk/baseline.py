@@ -10,10 +10,12 @@ Rules:
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 import numpy as np
 
+from ledgerfed.measures.metrics import expit
 from ledgerfed.modalities.labels import Codes
 from ledgerfed.protocol.risk_basis import KNOTS_A_HORIZON, RiskBasis
 from ledgerfed.risk.likelihood import RiskRows
@@ -43,6 +45,13 @@ def intercept_terms(basis: RiskBasis, since_entry: Floats | None, cases: int) ->
     return np.dstack([np.broadcast_to(later, (*shape, later.shape[1])), ramps, np.ones(shape)])
 
 
+def nearness(rows: RiskRows, basis: RiskBasis) -> Floats:
+    """Return the share of each knot in the log odds of each case and interval, [n, K, knots]."""
+    if rows.terms is None:
+        return np.zeros((*rows.events.shape, 0))
+    return -np.diff(rows.terms[:, :, -len(basis.knots) : -1], prepend=1, append=0)
+
+
 def shown_terms(rows: RiskRows, unit: Codes, basis: RiskBasis) -> Floats | None:
     """Return the intercepts' terms with those held constant that only a few cases or units set apart.
 
@@ -58,3 +67,20 @@ def shown_terms(rows: RiskRows, unit: Codes, basis: RiskBasis) -> Floats | None:
             if apart.sum() < basis.min_events or len(np.unique(unit[apart])) < basis.min_units:
                 shown[:, :, k] = usual
     return shown
+
+
+def first_residuals(rows: RiskRows) -> Floats:
+    """Return the residuals [n, K] of a secure sum's first batch; they add up to those at a risk of one half.
+
+    A Newton step from a constant hazard overshoots where the hazard is high, and falls short where it is low.
+    One pass cannot make up for that, so the residuals lead to the batch's own baseline hazard in one step.
+    """
+    plain = rows.events - rows.at_risk / 2
+    if rows.terms is None:
+        return plain
+    alone = replace(rows, X=rows.X[:, :0])
+    log_odds = alone.log_odds(alone.fit(0.0))
+    hazard, level = expit(log_odds), np.average(log_odds, weights=rows.at_risk)
+    rate = np.average(hazard, weights=rows.at_risk)
+    found = rows.events - rows.at_risk * (hazard - rate * (1 - rate) * (log_odds - level))
+    return np.asarray(found + rows.at_risk * (plain.sum() - found.sum()) / rows.at_risk.sum())

@@ -16,12 +16,13 @@ from ledgerfed.measures.odds_ratios import MEAN_DEVIATION
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
-from ledgerfed.protocol.risk_basis import Column, RiskBasis
+from ledgerfed.protocol.risk_basis import KNOTS_A_HORIZON, Column, RiskBasis
+from ledgerfed.risk.baseline import middles
 from ledgerfed.risk.likelihood import intercepts
 from ledgerfed.risk.shared_model import in_floats
 
 FORMAT: Final = "ledgerfed-risk-model"
-VERSION: Final = 1
+VERSION: Final = 2
 NOTES: Final = (
     "This is the federation's global model, not a member's personal model. `ledgerfed predict` blends it "
     "with the member's own model and base rate, so its risks differ.",
@@ -38,7 +39,8 @@ _UNFINISHED: Final = "The fit had not converged in this round."
 def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dict[str, Any]:
     """Return the document of the model of the round `number`; `basis` has the units of that round."""
     shared, features = in_floats(model), len(basis.columns)
-    kept = [*range(features), basis.width - 1]
+    kept, theta = [*range(features), basis.width - 1], shared.theta[features:]
+    changes = theta[basis.intervals - max(1, len(basis.knots)) : -1]
     return {
         "format": FORMAT,
         "version": VERSION,
@@ -52,7 +54,12 @@ def exported(basis: RiskBasis, model: GlobalModel, fit: Fit, number: int) -> dic
         "limit": basis.limit or None,
         "mean_deviation": MEAN_DEVIATION,
         "columns": [*map(_column, basis.columns, shared.theta[:features].tolist())],
-        "intercepts": intercepts(shared.theta[features:]).tolist(),
+        "intercepts": np.resize(
+            intercepts(np.r_[theta[: -1 - len(changes)], theta[-1]]), basis.parts
+        ).tolist(),
+        "middles": middles(basis).tolist(),
+        "knots": [knot / KNOTS_A_HORIZON for knot in basis.knots] or [1.0],
+        "baseline": np.cumsum([0.0, *changes]).tolist(),
         "precision": shared.precision[np.ix_(kept, kept)].tolist(),
     }
 

@@ -29,6 +29,7 @@ from ledgerfed.modalities.same_ids import plain
 from ledgerfed.protocol.noise import CLIP
 from ledgerfed.protocol.noise_budget import honest_members
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.baseline import nearness
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.noise import clipped, member_noise, shortened
 from ledgerfed.risk.row_identity import with_corrections
@@ -40,6 +41,8 @@ from ledgerfed.training.sum_task import Awaited, Summand, SumStart
 SLICES: Final = 16
 SHARES: Final = {2: (13, 3), 3: (8, 6, 2)}
 """The slices of each sum, by the number of sums."""
+PATIENT: Final = "unit "
+"""What the subject of a spent patient begins with."""
 CUT: Final = 3.0
 """Features are cut at so many scales, so that one far value does not take a patient's whole norm."""
 
@@ -106,27 +109,32 @@ def quantities(cohort: Cohort, before: Before) -> Floats:
     basis, stage = terms_of(before)[0], stage_of(before)
     design, rows = cohort.recorded or cohort.design, cohort.rows(basis)
     events, at_risk = rows.events.sum(1), rows.at_risk.sum(1)
-    share, ones = _share_of_cases(cohort, basis), np.ones(len(cohort))
+    share, ones, near = _share_of_cases(cohort, basis), np.ones(len(cohort)), nearness(rows, basis)
 
     def summed(weights: Floats, *columns: Floats) -> Floats:
         places = cohort.unit, np.arange(len(cohort))
         by_patient = csr_array((share * weights, places), shape=(cohort.units, len(cohort)))
         return np.asarray(by_patient @ np.column_stack(columns))
 
+    def by_knot(*values: Floats) -> list[Floats]:
+        return [summed(ones, np.einsum("nk,nkq->nq", own, near)) for own in values if basis.knots]
+
     if stage is Stage.MOMENTS:
         X = np.clip(design.X, -CUT, CUT)
-        others = (at_risk - events) / (FOLLOWED * basis.intervals if basis.horizon else 1)
-        return np.hstack([summed(events, ones, X), summed(others, ones, X, X**2 - 1)])
-    found = Estimate.of(before.sums.state)
+        others = (at_risk - events) / (FOLLOWED * basis.parts if basis.horizon else 1)
+        of_time = by_knot(rows.events, rows.at_risk - rows.events)
+        return np.hstack([summed(events, ones, X), summed(others, ones, X, X**2 - 1), *of_time])
+    found = Estimate.of(before.sums.state, len(basis.knots))
     slopes, centres, variances = np.array([found.slopes, found.centres, found.variances]) / UNIT
     centred = (design.X - centres) * design.present[:, modality_of_columns(basis)]
     score = (centred * slopes).sum(1)
-    p, score = expit(score + found.level / UNIT), np.clip(score, -4, 4)
-    residuals = events - at_risk * p
-    parts = [summed(residuals, ones, score), summed(at_risk * p * (1 - p), ones, score, score**2)]
+    p = expit(score[:, None] + found.level / UNIT + near @ np.array(found.offsets, np.float64) / UNIT)
+    expected, score = rows.at_risk * p, np.clip(score, -4, 4)
+    residuals = events - expected.sum(1)
+    parts = [summed(residuals, ones, score), summed((expected * (1 - p)).sum(1), ones, score, score**2)]
     if stage is Stage.STEP:
         parts.append(summed(residuals, np.clip(centred / np.sqrt(variances), -CUT, CUT)))
-    return np.hstack(parts)
+    return np.hstack([*parts, *by_knot(rows.events, expected)])
 
 
 def _share_of_cases(cohort: Cohort, basis: RiskBasis) -> Floats:
@@ -164,4 +172,4 @@ def _slice(number: int) -> Span:
 
 
 def _patient(unit: str) -> Span:
-    return Span(f"unit {unit}")
+    return Span(PATIENT + unit)

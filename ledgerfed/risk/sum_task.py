@@ -29,6 +29,7 @@ from ledgerfed.modalities.encoder import Flags
 from ledgerfed.modalities.labels import counted
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.baseline import first_residuals
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.imputation import completed
 from ledgerfed.risk.newton import newton_step
@@ -116,10 +117,7 @@ def update_of(batch: Cohort, basis: RiskBasis, before: Before) -> tuple[int, ...
         step, along = newton_step(rows, basis, shared.theta, batch.units), whitening.metric[-1]
         gradient, information = step.moment - step.information @ shared.theta, step.information
     else:
-        gradient, information = (
-            rows.summed(rows.events - rows.at_risk / 2),
-            rows.information(rows.at_risk / 4),
-        )
+        gradient, information = rows.summed(first_residuals(rows)), rows.information(rows.at_risk / 4)
         along = information[-1]
     blocks = (
         *whitening.blocks(gradient - along * gradient[-1] / along[-1], information, len(batch)),

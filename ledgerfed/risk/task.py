@@ -18,6 +18,7 @@ from ledgerfed.protocol.payload import BITS_MAX, BITS_MIN, Update
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.versions import rules_of
+from ledgerfed.risk.baseline import shown_terms
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.column_marks import column_marks
 from ledgerfed.risk.disclosure import shortage
@@ -61,7 +62,8 @@ class RiskTask:
             effect = design_effect(cohort, rows, shared)
             mixed = blend(cohort, basis, shared, self.local, weight_in(start.last, start.index), effect / ONE)
             checked = validation(cohort, basis, mixed.held_out, self.local)
-        step = newton_step(rows, basis, shared.theta if start.base.contributors else None, cohort.units)
+        about = shared.theta if start.base.contributors else None
+        step = newton_step(rows, basis, about, cohort.units, shown_terms(rows, cohort.unit, basis))
         information = quantise(
             square_root(step, len(cohort)),
             schema=start.config.schema,

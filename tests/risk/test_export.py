@@ -32,7 +32,7 @@ def script():
     return names["risk"]
 
 
-def by_script(document, basis, cases, modalities):
+def by_script(document, basis, cases, modalities, since_entry=0):
     """Return the script's risks, from the features that the encoders give."""
     tables, found, _ = asked_cases(cases, modalities, "unique_id", "ds")
     inputs = [{} for _ in range(len(found))]
@@ -41,7 +41,7 @@ def by_script(document, basis, cases, modalities):
             pairs = zip(one.features, one.values[k].tolist(), strict=True)
             inputs[k][name] = {feature.name: None if np.isnan(x) else x for feature, x in pairs}
     model = json.loads(json.dumps(document, allow_nan=False))
-    return [script()(model, case) for case in inputs]
+    return [script()(model, case, since_entry) for case in inputs]
 
 
 def generated(horizon):
@@ -55,7 +55,11 @@ def generated(horizon):
     return outcomes, modalities
 
 
-@pytest.mark.parametrize("options", [{}, {"horizon": 30, "every": 15}], ids=["no horizon", "horizon"])
+@pytest.mark.parametrize(
+    "options",
+    [{}, {"horizon": 30, "every": 15}, {"horizon": 30}],
+    ids=["no horizon", "overlap", "no overlap"],
+)
 def test_the_script_gets_the_global_risks(options):
     outcomes, modalities = generated(bool(options))
     fed = trained(outcomes, modalities, **options)
@@ -63,18 +67,21 @@ def test_the_script_gets_the_global_risks(options):
     document = exported(basis, rounds.model, rounds.fit, 3)
     assert {column["shape"] for column in document["columns"]} == {"linear", "deviation"}
     assert any(column["log_shift"] for column in document["columns"])
-    assert (len(set(document["intercepts"])) > 1) == bool(options)
+    assert (len(set(document["intercepts"])) > 1) == ("every" in options)
+    assert (len(set(document["baseline"])) > 1) == bool(options)
     assert all(f"`{key}`" in PAGE for key in (*document, *document["columns"][0], *document["encoders"][0]))
 
     patients, labs = (modalities[name].head(30).copy() for name in ("patients", "labs"))
     patients.loc[0, "age"], patients.loc[1, "pulse"], patients.loc[2, "ward"] = 400, np.nan, None
     labs.loc[3, "lactate"], labs.loc[4, "lactate"], labs.loc[5, "sodium"] = -2, np.nan, 1
     asked = {"patients": patients.drop([6, 7, 9]), "labs": labs.drop([8, 9, 10])}
-    for time in (0, 15) if options else (None,):
+    for time in (0, 15, 40) if options else (None,):
         cases = patients[["unique_id"]].assign(**{} if time is None else {"ds": time})
         expected = fed.predict(cases, asked)["risk"]
         assert expected.nunique() == len(cases)
-        np.testing.assert_allclose(by_script(document, basis, cases, asked), expected, rtol=1e-9)
+        since_entry = np.where(cases["unique_id"].isin(asked["labs"]["unique_id"]), (time or 0) / 30, 0)
+        found = [by_script(document, basis, cases, asked, since) for since in (0, (time or 0) / 30)]
+        np.testing.assert_allclose(np.where(since_entry, found[1], found[0]), expected, rtol=1e-9)
 
 
 @pytest.fixture(scope="module")
