@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ledgerfed.runtime.risk_member import RiskMember
 
 LEVEL: Final = 95.0
-OF_TABLES: Final = frozenset({"autoregression", "columns", "static", "window"})
+OF_TABLES: Final = frozenset({"autoregression", "columns", "events", "static", "window"})
 """The encoders whose whole input stands in their table."""
 
 

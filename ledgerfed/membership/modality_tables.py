@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.encoding import BOUNDS, Encoding
 from ledgerfed.tables.member import Source
 
 Places = Mapping[str, str]
@@ -107,7 +107,10 @@ def file_text(name: str, place: str) -> str:
 def modality_text(encoding: Encoding, place: str) -> str:
     """Return the table of a modality, with all settings of its encoder."""
     text = file_text(encoding.name, place) + _ENCODER.format(encoder=spelled(encoding.encoder))
-    text += "".join(f"{_key(name)} = {spelled(value)}\n" for name, value in encoding.settings.items())
+    chosen = {
+        name: value for name, value in encoding.settings.items() if name != BOUNDS
+    }  # they follow the units
+    text += "".join(f"{_key(name)} = {spelled(value)}\n" for name, value in chosen.items())
     if encoding.weights:
         text += f"weights = {spelled(encoding.weights)}  # the hash of the encoder's pretrained weights\n"
     return text

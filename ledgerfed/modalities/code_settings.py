@@ -18,10 +18,10 @@ import numpy as np
 from ledgerfed.modalities.labels import counted, label
 from ledgerfed.modalities.options import Options
 from ledgerfed.modalities.variables import Variable, Variables
+from ledgerfed.protocol.encoding import BOUNDS
 from ledgerfed.series.arrays import Floats
 from ledgerfed.tables.missing_codes import CODES, codes_among, is_code
 
-BOUNDS: Final = "codes_outside"
 _FEWEST: Final = 2
 """Beside 0 and 1, a 999 is a code: unlike a series of prices, a flag has no more values than these."""
 

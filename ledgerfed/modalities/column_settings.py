@@ -59,10 +59,8 @@ def column_settings(given: object, where: str) -> dict[str, ColumnSetting]:
     return {label(name): _setting(one, f"{where}, {name!r}") for name, one in given.items()}
 
 
-def with_settings(
-    data: Data, settings: ColumnSettings, whose: str = "your", rows: Rows | None = None
-) -> Data:
-    """Return a table that is opened with these settings, for all its rows or for some."""
+def with_settings(data: Data, settings: ColumnSettings, whose: str, rows: Rows | None = None) -> Data:
+    """Return a table that is opened with these settings, in all rows or in some; `whose` names them."""
     names = {own: one.name for own, one in settings.items() if one.name}
     return Changed(data, partial(_changed, settings, whose, rows), names) if settings else data
 
@@ -114,16 +112,16 @@ def _changed(settings: ColumnSettings, whose: str, rows: Rows | None, source: So
                 )
         elif not _changed_in_rows(source, frame, name, one, chosen):
             said = "no such column or variable is here, so nothing is changed"
-        notes.append(f"{place}, by {whose} column settings: {said}")
+        notes.append(f"{place}, by the settings in {whose}: {said}")
     for name, cells in moved:
         _move(replace(source, frame=frame), name, cells, chosen)
     if not kept.any():
         raise InvalidValueError(
-            f"{source.origin}: no row has a value that {whose} column settings keep; correct `keep`"
+            f"{source.origin}: no row has a value that the settings in {whose} keep; correct `keep`"
         )
     if not kept.all():
         notes.append(
-            f"{source.origin}: left out {counted(int((~kept).sum()), 'row')} by {whose} column settings"
+            f"{source.origin}: left out {counted(int((~kept).sum()), 'row')} by the settings in {whose}"
         )
     doubts = {
         **source.doubts,

@@ -18,7 +18,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.categories import LEAST_UNITS
-from ledgerfed.modalities.code_settings import BOUNDS, chosen_bounds, chosen_codes, pin_codes
+from ledgerfed.modalities.code_settings import chosen_bounds, chosen_codes, pin_codes
 from ledgerfed.modalities.durations import DAY, duration_text
 from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, Flags, ModalityTable, Scale, Work
 from ledgerfed.modalities.event_rows import BIRTH, DEATH, EventRows, event_rows
@@ -31,7 +31,7 @@ from ledgerfed.modalities.static import cleared_flags
 from ledgerfed.modalities.tabular import Plan, encode_variables
 from ledgerfed.modalities.variables import variables_of
 from ledgerfed.modalities.window import window_plan, window_settings
-from ledgerfed.protocol.encoding import Encoding, Settings
+from ledgerfed.protocol.encoding import BOUNDS, Encoding, Settings
 from ledgerfed.series.arrays import Floats
 from ledgerfed.tables.answers import answers_of
 

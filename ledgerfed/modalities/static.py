@@ -10,13 +10,13 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.categories import pin_variables
-from ledgerfed.modalities.code_settings import BOUNDS, chosen_bounds, chosen_codes, pin_codes, without_codes
+from ledgerfed.modalities.code_settings import chosen_bounds, chosen_codes, pin_codes, without_codes
 from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Scale, Work
 from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.options import Options
 from ledgerfed.modalities.tabular import Plan, encode_variables
 from ledgerfed.modalities.variables import Variable, variables_of
-from ledgerfed.protocol.encoding import Settings
+from ledgerfed.protocol.encoding import BOUNDS, Settings
 
 _SETTINGS: Final = ("variables", "categories", "levels", "flags", "missing", BOUNDS)
 

@@ -9,7 +9,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.modalities.categories import pin_variables
-from ledgerfed.modalities.code_settings import BOUNDS, chosen_bounds, chosen_codes, pin_codes
+from ledgerfed.modalities.code_settings import chosen_bounds, chosen_codes, pin_codes
 from ledgerfed.modalities.durations import DAY, duration_text
 from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, ModalityTable, Scale, Work
 from ledgerfed.modalities.history import History
@@ -17,7 +17,7 @@ from ledgerfed.modalities.options import Options
 from ledgerfed.modalities.ranges import Ranges
 from ledgerfed.modalities.tabular import Plan, encode_variables
 from ledgerfed.modalities.variables import variables_of
-from ledgerfed.protocol.encoding import Settings
+from ledgerfed.protocol.encoding import BOUNDS, Settings
 from ledgerfed.series.arrays import Floats
 
 DEFAULT_STATISTICS: Final = ("last", "recent", "change", "count", "recent_std", "std")

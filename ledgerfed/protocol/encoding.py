@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
@@ -12,6 +12,8 @@ from ledgerfed.protocol.document import Record
 
 Settings = Mapping[str, Any]
 """Whole numbers, texts, booleans, and lists and objects of them. A fraction or a duration is a text."""
+BOUNDS: Final = "codes_outside"
+"""The one setting that no founder chooses: beyond which bounds a code such as 999 is a missing value."""
 
 
 @dataclass(frozen=True, slots=True)

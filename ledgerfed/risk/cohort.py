@@ -21,6 +21,7 @@ from ledgerfed.risk.follow_up import follow_up_notes
 from ledgerfed.risk.likelihood import RiskRows
 from ledgerfed.risk.one_table import joined_by
 from ledgerfed.risk.row_identity import by_content
+from ledgerfed.risk.site_differences import in_doubtful_units
 from ledgerfed.risk.units import Design, design_of, modality_of_columns
 from ledgerfed.risk.withdrawn_cases import for_training
 from ledgerfed.series.arrays import Floats
@@ -107,7 +108,15 @@ def read_cohort(data: RiskData, basis: RiskBasis, work: Work = _NO_WORK) -> Coho
     """Read and encode a member's sources; InvalidValueError: one cannot be used."""
     data = joined_by(basis, data)
     tables = read_tables(data.modalities, data.id_col, data.time_col)
-    outcomes = labelled(data, tables, basis.outcome, basis.horizon, basis.every, from_entry=bool(basis.knots))
+    outcomes = labelled(
+        data,
+        tables,
+        basis.outcome,
+        basis.horizon,
+        basis.every,
+        from_entry=bool(basis.knots),
+        encodings=basis.encodings,
+    )
     tables, outcomes = for_training(tables, outcomes, work.withdrawn())
     encoded = encode_all(basis.encodings, tables, outcomes.cases, work)
     origins = {name: table.origin for name, table in tables.items()}
@@ -130,6 +139,7 @@ def cohort_of(
         for doubt in off.values()
     ]
     notes += outside_ranges(basis, encoded, origins)
+    notes += in_doubtful_units(basis, encoded, origins, outcomes.cases.units, off.keys())
     if merged := merged_note(outcomes.cases.units, "patient or machine"):
         notes.append(f"{outcomes.origin}: {merged}")
     recorded = design_of(basis, encoded, len(outcomes.y)) if off else None

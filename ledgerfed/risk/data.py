@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+import os
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.encode import encode
@@ -12,10 +15,14 @@ from ledgerfed.modalities.entry import read_entries
 from ledgerfed.modalities.event_log import at_risk
 from ledgerfed.modalities.outcomes import Outcomes, read_outcomes
 from ledgerfed.modalities.read import Data, read_modality
+from ledgerfed.modalities.source import Changed
 from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.risk.event_tables import lists_without_rows, timelines
 
 Tables = Mapping[str, ModalityTable]
 """A member's modalities by name, as they were read."""
+_HEADER: Final = 4096
+"""A larger file has more than its line of headings."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -48,10 +55,21 @@ def read_tables(
 
 
 def with_rows(modalities: Mapping[str, Data]) -> Mapping[str, Data]:
-    """Return the modalities without empty frames: a selection of a few cases' rows may well have none."""
+    """Return the modalities without empty tables: a selection of a few cases' rows may well have none."""
     if not isinstance(modalities, Mapping):
         return modalities
-    return {name: data for name, data in modalities.items() if getattr(data, "shape", (1,))[0]} or modalities
+    return {name: data for name, data in modalities.items() if has_rows(data)} or modalities
+
+
+def has_rows(data: Data) -> bool:
+    """Return False for an empty frame, and for a CSV file with headings alone."""
+    if isinstance(data, Changed):
+        return has_rows(data.data)
+    if not isinstance(data, str | os.PathLike):
+        return bool(getattr(data, "shape", (1,))[0])
+    path = Path(data).expanduser()
+    is_short = path.suffix.lower() == ".csv" and path.is_file() and path.stat().st_size < _HEADER
+    return not is_short or len(path.read_bytes().strip().splitlines()) != 1
 
 
 def labelled(
@@ -63,10 +81,12 @@ def labelled(
     member_col: str | None = None,
     *,
     from_entry: bool = False,
+    encodings: Sequence[Encoding] = (),
 ) -> Outcomes:
     """Return the cases with their outcomes; with a `horizon` they are made from an event log.
 
-    `from_entry` says whether the model's hazard depends on the time since entry.
+    `from_entry` says whether the model's hazard depends on the time since entry; `encodings` say which tables
+    are of events.
     """
     columns = {"id_col": data.id_col, "time_col": data.time_col}
     found = read_outcomes(
@@ -82,7 +102,9 @@ def labelled(
     entries = read_entries("outcomes", data.outcomes, timed=found.cases, **columns) if from_entry else None
     if data.is_joint:  # a row without an outcome is no unit without events
         tables = theirs(tables, found.cases)
-    return at_risk(found, [*tables.values()], horizon, every, entries)
+    return at_risk(
+        found, [*timelines(encodings, tables, found.cases.units).values()], horizon, every, entries
+    )
 
 
 def encode_all(encodings: Sequence[Encoding], tables: Tables, cases: Cases, work: Work) -> dict[str, Encoded]:
@@ -92,15 +114,18 @@ def encode_all(encodings: Sequence[Encoding], tables: Tables, cases: Cases, work
 
 
 def encode_asked(
-    encodings: Sequence[Encoding], tables: Tables, cases: Cases, work: Work
+    encodings: Sequence[Encoding], tables: Tables, cases: Cases, work: Work, named: Collection[str] = ()
 ) -> dict[str, Encoded]:
     """Return `encode_all` for cases that may be few of the tables' units, and may all lack a modality.
+
+    A list of codes is known without a row of the cases, also an empty one that is only `named`.
 
     Raises:
         InvalidValueError: no table has any of the cases' ids.
     """
     require_known(tables, [encoding.name for encoding in encodings])
-    return encode_all(encodings, theirs(tables, cases) or tables, cases, work)
+    own, empty = theirs(tables, cases), lists_without_rows(encodings, tables, named, cases)
+    return encode_all(encodings, {**empty, **own} if own else {**tables, **empty}, cases, work)
 
 
 def theirs(tables: Tables, cases: Cases) -> Tables:

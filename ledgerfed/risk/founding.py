@@ -20,7 +20,9 @@ from ledgerfed.protocol.payload import MAX_WIDTH
 from ledgerfed.protocol.risk_basis import AUTO, MAX_GROUPS, Column, RiskBasis, Shape
 from ledgerfed.risk.baseline import KNOTS
 from ledgerfed.risk.checks import LEVELS, leading, off_by_a_factor
+from ledgerfed.risk.code_bounds import with_bounds
 from ledgerfed.risk.data import RiskData, Tables, encode_all, labelled, read_tables, require_known
+from ledgerfed.risk.event_tables import expected_in, timelines, without_lacking
 from ledgerfed.risk.one_table import chosen_modality, joined, predictors_of, roles_of
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.units import FEWEST_VALUES, FLAG_SCALE, as_range, column_of, decimal
@@ -100,11 +102,18 @@ def survey(
     require_known([*options.encoders, *options.units], [*tables])
     horizon = duration_text(options.horizon) if options.horizon else ""
     every = duration_text(options.every) if options.every else ""
+    keys = data.id_col, data.time_col, member_col
+    encodings = tuple(
+        settle(name, table, chosen.get(name), expected_in(table, data.outcomes, keys))
+        for name, table in tables.items()
+    )
     if horizon and not every:
-        every = default_every([*tables.values()], horizon, from_entry=from_entry)
-    outcomes = labelled(data, tables, options.outcome, horizon, every, member_col, from_entry=from_entry)
-    encodings = tuple(settle(name, table, chosen.get(name)) for name, table in tables.items())
+        every = default_every([*timelines(encodings, tables).values()], horizon, from_entry=from_entry)
+    outcomes = labelled(
+        data, tables, options.outcome, horizon, every, member_col, from_entry=from_entry, encodings=encodings
+    )
     encoded = encode_all(encodings, tables, outcomes.cases, work)
+    encoded = without_lacking(encodings, tables, encoded, outcomes.cases.units, outcomes.members)
     return Survey(
         replace(options, horizon=horizon, every=every), tables, outcomes, encodings, encoded, tuple(notes)
     )
@@ -140,7 +149,9 @@ def basis_of(
         groups = [*dict.fromkeys(offer.group for offer in taken)]
     basis = RiskBasis(
         options.outcome,
-        found.encodings,
+        tuple(
+            with_bounds(one, found.encoded[one.name], [o.column for o in taken]) for one in found.encodings
+        ),
         tuple(replace(offer.column, group=groups.index(offer.group)) for offer in taken),
         options.horizon,
         options.every,
@@ -153,6 +164,15 @@ def basis_of(
         knots=() if found.outcomes.cases.since_entry is None else KNOTS,
     )
     return basis, tuple(notes)
+
+
+def as_pinned(found: Survey, basis: RiskBasis) -> Survey:
+    """Return the survey as members encode it: the basis adds the bounds of codes for a missing value."""
+    changed = [one for one in basis.encodings if one not in found.encodings]
+    again = encode_all(
+        changed, {one.name: found.tables[one.name] for one in changed}, found.outcomes.cases, _NO_WORK
+    )
+    return replace(found, encodings=basis.encodings, encoded={**found.encoded, **again})
 
 
 def _intercepts(found: Survey) -> int:

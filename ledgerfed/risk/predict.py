@@ -115,7 +115,7 @@ class Predictor:
         cases, modalities = as_asked(self.basis, cases, modalities, roles)
         tables, found, frame = asked_cases(cases, modalities, id_col, time_col)
         tables, found, frame, left_out = for_prediction(tables, found, frame, work.withdrawn())
-        encoded = encode_asked(self.basis.encodings, tables, found, work)
+        encoded = encode_asked(self.basis.encodings, tables, found, work, modalities.keys())
         found, assumed = with_entry(self.basis, found, cases, tables, log, (id_col, time_col))
         columns = self.columns(encoded, len(found), level, found.since_entry)
         return Predictions(

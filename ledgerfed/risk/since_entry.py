@@ -14,6 +14,7 @@ from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.read import Data
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.data import RiskData, Tables
+from ledgerfed.risk.event_tables import timelines
 from ledgerfed.risk.one_table import with_ids
 from ledgerfed.series.arrays import Floats
 
@@ -56,7 +57,7 @@ def with_entry(
     logged: Entries = {} if log is None else log.entries
     stated: Entries = {} if given is None else read_entries("cases", given, *columns, timed)
     entries = {**logged, **stated} if log and log.has_same_ids else stated
-    since = time_since_entry(cases, tables.values(), entries)
+    since = time_since_entry(cases, timelines(basis.encodings, tables, cases.units).values(), entries)
     is_unstated = np.array([unit not in entries for unit in cases.units], np.bool_)
     differs = is_unstated & (since >= 0) & (bool(logged) and timed.clock is not Clock.NONE)
     doubts = {

@@ -17,6 +17,7 @@ from ledgerfed.risk.cohort import Cohort, read_cohort
 from ledgerfed.risk.data import RiskData
 from ledgerfed.risk.disclosure import shortage
 from ledgerfed.risk.one_table import own_encoding
+from ledgerfed.risk.own_settings import OwnSettings
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.inputs import file_stamp
 from ledgerfed.runtime.progress import Reporter
@@ -39,7 +40,13 @@ def risk_data(source: Source, places: Places) -> RiskData:
             "a risk federation takes no query: of a database it reads the table or view `outcomes`, and the "
             "one with each modality's name"
         )
-    return RiskData(source.place, places, source.series or "unique_id", source.time or "ds")
+    data = RiskData(source.place, places, source.series or "unique_id", source.time or "ds")
+    return own_settings(source).applied(data)
+
+
+def own_settings(source: Source) -> OwnSettings:
+    """Return the column settings beside a member's outcomes; InvalidValueError: they are malformed."""
+    return OwnSettings.of(RiskData(source.place, {}))
 
 
 def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:
@@ -50,6 +57,10 @@ def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:
 
 def own_cohort(source: Source, places: Places, basis: RiskBasis, work: Work) -> Cohort:
     """Read a member's cases; its outcomes may stand in a column of another name than the founder's."""
+    own = own_encoding(basis.encodings)
+    own_settings(source).require_known(
+        [one.name for one in basis.encodings if one is not own or one.name in places]
+    )
     return read_cohort(
         risk_data(source, places), replace(basis, outcome=source.target or basis.outcome), work
     )
@@ -87,7 +98,7 @@ class CohortFiles:
         self._read_cohort = partial(own_cohort, source, places, basis, work)
         self._withdrawn, self._left_out = work.withdrawn, work.withdrawn()
         self._clock, self._began = clock, clock()
-        self._files = [files_of(place) for place in (source.place, *places.values())]
+        self._places = source.place, *places.values()
         self._read = self._seen = self._stamp()
         self._seen_at = clock()
         self._cohort = self._read_cohort()
@@ -114,7 +125,7 @@ class CohortFiles:
 
     def _stamp(self) -> list[object]:
         period = (self._clock() - self._began) // SERVER_SECONDS
-        return [[file_stamp(file) for file in files] or period for files in self._files]
+        return [[file_stamp(file) for file in files_of(place)] or period for place in self._places]
 
 
 def told_files(

@@ -185,7 +185,7 @@ class RiskMember(Withdrawing):
         """Return what `predict` does with its notes beside it, by the model `last` if one is given."""
         from ledgerfed.risk.predict import Predictions, Predictor, traced
         from ledgerfed.risk.since_entry import OwnLog
-        from ledgerfed.runtime.cohort_files import own_tables
+        from ledgerfed.runtime.cohort_files import own_settings, own_tables
 
         last, data, own, notes = last or self.certified(), self.data, None, []
         try:
@@ -197,9 +197,10 @@ class RiskMember(Withdrawing):
         tables = own_tables(data.source, data.modalities, self._founding)
         if unused := [name for name in data.modalities if modalities and name not in modalities]:
             notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
+        settings = own_settings(data.source)
         found = Predictor.of(self.basis, last.model, last.fit, own, last.weight).predict(
-            cases,
-            modalities or tables.modalities,
+            settings.cases(self._founding, cases),
+            settings.each(modalities) if modalities else tables.modalities,
             level=level,
             work=work_in(self.directory, self.tell),
             id_col=tables.id_col,

@@ -22,7 +22,7 @@ from ledgerfed.risk.doubtful_values import checked_values
 from ledgerfed.risk.predict import Predictions, asked_cases, doubts, require_round, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.risk.withdrawn_cases import for_prediction
-from ledgerfed.runtime.cohort_files import cohort_in_words, own_cohort, risk_data
+from ledgerfed.runtime.cohort_files import cohort_in_words, own_cohort, own_settings, risk_data
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.member import MemberData, remembered
 from ledgerfed.runtime.network_member import NetworkMember, certified_in, open_network
@@ -98,9 +98,10 @@ class TransformerRiskMember(Withdrawing):
         own, notes = risk_data(data.source, data.modalities), [*last.notes]
         if unused := [name for name in data.modalities if modalities and name not in modalities]:
             notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
-        tables, asked, frame = asked_cases(cases, modalities or own.modalities, own.id_col, own.time_col)
+        given = own_settings(data.source).each(modalities) if modalities else own.modalities
+        tables, asked, frame = asked_cases(cases, given, own.id_col, own.time_col)
         tables, asked, frame, left_out = for_prediction(tables, asked, frame, work.withdrawn())
-        encoded = encode_asked(self.basis.encodings, tables, asked, work)
+        encoded = encode_asked(self.basis.encodings, tables, asked, work, given.keys())
         design = design_of(self.basis, without(encoded, last.ensemble.left_out), len(asked))
         columns = last.ensemble.columns(design, self._network.waveforms(tables, asked, work))
         checked = checked_values(self.basis, encoded, len(asked), last.ensemble.left_out)

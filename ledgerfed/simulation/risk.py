@@ -25,10 +25,12 @@ from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.data import RiskData, notes_of
 from ledgerfed.risk.disclosure import shortage
 from ledgerfed.risk.follow_up import follow_up_notes
-from ledgerfed.risk.founding import basis_of, survey
+from ledgerfed.risk.founding import as_pinned, basis_of, survey
 from ledgerfed.risk.one_table import Names, chosen_modality, joined, own_columns, roles_of, with_own_columns
 from ledgerfed.risk.options import RiskOptions
+from ledgerfed.risk.own_settings import OwnSettings
 from ledgerfed.risk.predict import doubts, traced
+from ledgerfed.risk.site_differences import under_other_names
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.played import absences
 from ledgerfed.simulation.risk_comparison import HeldOut, cross_validated, on_test_cases
@@ -78,6 +80,7 @@ def simulate_risk(
     predictors: Names = None,
     ignore: Names = None,
     categories: Names = None,
+    columns: Mapping[str, Any] | None = None,
 ) -> RiskSimulation:
     """Train a risk model among the members that `member_col` names, with the rounds that real nodes run.
 
@@ -87,6 +90,8 @@ def simulate_risk(
         modalities: tables by name; a member or a case may lack any of them. Without modalities, the other
             columns of `outcomes` are the predictors, and the table needs no ids.
         predictors, ignore, categories: the columns of `outcomes` to use, not to use, and to take for codes.
+        columns: column settings by table, such as {"labs": {"hgb": {"name": "hb"}}}; those under "members"
+            and a member's name are for its rows alone (`risk.own_settings`).
         attacks: Byzantine members by name; "flip" reverses a member's outcomes.
         cache: a folder for the encodings of recordings and images.
         workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
@@ -108,7 +113,11 @@ def simulate_risk(
     if not isinstance(publish_units, bool | None):
         raise InvalidValueError(f"publish_units is true or false, got {publish_units!r}")
     data = RiskData(outcomes, {} if modalities is None else modalities, id_col, time_col)
-    data = joined(data, chosen_modality(encoders), roles_of(data, outcome, horizon, member_col))
+    settings = OwnSettings.of(data, columns, member_col)
+    settings.require_known(data.modalities)
+    data = joined(
+        settings.applied(data), chosen_modality(encoders), roles_of(data, outcome, horizon, member_col)
+    )
     with shown.work() as work:
         found = survey(data, options, work, member_col)
     members = members_of(found.outcomes, member_col)
@@ -117,6 +126,7 @@ def simulate_risk(
         basis, left_out = basis_of(found, [] if publish_units is False else sources)
     else:
         basis, left_out = basis_of(found, sources, coarse=not publish_units)
+    found = as_pinned(found, basis)
     cohorts = {name: member_cohort(basis, found, name, cases) for name, cases in members.items()}
     origins = {name: table.origin for name, table in found.tables.items()}
     doubtful = [
@@ -124,6 +134,7 @@ def simulate_risk(
         *found.notes,
         *follow_up_notes(basis, found.outcomes, found.encoded, origins),
         *leaks(found.outcomes, found.encoded, origins),
+        *under_other_names(found.encoded, origins, members),
         *_about(cohorts),
     ]
     warn(doubtful)
@@ -144,7 +155,7 @@ def simulate_risk(
         *map(str, changes),
     )
     return RiskSimulation(
-        federation, Sites(federation.basis, cohorts, data, member_col, shown), hostile, notes, done
+        federation, Sites(federation.basis, cohorts, data, member_col, shown, settings), hostile, notes, done
     )
 
 

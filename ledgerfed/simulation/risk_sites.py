@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import warnings
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import numpy as np
@@ -15,14 +15,17 @@ from threadpoolctl import threadpool_limits
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
 from ledgerfed.modalities.encoder import Cases, Encoded, Flags, Texts, Work
+from ledgerfed.modalities.events import is_list
 from ledgerfed.modalities.outcomes import Outcomes, latest_cases, read_cases
 from ledgerfed.modalities.read import Data
 from ledgerfed.modalities.source import open_source
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import Cohort, cohort_of
 from ledgerfed.risk.data import RiskData, Tables, encode_asked, labelled, read_tables, with_rows
+from ledgerfed.risk.event_tables import without_lacking
 from ledgerfed.risk.founding import Survey
 from ledgerfed.risk.one_table import as_asked, for_test, roles_of
+from ledgerfed.risk.own_settings import OUTCOMES, OwnSettings
 from ledgerfed.risk.predict import doubts
 from ledgerfed.risk.since_entry import OwnLog, with_entry
 from ledgerfed.simulation.progress import progress_bar
@@ -61,13 +64,19 @@ class Sites:
     data: RiskData
     member_col: str
     progress: Progress
+    settings: OwnSettings = field(default_factory=OwnSettings)
 
     def tested(
         self, outcomes: Data, modalities: Mapping[str, Data] | None
     ) -> tuple[Tables, Outcomes, dict[str, Encoded]]:
         """Return the tables, outcomes and features of test cases; warns if they were trained on."""
         basis = self.basis
-        data = replace(self.data, outcomes=outcomes, modalities=self._given(modalities))
+        settings = self.settings.knowing(outcomes)
+        data = replace(
+            self.data,
+            outcomes=settings.table(OUTCOMES, outcomes),
+            modalities=self._given(modalities, settings),
+        )
         data = for_test(basis, data, self.member_col)
         tables = self._tables(data.modalities)
         has_members = open_source(
@@ -75,10 +84,16 @@ class Sites:
         ).find(self.member_col)
         member_col = self.member_col if has_members else None
         found = labelled(
-            data, tables, basis.outcome, basis.horizon, basis.every, member_col, from_entry=bool(basis.knots)
+            data,
+            tables,
+            basis.outcome,
+            basis.horizon,
+            basis.every,
+            member_col,
+            from_entry=bool(basis.knots),
+            encodings=basis.encodings,
         )
-        with self.progress.work() as work:
-            encoded = encode_asked(basis.encodings, tables, found.cases, work)
+        encoded = self._features(tables, found.cases, found.members, modalities or ())
         warn((*found.notes, *doubts(basis, tables, encoded), *(self._seen(found) if data.has_ids else ())))
         return tables, found, encoded
 
@@ -86,8 +101,27 @@ class Sites:
     def _columns(self) -> dict[str, str]:
         return {"id_col": self.data.id_col, "time_col": self.data.time_col}
 
-    def _given(self, modalities: Mapping[str, Data] | None) -> Mapping[str, Data]:
-        return self.data.modalities if modalities is None else with_rows(modalities)
+    def _given(self, modalities: Mapping[str, Data] | None, settings: OwnSettings) -> Mapping[str, Data]:
+        return self.data.modalities if modalities is None else settings.each(with_rows(modalities))
+
+    def _features(
+        self, tables: Tables, cases: Cases, members: Texts | None, named: Collection[str]
+    ) -> dict[str, Encoded]:
+        """Return the features; a list is missing at the members that had none in training, and have none."""
+        encodings = self.basis.encodings
+        with self.progress.work() as work:
+            encoded = encode_asked(encodings, tables, cases, work, named)
+        if not any(map(is_list, encodings)):
+            return encoded
+        if members is None:
+            trained = {unit: name for name, cohort in self.cohorts.items() for unit in cohort.cases.units}
+            members = np.array([trained.get(unit, "") for unit in cases.units], dtype=object)
+        lacking = {
+            modality: {name for name, cohort in self.cohorts.items() if not cohort.design.present[:, m].any()}
+            for m, modality in enumerate(self.basis.modalities)
+        }
+        have = {modality: {*members} - names for modality, names in lacking.items()}
+        return without_lacking(encodings, tables, encoded, cases.units, members, have)
 
     def _tables(self, modalities: Mapping[str, Data]) -> Tables:
         return read_tables(modalities, **self._columns, member_col=self.member_col)
@@ -97,7 +131,10 @@ class Sites:
     ) -> tuple[Tables, Cases, dict[str, Encoded], Texts | None, pd.DataFrame]:
         """Return the tables, the cases, their features and members, and their ids and times as given."""
         roles = roles_of(self.data, self.basis.outcome, self.basis.horizon, self.member_col)
-        cases, given = as_asked(self.basis, cases, self._given(modalities), roles)
+        settings = self.settings.knowing(cases)
+        cases, given = as_asked(
+            self.basis, settings.cases(self.basis, cases), self._given(modalities, settings), roles
+        )
         tables, members = self._tables(given), None
         if cases is None:
             found, frame = latest_cases(tables.values(), **self._columns)
@@ -109,8 +146,7 @@ class Sites:
         )
         found, assumed = with_entry(self.basis, found, cases, tables, log, columns)
         warn(assumed)
-        with self.progress.work() as work:
-            return tables, found, encode_asked(self.basis.encodings, tables, found, work), members, frame
+        return tables, found, self._features(tables, found, members, modalities or ()), members, frame
 
     def by_member(self, members: Texts | None, cases: int) -> Iterator[tuple[str | None, Flags]]:
         """Yield each member with its cases; None has those of nobody, or of a site that is no member."""

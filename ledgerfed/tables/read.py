@@ -98,10 +98,20 @@ def files_of(place: str) -> list[Path]:
     """Return the files that `read_table` reads for a place; none for a database on a server."""
     if "://" not in place:
         path = Path(place)
-        return [path, *(shards_of(path) if path.is_dir() else filter(None, [catalog_of(path)]))]
+        return [
+            path,
+            *(shards_of(path) if path.is_dir() else ()),
+            *filter(None, (catalog_of(path), settings_beside(path))),
+        ]
     from ledgerfed.tables.sql import sqlite_files
 
     return sqlite_files(place)
+
+
+def settings_beside(path: Path) -> Path | None:
+    """Return the file with a member's column settings beside its outcomes, if there is one."""
+    file = path.parent / f"{path.stem}.columns.toml"
+    return file if file.is_file() else None
 
 
 def written_like(
