@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -32,7 +32,7 @@ from ledgerfed.risk.data import RiskData, notes_of
 from ledgerfed.risk.doubtful_values import checked_values
 from ledgerfed.risk.founding import basis_of, survey
 from ledgerfed.risk.options import RiskOptions
-from ledgerfed.risk.predict import doubts, traced
+from ledgerfed.risk.predict import doubts, require_round, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
 from ledgerfed.simulation.played import absences
@@ -125,8 +125,18 @@ class _Played:
     decided: tuple[Manifest, ...]
     notes: tuple[str, ...]
 
-    def vector(self, position: int = -1) -> Vector:
-        return read_model(self.basis, self.run.models[position], self.run.store.get)
+    def vector(self, position: int | None = None) -> Vector:
+        """Return the weights of one of the run's models, by default of the last that was `decided`."""
+        models = self.run.models
+        certified = (model for model in models if model.hash() == self.decided[-1].model)
+        return read_model(
+            self.basis, next(certified) if position is None else models[position], self.run.store.get
+        )
+
+    def until(self, number: int) -> _Played:
+        """Return the rounds up to this one; NotFoundError: it was not certified."""
+        require_round(number, [one.round for one in self.decided])
+        return replace(self, decided=tuple(one for one in self.decided if one.round <= number))
 
 
 def _play(
@@ -177,13 +187,19 @@ class RiskTransformerSimulation:
 
     @one_thread()
     def predict(
-        self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None
+        self,
+        cases: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        round: int | None = None,  # noqa: A002 (the ledger's word)
     ) -> pd.DataFrame:
         """Return each case's `risk`, beside `risk-transformer`, `risk-linear` and the Transformer's `weight`.
 
         A case with a member gets that member's ensemble, any other the Transformer alone. Without `cases`,
         every unit is predicted at its newest time; without `modalities`, those of the training are read.
+        `round` chooses that round's model in place of the last.
         """
+        if round is not None:
+            return replace(self, _played=self._played.until(round), _ensembles={}).predict(cases, modalities)
         sites, parts = self._sites, []
         tables, asked, encoded, members, frame = sites.encoded(cases, modalities)
         warn(doubts(sites.basis, tables, encoded))

@@ -8,7 +8,7 @@ import pytest
 from support.beat_files import all_sites, patients
 
 import ledgerfed as lf
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.models.safetensors import read_stored
 
 pytestmark = [pytest.mark.slow, pytest.mark.torch, pytest.mark.filterwarnings("ignore::UserWarning")]
@@ -31,6 +31,12 @@ def test_every_member_gets_a_network_that_finds_the_events_of_new_patients(tmp_p
     assert risks.risk[outcomes.y == 1].mean() > 5 * risks.risk[outcomes.y == 0].mean()
     shared = fed.predict(new, {"ecg": their_files})
     assert shared.risk.equals(shared["risk-transformer"])
+    first = fed.predict(new, {"ecg": their_files}, round=1)
+    assert ({*first["round"]}, {*first.model}) == ({1}, {*fed.verdicts().query("round == 1").model})
+    assert not np.allclose(first.risk, shared.risk)
+    assert fed.predict(new, {"ecg": their_files}, round=6).equals(shared)
+    with pytest.raises(NotFoundError, match="round 7 has no certified risk model"):
+        fed.predict(round=7)
     fed.save(tmp_path / "model.safetensors")
     assert read_stored(tmp_path / "model.safetensors")
 
