@@ -23,6 +23,7 @@ from ledgerfed.audit.risk_sections import (
 )
 from ledgerfed.audit.sums import RELIABILITY
 from ledgerfed.measures.figures import NO_DEVICE
+from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
@@ -63,6 +64,7 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         figures=report.risk and risk_sections(report.risk, name),
         sums=report.privacy and sum_sections(report.privacy, name),
         trained=report.network and network_sections(report.network.design, report.network.traffic),
+        lighter=lighter_updates(report.manifests, name),
         stale=sorted(stale.items()),
         reliability=RELIABILITY,
         one=ONE,

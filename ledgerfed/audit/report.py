@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any
 
@@ -16,13 +16,14 @@ from ledgerfed.audit.statements import StatementSummary
 from ledgerfed.audit.sums import NOT_PROVED, UNREVIEWED, SumFigures, SumSummary
 from ledgerfed.audit.weights import CertifiedWeights
 from ledgerfed.errors import VerificationError
-from ledgerfed.measures.defence_notes import notes_on
+from ledgerfed.measures.defence_notes import by_index, notes_on
 from ledgerfed.measures.figures import NO_DEVICE, NOISY, RiskFigures, modality_use
+from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, plain
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.protocol.manifest import Drift
+from ledgerfed.protocol.manifest import Drift, Manifest
 from ledgerfed.protocol.newton import Fit
 
 BY_HASHES = (
@@ -201,7 +202,8 @@ class AuditReport:
     federation's last model, and `privacy` the sums of one that hides updates, if the decisions were replayed.
     So `network` has what a network federation trained; its `weights` are there only if no step failed.
     `scores` says for each round of a risk federation with open updates which scores follow from them.
-    `anchored` is the last round whose anchor on the second chain was compared.
+    `anchored` is the last round whose anchor on the second chain was compared. `manifests` are those of the
+    certified rounds, if the decisions were replayed.
     """
 
     digest: bytes | None
@@ -224,6 +226,7 @@ class AuditReport:
     weights: CertifiedWeights | None = None
     scores: tuple[RoundScores, ...] = ()
     anchored: int | None = None
+    manifests: tuple[Manifest, ...] = field(default=(), repr=False)
 
     @property
     def passed(self) -> bool:
@@ -349,6 +352,7 @@ class AuditReport:
             "statements": [s.document() for s in self.statements],
             "notes": list(self.notes),
             "claims": plain(self.claims),
+            "lighter_updates": [*lighter_updates(self.manifests, by_index)],
             "scores": plain(self.scores),
             "personal_data": plain(self.personal_data),
         } | {key: found.document() for key, found in figures.items() if found is not None}
@@ -361,6 +365,7 @@ class AuditReport:
         sums = {one.round: one for one in self.privacy.sums} if self.privacy else {}
         for summary in self.rounds:
             yield _round_line(summary, sums.get(summary.number))
+        yield from lighter_updates(self.manifests, by_index)
         for dispute in self.disputes:
             what = f"dispute in block {dispute.block}: {dispute.fault} of round {dispute.round}"
             yield f"{what}: {dispute.consequence()}"
@@ -429,6 +434,10 @@ def _risk_lines(figures: RiskFigures) -> Iterator[str]:
             f"{sum(member.gains for member in said.members)} of {len(said.members)} members report a lower "
             "log loss, without a confidence interval"
         )
+        if said.weighted:
+            yield f"these are weighted for censoring: Brier score {said.brier:.3f}, concordance {said.concordance:.3f}"
+        elif figures.basis.horizon:
+            yield "these are not weighted for censoring, and leave out the censored cases"
     if figures.defences is not None:
         yield from notes_on(figures.defences)
     if figures.is_noisy:

@@ -128,6 +128,7 @@ def verify_bundle(
         weights=None if any(result.status is Status.FAIL for result in results) else case.weights,
         scores=case.scores,
         anchored=case.anchored,
+        manifests=tuple(found.manifest for _, _, found in case.certified()) if 11 in passed else (),
     )
 
 

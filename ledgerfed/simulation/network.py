@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.membership.network_defaults import network_config
 from ledgerfed.membership.network_settings import NetworkPlan
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
@@ -111,6 +112,8 @@ def simulate_network(
         raise FitError(f"no round was certified; {notes[0]}")
     for note in notes:
         warnings.warn(note, stacklevel=2)
+    certified = [one.result for one in played.rounds if isinstance(one.result, Manifest)]
+    notes += lighter_updates(certified, lambda index: repr([*named][index]))
     return NetworkSimulation(basis, learners, played, notes)
 
 

@@ -25,6 +25,7 @@ from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.tried import tried_columns
 from ledgerfed.limits import MOST_FORECASTS, checked_count, checked_horizon, require_at_most
 from ledgerfed.measures.gain import Gain
+from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.membership.defaults import fewest_updates
 from ledgerfed.membership.log_transform import in_logarithms, suits_logarithm
 from ledgerfed.membership.settings import FEWEST_MEMBERS
@@ -96,6 +97,7 @@ class Simulation:
         self._played = self._play(h, workspace)
         self.notes += tuple(usage(table, self._played.basis, self._modalities.encodings))
         self.notes += condensed(self._played.notes)
+        self.notes += lighter_updates(self._played.decided, self._played.names.__getitem__)
         if self._rounds and not self._played.together:
             self._rounds, able = 0, len(self._played.names)
             few = f"a round needs {fewest_updates(FEWEST_MEMBERS)} members that can train, and {able} can"
