@@ -11,6 +11,7 @@ import numpy as np
 from ledgerfed.modalities.encoder import Flags, Texts
 from ledgerfed.modalities.labels import Codes, coded, label
 from ledgerfed.series.arrays import Floats
+from ledgerfed.tables.annotations import has_one_unit, without_marks
 from ledgerfed.tables.numbers import (
     DOTS,
     MISSING,
@@ -69,18 +70,24 @@ def read_cells(column: pd.Series, doubt: str | None = None) -> Cells:
         none = np.zeros(len(texts), np.bool_)
         values = np.array([stored.get(text, np.nan) for text in texts])[codes]
         return Cells(values, codes, texts, none, marks=none, limits=none, labelled=True)
-    numeric = np.array([is_number(text) for text in texts])
+    unit = has_one_unit([text for text in texts if any(map(str.isdigit, text))])
+    unmarked = np.array([without_marks(text, unit=unit) for text in texts], dtype=object)
+    marked = unmarked != texts
+    numeric = np.array([is_number(text) for text in unmarked])
     small = [text.lower() for text in texts]
     words = ~numeric & np.array([text not in MISSING and text not in DOTS for text in small])
     marks = np.array([text in MARKS for text in small])
-    bare = np.array([limit_of(text) or text for text in texts], dtype=object)
-    limits = bare != texts
+    bare = np.array([limit_of(text) or text for text in unmarked], dtype=object)
+    limits = bare != unmarked
     spelled = bare[numeric | limits].tolist()
-    separator = "" if any("," in text for text in spelled) else ","
-    read = read_numbers({"": spelled}, ["a cell"] * len(spelled), separator, year_first=True)[""]
+    is_plain = not marked.any()  # beside a unit, the file's decimal sign has not been seen
+    separator = "," if is_plain and not any("," in text for text in spelled) else ""
+    read = read_numbers({"": spelled}, ["a cell"] * len(spelled), separator, year_first=is_plain)[""]
+    said = [] if is_plain else [f"cells such as {texts[marked][0]!r} were read as {unmarked[marked][0]!r}"]
+    note = "; ".join(filter(None, (*said, read.note))) or None
     numbers = np.full(len(texts), np.nan)
     numbers[numeric | limits] = read.values
-    return Cells(numbers[codes], codes, texts, words, doubt or read.doubt, read.note, marks, limits)
+    return Cells(numbers[codes], codes, texts, words, doubt or read.doubt, note, marks, limits)
 
 
 def has_stand_ins(cells: Iterable[str]) -> bool:

@@ -27,6 +27,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.tables.headers import body_of
 from ledgerfed.tables.numbers import is_number
 from ledgerfed.tables.periods import period_of
+from ledgerfed.tables.row_names import with_row_names
 from ledgerfed.tables.sheets import HEAD, Block, Row, Sheet, blocks_of, require_shape, sheet_of
 from ledgerfed.tables.table import Places
 from ledgerfed.tables.times import is_time
@@ -96,9 +97,10 @@ def read_text(place: str, data: bytes) -> TextTable:
 
 def text_table(sheet: Sheet, dialect: Dialect) -> TextTable:
     """Return the table in a sheet; it raises what `read_text` raises about its rows."""
-    body = without_totals(body_of(sheet))
+    body, on_names = with_row_names(body_of(sheet), quoted=dialect.quoted)
+    body = without_totals(body)
     body.require_widths(short=False)
-    notes = (*dialect.notes, *body.notes())
+    notes = (*dialect.notes, *on_names, *body.notes())
     return TextTable(body.columns(), body.rows.lines.tolist(), dialect.separator, dialect.encoding, notes)
 
 
@@ -112,9 +114,9 @@ def split_text(place: str, data: bytes, *, series: bool = False) -> tuple[Sheet,
     require_shape(place, lines - 1, 1, series=series)
     text, encoding, notes = _decoded(place, data)
     separator, declared = _separator(text[:_BEGINNING])
-    as_in_r = _AS_IN_R.match(text[:_BEGINNING]) if series else None
+    as_in_r = _AS_IN_R.match(text[:_BEGINNING])
     separator = as_in_r["sign"] if as_in_r else separator
-    spaced = _spaced_width(text[:_BEGINNING], separator) if series and not declared else 0
+    spaced = _spaced_width(text[:_BEGINNING], separator) if not declared else 0
     require_shape(place, lines - 1, spaced or _width(text, separator), series=series)
     del text
     file = io.TextIOWrapper(io.BytesIO(data), encoding, "replace", newline="")
