@@ -25,6 +25,7 @@ from ledgerfed.modalities.labels import counted
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.row_identity import with_corrections
 from ledgerfed.risk.units import design_in, standardised
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.spent import Span
@@ -77,7 +78,8 @@ def totals_summand(cohort: Cohort, start: SumStart, secret: bytes) -> Summand:
 
 
 def _unspent(cohort: Cohort, start: SumStart) -> Sequence[str]:
-    return [unit for unit in {*cohort.patients} if not start.spent.touches(Span(unit))]
+    spent = with_corrections(start.spent, cohort.patients)
+    return [unit for unit in {*cohort.patients} if not spent.touches(Span(unit))]
 
 
 def _one_case(cohort: Cohort, unit: str, secret: bytes) -> int:
