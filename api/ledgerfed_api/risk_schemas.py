@@ -104,6 +104,13 @@ class Validation(Schema):
     roc: list[RocPoint] = Field(description="By descending threshold; the curve starts at (0, 0)")
     calibration: list[CalibrationGroup] = Field(description="At most ten, by ascending risk")
     members: list[MemberGain]
+    weighted: bool = Field(False, description="Whether all figures and counts are weighted for censoring")
+    brier: Real | None = Field(
+        None, description="The members' mean; null unless `weighted`, as the next three"
+    )
+    local_brier: Real | None = None
+    concordance: Real | None = Field(None, description="The members' mean of Harrell's C within the horizon")
+    local_concordance: Real | None = None
 
 
 class ValidationAnswer(Schema):

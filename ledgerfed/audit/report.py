@@ -435,7 +435,7 @@ def _risk_lines(figures: RiskFigures) -> Iterator[str]:
             "log loss, without a confidence interval"
         )
         if said.weighted:
-            yield f"these are weighted for censoring: Brier score {said.brier:.3f}, concordance {said.concordance:.3f}"
+            yield f"weighted for censoring: Brier score {said.brier:.3f}, concordance {said.concordance:.3f}"
         elif figures.basis.horizon:
             yield "these are not weighted for censoring, and leave out the censored cases"
     if figures.defences is not None:

@@ -16,6 +16,8 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.runtime.inputs import node_inputs
 
 if TYPE_CHECKING:
+    import pandas as pd
+
     from ledgerfed.runtime.risk_member import Certified, RiskMember
     from ledgerfed.runtime.transformer_risk_member import Blended, TransformerRiskMember
 
@@ -126,7 +128,7 @@ def model(
         lines.append(f"no comparison with your local model: {error}")
     else:
         document |= {"compare": risk_text.json_columns(compared), "notes": notes}
-        lines += [risk_text.comparison_heading(member.privacy), *risk_text.table_lines(compared)]
+        lines += [risk_text.comparison_heading(member.privacy), *_measure_lines(compared)]
     emit(document, as_json=as_json, lines=lines)
 
 
@@ -143,7 +145,7 @@ def _show_blend(member: TransformerRiskMember, *, as_json: bool) -> None:
     else:
         document |= {"compare": risk_text.json_columns(compared), "notes": []}
         caveat = "on those cases; the ensemble's weight was chosen on them, which flatters it:"
-        lines = [caveat, *risk_text.table_lines(compared)]
+        lines = [caveat, *_measure_lines(compared)]
     emit(document, as_json=as_json, lines=[heading, "", *lines, "", "`ledgerfed models` lists the rounds"])
 
 
@@ -167,3 +169,9 @@ def _about(member: RiskMember, last: Certified) -> tuple[dict[str, Any], str]:
         done = sum(one.fit is not None and one.round <= last.round for one in member.manifests())
         unfinished = f"has {done} of its {member.privacy.batches} planned sums"
     return keys | {"converged": converged}, line + ("" if converged else f", which {unfinished}")
+
+
+def _measure_lines(compared: pd.DataFrame) -> list[str]:
+    from ledgerfed.risk.measuring import CENSORED, WEIGHTED
+
+    return [*risk_text.table_lines(compared), *[WEIGHTED] * (CENSORED in compared)]

@@ -60,11 +60,14 @@ class Losses:
         return _by_key(np.broadcast_to(times, known.shape)[known], np.ones(known.sum()), squares, 0.5)
 
     @classmethod
-    def of_risks(cls, units: npt.NDArray[Any], y: Floats, risks: Mapping[str, Floats]) -> Losses:
+    def of_risks(
+        cls, units: npt.NDArray[Any], y: Floats, risks: Mapping[str, Floats], weights: Floats | None = None
+    ) -> Losses:
         """Return the log losses of risks for outcomes `y` [n], by the patient or machine of each."""
-        losses = {method: np.logaddexp(0, logit(risk)) - y * logit(risk) for method, risk in risks.items()}
-        found = _by_key(units.astype(str), np.ones(len(y)), losses, 1.0)
-        return replace(found, events=_by_key(units.astype(str), y, {}, 1.0).counts)
+        w = np.ones(len(y)) if weights is None else weights
+        losses = {method: w * (np.logaddexp(0, logit(r)) - y * logit(r)) for method, r in risks.items()}
+        found = _by_key(units.astype(str), w, losses, 1.0)
+        return replace(found, events=_by_key(units.astype(str), w * y, {}, 1.0).counts)
 
     @classmethod
     def pooled(cls, parts: Sequence[Losses]) -> Losses:

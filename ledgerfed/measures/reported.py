@@ -14,7 +14,7 @@ from math import sqrt
 from typing import Final
 
 from ledgerfed.measures.odds_ratios import normal_quantile
-from ledgerfed.protocol.newton import RiskBin, Summary, Validation
+from ledgerfed.protocol.newton import WEIGHTED_FIGURES, RiskBin, Summary, Validation
 from ledgerfed.protocol.score import ONE
 
 GROUPS: Final = 10
@@ -65,7 +65,10 @@ class MemberGain:
 
 @dataclass(frozen=True, slots=True)
 class PooledValidation:
-    """The members' reports together; `auroc` is the area under `roc`, and log losses are means by case."""
+    """The members' reports together; `auroc` is the area under `roc`, and log losses are means by case.
+
+    If all are `weighted` for censoring, there are Brier scores and concordances, also as means by case.
+    """
 
     cases: int
     events: int
@@ -75,6 +78,11 @@ class PooledValidation:
     roc: tuple[RocPoint, ...]
     calibration: tuple[CalibrationGroup, ...]
     members: tuple[MemberGain, ...]
+    weighted: bool = False
+    brier: float | None = None
+    local_brier: float | None = None
+    concordance: float | None = None
+    local_concordance: float | None = None
 
 
 def pooled_validation(summaries: Mapping[int, Summary], design_effect: int = ONE) -> PooledValidation | None:
@@ -87,7 +95,12 @@ def pooled_validation(summaries: Mapping[int, Summary], design_effect: int = ONE
         return None
     members = tuple(_gain(node, validation) for node, validation in said.items())
     bins, cases = _by_risk(b for v in said.values() for b in v.bins), sum(m.cases for m in members)
-    roc = _roc(bins)
+    roc, weighted = _roc(bins), all(validation.brier is not None for validation in said.values())
+    means = {
+        name: sum(m.cases * getattr(said[m.node], name) for m in members) / (cases * ONE)
+        for name in WEIGHTED_FIGURES
+        if weighted
+    }
     return PooledValidation(
         cases=cases,
         events=sum(m.events for m in members),
@@ -97,6 +110,8 @@ def pooled_validation(summaries: Mapping[int, Summary], design_effect: int = ONE
         roc=roc,
         calibration=tuple(_group(part, design_effect / ONE) for part in _parts(bins, cases)),
         members=members,
+        weighted=weighted,
+        **means,
     )
 
 

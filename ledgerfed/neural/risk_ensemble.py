@@ -13,8 +13,6 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ledgerfed.measures.gain import Losses, gain_over_units
-from ledgerfed.measures.metrics import all_measures
 from ledgerfed.modalities.labels import counted
 from ledgerfed.neural.learner import Vector
 from ledgerfed.neural.risk_inputs import Examples, Inputs, RiskNetwork
@@ -23,6 +21,7 @@ from ledgerfed.risk.checks import Variable
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.likelihood import RiskRows, intercepts, risk_of
 from ledgerfed.risk.local import fit_alone
+from ledgerfed.risk.measuring import Measured
 from ledgerfed.risk.personal import SHARES, own_offset
 from ledgerfed.risk.units import Design
 from ledgerfed.series.arrays import Floats
@@ -116,15 +115,10 @@ class Ensemble:
 
 
 def comparison(cases: Cohort, risks: Mapping[str, Floats]) -> pd.DataFrame:
-    """Return a row of measures for each model, on the cases with a known outcome; gains are over LINEAR."""
+    """Return a row of measures for each model, weighted for any censoring; gains are over LINEAR."""
     import pandas as pd
 
-    y, known = cases.y[cases.known], {name: risk[cases.known] for name, risk in risks.items()}
-    losses = [Losses.of_risks(cases.cases.units[cases.known], y, known)]
-    return pd.DataFrame(
-        {"model": name, **all_measures(y, risk), **gain_over_units(losses, name, LINEAR).columns()}
-        for name, risk in known.items()
-    )
+    return pd.DataFrame(Measured.of(cases).compared(risks, LINEAR))
 
 
 def _calibration(cohort: Cohort, rows: RiskRows, made: Floats, effect: float) -> tuple[float, float]:

@@ -22,6 +22,7 @@ MAGIC: Final = b"LFN1"
 MAX_RIDGE: Final = 1 << 46
 MAX_BINS: Final = 10
 MAX_DESIGN_EFFECT: Final = 1024 * ONE
+WEIGHTED_FIGURES: Final = ("brier", "local_brier", "concordance", "local_concordance")
 _HEADER: Final = struct.Struct("<4sH")
 _Count = Annotated[int, 0, MAX_SAMPLES]
 _Share = Annotated[int, 0, ONE]
@@ -49,7 +50,7 @@ class Validation(Record):
     """What a member says of its personal blend of the base model, and of its own alone, on held-out units.
 
     Nobody can check these figures, and no decision depends on them. They are Q16; `bins` are the blend's, by
-    ascending risk.
+    ascending risk. A report with the Brier scores and concordances is weighted for censoring throughout.
     """
 
     auroc: _Share
@@ -57,11 +58,26 @@ class Validation(Record):
     local_auroc: _Share
     local_log_loss: _Loss
     bins: tuple[RiskBin, ...]
+    brier: _Share | None = None
+    local_brier: _Share | None = None
+    concordance: _Share | None = None
+    local_concordance: _Share | None = None
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
         if len(self.bins) > MAX_BINS:
             raise InvalidValueError(f"a validation has at most {MAX_BINS} bins, got {len(self.bins)}")
+        if len({getattr(self, name) is None for name in WEIGHTED_FIGURES}) > 1:
+            raise InvalidValueError(f"a validation has all of {', '.join(WEIGHTED_FIGURES)}, or none")
+
+    def document(self) -> Any:
+        """Return the JSON object; it has the keys of weighted figures only if they are set."""
+        return without_unset(Record.document(self), WEIGHTED_FIGURES)
+
+    @classmethod
+    def from_document(cls, document: object) -> Validation:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        return cls.completed(document, **unset(document, WEIGHTED_FIGURES))
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,14 +11,13 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ledgerfed.measures.gain import Losses, gain_over_units
-from ledgerfed.measures.metrics import all_measures
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.imputation import completed
 from ledgerfed.risk.likelihood import INTERCEPT_RIDGE, RiskRows, risk_of
 from ledgerfed.risk.local import LocalFit, fit_alone
+from ledgerfed.risk.measuring import Measured
 from ledgerfed.risk.newton import SITE_VARIANCE
 from ledgerfed.risk.shared_model import SharedModel, in_floats
 from ledgerfed.risk.validation import held_out
@@ -76,17 +75,10 @@ def own_comparison(cohort: Cohort, basis: RiskBasis, model: GlobalModel, weight:
     """Return a row each for the member's `local` and `federated` model, cross-validated by unit."""
     import pandas as pd
 
-    local, y, known = fit_alone(cohort, basis), cohort.y[cohort.known], cohort.known
-    log_odds = {
-        "local": local.held_out,
-        "federated": blend(cohort, basis, in_floats(model), local, weight, 1.0).held_out,
-    }
-    risks = {name: risk_of(found)[known] for name, found in log_odds.items()}
-    losses = [Losses.of_risks(cohort.cases.units[known], y, risks)]
-    return pd.DataFrame(
-        {"model": name, **all_measures(y, risk), **gain_over_units(losses, name, "local").columns()}
-        for name, risk in risks.items()
-    )
+    local = fit_alone(cohort, basis)
+    federated = blend(cohort, basis, in_floats(model), local, weight, 1.0).held_out
+    risks = {"local": risk_of(local.held_out), "federated": risk_of(federated)}
+    return pd.DataFrame(Measured.of(cohort, weighted=bool(basis.horizon)).compared(risks, "local"))
 
 
 def own_offset(

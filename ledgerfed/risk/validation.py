@@ -6,13 +6,15 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.measures.metrics import auroc, log_loss
+from ledgerfed.measures.censoring import concordance
+from ledgerfed.measures.metrics import auroc, brier, log_loss
 from ledgerfed.protocol.newton import MAX_BINS, MAX_DESIGN_EFFECT, RiskBin, Validation
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.likelihood import RiskRows, risk_of
 from ledgerfed.risk.local import LocalFit
+from ledgerfed.risk.measuring import Measured
 from ledgerfed.risk.newton import site_intercept
 from ledgerfed.risk.shared_model import SharedModel
 from ledgerfed.series.arrays import Floats
@@ -62,17 +64,35 @@ def design_effect_in(cohort: Cohort, rows: RiskRows, theta: Floats, metric: Floa
 def validation(cohort: Cohort, basis: RiskBasis, federated: Floats, local: LocalFit) -> Validation | None:
     """Return what a member publishes of held-out log odds; None if too few outcomes are known.
 
-    A bin holds at least twice `min_events` cases.
+    A bin holds at least twice `min_events` cases. The figures are weighted for censoring if the basis has
+    knots; other members of an earlier federation could not read the keys that say so.
     """
-    y, ours, own = (
-        cohort.y[cohort.known],
-        risk_of(federated)[cohort.known],
-        risk_of(local.held_out)[cohort.known],
-    )
+    measured = Measured.of(cohort, weighted=bool(basis.knots))
+    known = measured.known if basis.knots else cohort.known
+    weights = measured.weights[known] if basis.knots and measured.weights is not None else None
+    y, risks = cohort.y[known], (risk_of(federated), risk_of(local.held_out))
     if min(y.sum(), (1 - y).sum()) < basis.min_events:
         return None
-    parts = np.array_split(np.argsort(ours, kind="stable"), min(MAX_BINS, len(y) // (2 * basis.min_events)))
-    bins = tuple(RiskBin(len(part), int(y[part].sum()), round(ONE * ours[part].mean())) for part in parts)
-    figures = auroc(y, ours), log_loss(y, ours), auroc(y, own), log_loss(y, own)
-    area, loss, local_area, local_loss = (round(ONE * figure) for figure in figures)
-    return Validation(area, loss, local_area, local_loss, bins)
+    area, loss, local_area, local_loss = (
+        round(ONE * measure(y, risk[known], weights)) for risk in risks for measure in (auroc, log_loss)
+    )
+    bins = _bins(y, risks[0][known], np.ones(len(y)) if weights is None else weights, basis.min_events)
+    if weights is None:
+        return Validation(area, loss, local_area, local_loss, bins)
+    squares = [brier(y, risk[known], weights) for risk in risks]
+    pairs = [concordance(cohort.y, cohort.followed, risk) for risk in risks]
+    return Validation(area, loss, local_area, local_loss, bins, *(round(ONE * f) for f in (*squares, *pairs)))
+
+
+def _bins(y: Floats, risk: Floats, weights: Floats, min_events: int) -> tuple[RiskBin, ...]:
+    """Return bins of weighted counts, scaled to claim no more events or non-events than there are."""
+    parts = np.array_split(np.argsort(risk, kind="stable"), min(MAX_BINS, len(y) // (2 * min_events)))
+    scaled = weights * min(one.sum() / (weights @ one) for one in (y, 1 - y))
+    events, others = (
+        np.diff(np.rint(np.cumsum([0, *(scaled[part] @ one[part] for part in parts)]))) for one in (y, 1 - y)
+    )
+    return tuple(
+        RiskBin(int(ones + zeros), int(ones), round(ONE * np.average(risk[part], weights=weights[part])))
+        for part, ones, zeros in zip(parts, events, others, strict=True)
+        if ones + zeros
+    )

@@ -14,8 +14,8 @@ import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.measures.gain import Gain, Losses, gain_over_units, standing_out
-from ledgerfed.measures.metrics import all_measures
 from ledgerfed.risk.cohort import FOLDS, Cohort
+from ledgerfed.risk.measuring import WEIGHTED, Measured, ends_early
 from ledgerfed.risk.totals import in_units
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.risk_federation import FEDERATED, LOCAL, MODELS, Attack, RiskFederation
@@ -33,20 +33,19 @@ class HeldOut:
     risks: Mapping[str, Floats]
 
     def table(self) -> pd.DataFrame:
-        """Return a row for each member and model, on the cases whose outcome is known."""
+        """Return a row for each member and model; an event log's figures are weighted for censoring."""
         import pandas as pd
 
-        losses = {name: self._losses(name) for name in self.tests}
         return pd.DataFrame(
-            {"member": name, "model": model, **all_measures(test.y[test.known], risk[test.known])}
-            | gain_over_units([losses[name]], model, LOCAL).columns()
-            for name, test in self.tests.items()
-            for model, risk in zip(MODELS, self.risks[name], strict=True)
+            {"member": name, **row}
+            for name, test in self._measured().items()
+            for row in test.compared(self._by_model(name), LOCAL)
         )
 
     def losses(self) -> dict[str, Losses]:
-        """Return the log losses of each member that has a case with a known outcome."""
-        return {name: self._losses(name) for name, test in self.tests.items() if test.known.any()}
+        """Return the log losses of each member that has a case which can be measured."""
+        measured = self._measured().items()
+        return {name: test.losses(self._by_model(name)) for name, test in measured if test.known.any()}
 
     def gain(self, other: str = LOCAL) -> Gain:
         """Return the members' mean gain of the federated model over another of MODELS."""
@@ -56,12 +55,18 @@ class HeldOut:
         """Return sentences on the mean gain from joining, and on the members whose own gain is shown."""
         each = {name: gain_over_units([own], FEDERATED, LOCAL) for name, own in self.losses().items()}
         mean = f"{self.gain().of_joining('the log loss is')}, on average over {len(each)} members"
-        return [mean, *standing_out(each)]
+        return [mean, *standing_out(each), *[WEIGHTED] * self._is_weighted]
 
-    def _losses(self, member: str) -> Losses:
-        test = self.tests[member]
-        risks = dict(zip(MODELS, self.risks[member][:, test.known], strict=True))
-        return Losses.of_risks(test.cases.units[test.known], test.y[test.known], risks)
+    @property
+    def _is_weighted(self) -> bool:
+        return any(map(ends_early, self.tests.values()))
+
+    def _measured(self) -> dict[str, Measured]:
+        weighted = self._is_weighted
+        return {name: Measured.of(test, weighted=weighted) for name, test in self.tests.items()}
+
+    def _by_model(self, member: str) -> dict[str, Floats]:
+        return dict(zip(MODELS, self.risks[member], strict=True))
 
 
 def on_test_cases(federation: RiskFederation, tests: Mapping[str, Cohort]) -> HeldOut:
