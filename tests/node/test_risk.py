@@ -139,3 +139,22 @@ def test_a_fit_that_does_not_converge_in_time_is_left_and_members_are_told(sites
     (only,) = rest(sites)
     assert not only.fit.converged
     assert "has not settled" in said(sites, 0, "stall")[0]
+
+
+@pytest.mark.slow
+def test_without_a_ridge_a_node_leaves_out_its_cases_with_a_rare_value(new_world) -> None:
+    def flagged(site: int) -> RiskData:
+        own = data(site, 120)
+        rare = own.outcomes["unique_id"].head(3 if site else 40)
+        patients = own.modalities["patients"].assign(coma=lambda table: table["unique_id"].isin(rare) * 1)
+        return replace(own, modalities={"patients": patients})
+
+    plain = propose_basis(flagged(0), RiskOptions(ridge=0))[0]
+    cohorts = [read_cohort(flagged(site), plain) for site in range(4)]
+    config = replace(risk_configuration("sites", plain, 4), windows=WINDOWS, depth=3)
+    tasks = {k: lambda node, own=own: NodeRisk(node, plain, lambda: own) for k, own in enumerate(cohorts)}
+    world = new_world(config={f.name: getattr(config, f.name) for f in fields(config) if f.init}, tasks=tasks)
+    world.start()
+    last = rest(world)[-1]
+    assert (last.fit.converged, last.fit.cases) == (True, 120 + 3 * 117)
+    assert "3 of 120 cases are left out for a value too rare to send" in said(world, 1, "note")
