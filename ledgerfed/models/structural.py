@@ -1,6 +1,6 @@
 """Structural time series: level, trend and seasonal, each a random walk of its own variance.
 
-The models are those of statsmodels' `UnobservedComponents`; `structural_likelihood` fits them. A seasonal is
+The models are those of statsmodels' `UnobservedComponents`; `variance_search` fits them. A seasonal is
 there only if the series shows one (`seasonality`), and AICc on the node's own values chooses between the
 components. Harvey, Forecasting, Structural Time Series Models and the Kalman Filter, 1989, chapter 2.
 """
@@ -24,6 +24,7 @@ from ledgerfed.models.seasonality import season_modelled, season_too_long
 from ledgerfed.models.state_space import Stretch, maximise, newest, noisy, on_grid, stretch
 from ledgerfed.models.structural_likelihood import contrasts
 from ledgerfed.models.trends import with_fading_slope
+from ledgerfed.models.variance_search import likeliest
 from ledgerfed.series.arrays import Floats
 
 SEASONS: Final = 4
@@ -35,7 +36,9 @@ _NOISES: Final = (0.5,)
 _LEVELS: Final = (0.03, 0.3)
 _TRENDS: Final = (0.03,)
 _SEASONALS: Final = (0.03, 0.3)
-"""Standard deviations from which the search starts, in units of the series'."""
+"""Standard deviations from which a search by slopes starts, in units of the series'."""
+_LEVEL_RATIOS, _TREND_RATIOS, _SEASONAL_RATIOS = (0.03, 0.3, 1.0, 5.0), (0.003, 0.05, 1.0), (0.01, 0.1, 0.6)
+"""Standard deviations over that of the noise; they span the several maxima that a likelihood may have."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +76,11 @@ class Components:
         moved[: len(variances) - 1] = variances[1:]
         none = np.zeros(m)
         return LinearGaussian(F, z, np.diag(moved), none, variances[0], none, np.diag(none), np.ones(m))
+
+    def ratios(self) -> Floats:
+        """Return the standard deviations from which `likeliest` may start, float64 [starts, variances]."""
+        kinds = (_LEVEL_RATIOS, *[_TREND_RATIOS] * self.trend, *[_SEASONAL_RATIOS] * (self.season > 0))
+        return np.array([*product((1.0,), *kinds)])
 
     def starts(self, scale: float) -> list[Floats]:
         """Return where searches start, for a series of this standard deviation."""
@@ -183,8 +191,10 @@ def _estimate(
     model = contrasts(given, components.trend, components.season, burn)
     if model is None:
         raise FitError(f"{family!r} needs more than {burn} values between long gaps; fill the gaps")
-    start = max(components.starts(scale), key=lambda start: model.loglike(start, transformed=False))
-    best = maximise(family, [model], [start])
+    best = likeliest(model, components.ratios())
+    if best is None:
+        start = max(components.starts(scale), key=lambda start: model.loglike(start, transformed=False))
+        best = maximise(family, [model], [start])
     variances = noisy(family, on_grid(best.parameters))
     return aicc(-2 * best.loglike, model.nobs, len(variances)), FittedStructural(
         components, variances, family

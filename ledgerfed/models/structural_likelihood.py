@@ -10,18 +10,22 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
+from functools import cache, cached_property
 from typing import Final
 
 import numpy as np
 
+from ledgerfed.models.orders import Order
 from ledgerfed.models.state_space import Stretch
 from ledgerfed.series.arrays import Booleans, Floats, Integers
 
 _FURTHEST: Final = 8
 """A value is not compared with one more seasons ago than this: the band would grow too wide."""
+_GAUSSIAN: Final = 1 + math.log(2 * math.pi)
+_NOTHING: Final = 1e-100
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(frozen=True, eq=False)
 class Contrasts:
     """Contrasts `w` float64 [n], of which those `counted` enter the likelihood; a model for `maximise`.
 
@@ -32,7 +36,7 @@ class Contrasts:
     counted: Booleans
     bands: Floats
 
-    @property
+    @cached_property
     def nobs(self) -> int:
         """The number of values in the likelihood."""
         return int(self.counted.sum())
@@ -43,16 +47,34 @@ class Contrasts:
 
     def loglike(self, parameters: Floats, transformed: bool = True) -> float:
         """Return the log-likelihood of variances, or of standard deviations if not `transformed`."""
+        variances = parameters if transformed else self.transform_params(parameters)
+        (spread,), (squares,) = self._whitened(variances[None])
+        return -float(spread + (squares + self.nobs * math.log(2 * math.pi)) / 2)
+
+    def concentrated(self, variances: Floats) -> tuple[Floats, Floats]:
+        """Return the log-likelihood at the best multiple of each of `variances` [m, k], and its factor."""
+        spread, squares = self._whitened(variances)
+        scales = np.maximum(squares / self.nobs, _NOTHING)
+        return (np.log(scales) + _GAUSSIAN) * (-self.nobs / 2) - spread, scales
+
+    def _whitened(self, variances: Floats) -> tuple[Floats, Floats]:
+        """Return the sums of the innovations' log deviations, and of their standardised squares; [m] each.
+
+        The covariances are blocks of one banded matrix. If one is singular, all sums of logs are infinite.
+        """
         from scipy.linalg.lapack import dpbtrf, dtbtrs
 
-        variances = parameters if transformed else self.transform_params(parameters)
-        band = self.bands.reshape(-1, len(variances)).dot(variances).reshape(len(self.w), -1)
+        count, (n, width, kinds) = len(variances), self.bands.shape
+        band = variances.dot(self.bands.reshape(-1, kinds).T).reshape(-1, width)
         factor, singular = dpbtrf(band.T, lower=1, overwrite_ab=1)
         if singular:
-            return -math.inf
-        white = dtbtrs(factor, self.w, uplo="L")[0][self.counted]
-        spread = np.log(factor[0][self.counted]).sum()
-        return -float(spread + (white.dot(white) + len(white) * math.log(2 * math.pi)) / 2)
+            return np.full(count, np.inf), np.ones(count)
+        white = dtbtrs(factor, self.w[None].repeat(count, 0).ravel(), uplo="L")[0].reshape(count, n)
+        return np.log(factor[0]).reshape(count, n).dot(self._counts), (white * white).dot(self._counts)
+
+    @cached_property
+    def _counts(self) -> Floats:
+        return self.counted.astype(np.float64)
 
 
 def contrasts(given: Stretch, trend: bool, season: int, burn: int) -> Contrasts | None:
@@ -60,9 +82,9 @@ def contrasts(given: Stretch, trend: bool, season: int, burn: int) -> Contrasts 
 
     The first `burn` values of an episode do not count. None if no value is left.
     """
-    from scipy.signal import lfilter
-
     places = np.flatnonzero(~np.isnan(given.y))
+    if len(places) and places[-1] - places[0] < len(places):
+        return _without_gaps(given.y[places], trend, season, burn)
     episode = np.cumsum(given.restarts, dtype=np.int64)[places]
     later, earlier = _pairs(places, episode, season)
     terms, signs = places[np.column_stack([later, earlier])], np.tile([1.0, -1.0], (len(later), 1))
@@ -76,10 +98,37 @@ def contrasts(given: Stretch, trend: bool, season: int, burn: int) -> Contrasts 
     ages = terms[:, :1] - terms
     weights = np.zeros((len(terms), ages.max() + 1))
     np.add.at(weights, (np.arange(len(terms))[:, None], ages), signs)
-    sums = [[1.0], [1.0, -1.0], *[[1.0, -2.0, 1.0]] * trend, *[[1.0] * season] * (season > 0)]
     inside = np.arange(weights.shape[1]) <= ages.max(axis=1)[:, None]
-    loadings = [lfilter([1.0], polynomial, weights, axis=1) for polynomial in sums]
+    loadings = _loadings(weights, trend, season)
     return Contrasts((given.y[terms] * signs).sum(axis=1), counted, _bands(loadings, inside, terms[:, 0]))
+
+
+def _without_gaps(y: Floats, trend: bool, season: int, burn: int) -> Contrasts | None:
+    """Return the `contrasts` of values that follow each other: all are alike, and so are their bands."""
+    weights, band = _alike(trend, season)
+    if len(y) <= max(burn, len(weights) - 1):
+        return None
+    w = np.convolve(y, weights, "valid")
+    bands = band[None].repeat(len(w), 0)
+    for offset in range(1, len(band)):
+        bands[-offset:, offset] = 0.0  # these would lie below the last row
+    return Contrasts(w, np.arange(len(weights) - 1, len(y)) >= burn, bands)
+
+
+@cache
+def _alike(trend: bool, season: int) -> tuple[Floats, Floats]:
+    """Return the weights of the values in a contrast by age, and a row of `Contrasts.bands`."""
+    weights = Order(d=int(trend) + (not season), season=season).difference
+    covariances = [np.correlate(one, one, "full") for one in _loadings(weights, trend, season)]
+    return weights, np.column_stack(covariances)[len(weights) - 1 :]
+
+
+def _loadings(weights: Floats, trend: bool, season: int) -> list[Floats]:
+    """Return for each kind of disturbance the loadings of contrasts with these `weights` [..., ages]."""
+    from scipy.signal import lfilter
+
+    sums = [[1.0], [1.0, -1.0], *[[1.0, -2.0, 1.0]] * trend, *[[1.0] * season] * (season > 0)]
+    return [lfilter([1.0], polynomial, weights) for polynomial in sums]
 
 
 def _pairs(places: Integers, episode: Integers, season: int) -> tuple[Integers, Integers]:

@@ -339,6 +339,7 @@ def test_a_search_that_does_not_converge_is_a_fit_error(
     name: str, transit: Design, windows: Split, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("ledgerfed.models.state_space._ITERATIONS", 1)
+    monkeypatch.setattr("ledgerfed.models.variance_search._TRIES", 1)
     with pytest.raises(FitError, match=f"'{name}' found no maximum within 1 steps"):
         load_family(name).fit(transit.within(windows.train))
 
