@@ -6,13 +6,14 @@ Rules:
   give the same choice on every machine;
 - where no row can be left out, the regressions and exponential smoothing are averaged;
 - a family that fails on the rows takes no part;
-- the family with the most weight (`forecasting.validation`) makes the series' update.
+- the family with the most weight (`forecasting.validation`) makes the series' update. Its forecast from the
+  same rows takes that selection over (`forecasting.handover`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from typing import Final
 
@@ -21,6 +22,7 @@ import numpy as np
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.forecasting.autoregression import Autoregression
 from ledgerfed.forecasting.candidates import UNFIT, Candidate, Candidates
+from ledgerfed.forecasting.handover import Handover, fingerprint
 from ledgerfed.forecasting.validation import first_validated, unseen_errors, weights
 from ledgerfed.forecasting.views import affordable, own_view
 from ledgerfed.models import Family, load_family
@@ -62,6 +64,12 @@ class Selection:
         return [self.families[place] for place in np.argsort(-self.weights.mean(axis=1), kind="stable")]
 
 
+_FOR_UPDATES: Final = Handover[tuple[tuple[str, ...], Selection]](64 << 20)
+"""Selections that were made for updates. Their families are names, since a regression holds its rows."""
+_BYTES_A_FAMILY: Final = 2_000
+"""About what a family's validation takes beside its forecasts."""
+
+
 def named_family(name: str) -> Family | None:
     """Return the registered family of a name, or None for AUTO; NotFoundError: there is no such family."""
     return None if name == AUTO else load_family(name)
@@ -69,6 +77,10 @@ def named_family(name: str) -> Family | None:
 
 def select(candidates: Candidates, steps: int, named: Family | None = None) -> Selection:
     """Return the weights of the families for forecasts up to `steps` rows ahead; a `named` one has all."""
+    if named is None and (kept := _FOR_UPDATES.take(_key(candidates, steps))):
+        names, selection = kept
+        by_name = {family.name: family for family in (*_selectable(), *candidates.linear)}
+        return replace(selection, families=tuple(by_name[name] for name in names))
     view = candidates.view
     values = view.y[: view.seen]
     cut = first_validated(values, steps, view.basis.frequency)
@@ -84,6 +96,18 @@ def select(candidates: Candidates, steps: int, named: Family | None = None) -> S
     )
     tried = tuple(fitted[place] for place in kept)
     return Selection(tuple(families[place] for place in kept), shares, cut, tried, tuple(failed))
+
+
+def _key(candidates: Candidates, steps: int) -> bytes:
+    return fingerprint((candidates.view, steps, [family.name for family in _selectable()]))
+
+
+def _hand_over(candidates: Candidates, steps: int, selection: Selection) -> None:
+    """Keep a validated selection for the next `select` on the same rows."""
+    if selection.tried:
+        names = tuple(family.name for family in selection.families)
+        size = sum(found.paths.nbytes + _BYTES_A_FAMILY for found in selection.tried)
+        _FOR_UPDATES.put(_key(candidates, steps), (names, replace(selection, families=())), size)
 
 
 def fit_each(
@@ -162,4 +186,7 @@ def _ranked(prepared: PreparedSeries, steps: int) -> list[Family]:
     if prepared.panel is None:
         return []
     basis, asked = prepared.train.basis, until(prepared.panel.head(len(prepared.train.y)), steps)
-    return select(Candidates(own_view(affordable(asked, basis, steps, steps), basis, steps)), steps).ranked
+    candidates = Candidates(own_view(affordable(asked, basis, steps, steps), basis, steps))
+    selection = select(candidates, steps)
+    _hand_over(candidates, steps, selection)
+    return selection.ranked
