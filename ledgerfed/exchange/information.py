@@ -9,11 +9,12 @@ rows (distributed least squares approximation: Zhu, Li, Wang 2019, arXiv 1908.04
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import lru_cache
 
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.series.arrays import Floats, read_only_floats
+from ledgerfed.series.arrays import Booleans, Floats, read_only_floats
 
 RIDGE = 2.0**-10
 """Prior precision per coefficient in standardised units: makes R regular where a column is constant in the
@@ -43,7 +44,7 @@ class Information:
             raise InvalidValueError(
                 f"n >= 0, s2 > 0 and residual >= 0 must hold, got {self.n}, {self.s2} and {self.residual}"
             )
-        if np.tril(self.R, -1).any() or not (np.diag(self.R) > 0).all():
+        if self.R[_below(d)].any() or not (self.R.diagonal() > 0).all():
             raise InvalidValueError("R must be upper triangular with a positive diagonal")
 
     @property
@@ -113,6 +114,11 @@ def noise_about(X: Floats, y: Floats, theta: Floats) -> float:
     return float(error @ error) / len(y)
 
 
+def exact_noise(X: Floats, y: Floats) -> float:
+    """Return the default s² of exact statistics; InvalidValueError: the rows show no noise."""
+    return _own_noise(X, y, y, np.ones(len(y)))
+
+
 def _own_noise(X: Floats, y: Floats, response: Floats, weights: Floats) -> float:
     root = np.sqrt(weights)
     U, S, Vt = np.linalg.svd(root[:, None] * X, full_matrices=False)
@@ -144,6 +150,11 @@ def _square_root(X: Floats, response: Floats, s2: float, ridge: float) -> tuple[
     if flat.any():
         raise InvalidValueError(f"column {int(np.argmax(flat))} is a combination of others; give a ridge")
     return R[:, :d], R[:, d]
+
+
+@lru_cache(maxsize=16)
+def _below(d: int) -> Booleans:
+    return np.tri(d, k=-1, dtype=np.bool_)
 
 
 def _require_present(name: str, values: Floats) -> None:

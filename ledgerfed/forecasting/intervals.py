@@ -20,7 +20,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.series.arrays import Floats
+from ledgerfed.series.arrays import Floats, quantiles
 from ledgerfed.series.frequency import YEAR, Frequency
 
 MEMORY: Final = 0.7
@@ -95,7 +95,8 @@ def half_widths(errors: Floats, level: float) -> Floats:
 
 def excesses(errors: Floats, level: float) -> Floats:
     """Return for each horizon by how much a share `level` of the values exceeds the forecast at most."""
-    return np.asarray(np.maximum(np.nanquantile(errors, level, axis=1), 0))
+    known = (missed[~np.isnan(missed)] for missed in errors)
+    return np.maximum([quantiles(missed, level)[0] if missed.size else np.nan for missed in known], 0.0)
 
 
 def _lately(sizes: Floats) -> Floats:

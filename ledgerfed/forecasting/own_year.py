@@ -192,8 +192,6 @@ def _smoothed(values: Floats, width: float) -> Floats:
 
 def _weights(parts: Floats, rest: Floats) -> Floats:
     """Return the weights of the `parts` [T, k], by a regression with autocorrelated errors; float64 [k]."""
-    from scipy.optimize import lsq_linear
-
     known = ~np.isnan(rest)
     X, y = parts[known], rest[known]
     if len(y) < 2 * X.shape[1] or not X.any() or not y.any():
@@ -201,11 +199,20 @@ def _weights(parts: Floats, rest: Floats) -> Floats:
     stays = 0.0
     for _ in range(3):
         white, target = X[1:] - stays * X[:-1], y[1:] - stays * y[:-1]
-        weights = np.clip(lsq_linear(white, target, (0, 1), method="bvls").x, 0, 1)
+        weights = _shares(white, target)
         stays = max(0.0, autocorrelation(y - X @ weights))
     explained = ((white * weights) ** 2).sum(axis=0)
     noise = _SURE * float(np.mean((target - white @ weights) ** 2))
     return np.asarray(weights * np.maximum(0, 1 - noise / np.maximum(explained, np.finfo(float).eps)))
+
+
+def _shares(X: Floats, y: Floats) -> Floats:
+    """Return least squares of y [n] on X [n, k] with coefficients between 0 and 1, float64 [k]."""
+    from scipy.optimize import lsq_linear
+
+    if X.shape[1] == 1:  # as for quarters
+        return np.asarray((y @ X / (float(np.vdot(X, X)) or 1.0)).clip(0, 1))
+    return np.asarray(np.clip(lsq_linear(X, y, (0, 1), method="bvls").x, 0, 1))
 
 
 def autocorrelation(errors: Floats) -> float:

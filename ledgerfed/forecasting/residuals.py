@@ -14,7 +14,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.series.arrays import Floats
+from ledgerfed.series.arrays import Floats, quantiles
 
 _ERRORS_STAY: Final = 0.9
 """The share of the average error that stays after another row: it covers about the last ten."""
@@ -42,10 +42,10 @@ def corrected(paths: Floats, values: Floats, response: Floats, trained: int) -> 
     known = np.flatnonzero(~np.isnan(missed))
     if not (known < trained).any():
         return paths
-    usual = 1.4826 * _USUAL * float(np.median(np.abs(missed[known[known < trained]])))
-    limited = np.clip(missed[known], -usual, usual)
     fitted = missed[known[known < trained]]
-    frequent = np.clip(fitted, *np.quantile(fitted, [_RARE, 1 - _RARE]))
+    usual = 1.4826 * _USUAL * float(quantiles(np.abs(fitted), 0.5)[0])
+    limited = np.clip(missed[known], -usual, usual)
+    frequent = np.clip(fitted, *quantiles(fitted, _RARE, 1 - _RARE))
     cut_off = np.mean(frequent - np.clip(frequent, -usual, usual))  # of skewed errors, the positive ones
     averages = (1 - _ERRORS_STAY) * _fading(limited + cut_off, _ERRORS_STAY)
     seen = np.searchsorted(known, np.arange(len(values)), side="right")

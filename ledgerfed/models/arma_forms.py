@@ -53,11 +53,12 @@ def polynomials(order: Order, partials: Sequence[float]) -> Polynomials:
     seasonal = [-value for value in partials[order.p + order.q :]]
     theta = [-value for value in minus]
     ma, native = with_season(theta, seasonal, order.season)
-    inner = np.eye(len(theta) + len(seasonal))
-    inner[: order.q, : order.q] = np.reshape(minus_x, (order.q, order.q))
     jacobian = np.zeros((order.p + len(ma), len(partials)))
-    jacobian[: order.p, : order.p] = np.reshape(phi_x, (order.p, order.p))
-    jacobian[order.p :, order.p :] = -native @ inner
+    jacobian[order.p :, order.p :] = -native
+    if order.p:
+        jacobian[: order.p, : order.p] = phi_x
+    if order.q > 1:
+        jacobian[order.p :, order.p : order.p + order.q] = -native[:, : order.q].dot(minus_x)
     return Polynomials(theta, seasonal, {i + 1: value for i, value in enumerate(phi)}, ma, jacobian)
 
 
@@ -125,20 +126,21 @@ class InnovationsForm:
 def innovations_form(ar_polynomial: Floats, ma_polynomial: Floats) -> InnovationsForm:
     """Return the form of a stationary ARMA from its polynomials in B, which begin with 1."""
     m = max(len(ar_polynomial), len(ma_polynomial), 2) - 1
-    ar, ma = (np.concatenate([p[1:], np.zeros(m + 1 - len(p))]) for p in (ar_polynomial, ma_polynomial))
+    ar, ma = np.zeros(m), np.zeros(m)
+    ar[: len(ar_polynomial) - 1], ma[: len(ma_polynomial) - 1] = ar_polynomial[1:], ma_polynomial[1:]
     F = np.eye(m, k=1)
     F[:, 0] -= ar
     K = ma - ar
-    return InnovationsForm(ar, F, K, stationary(F, np.outer(K, K)))
+    return InnovationsForm(ar, F, K, stationary(F, K[:, None] * K))
 
 
 def stationary(F: Floats, Q: Floats) -> Floats:
     """Return the solution of X = F X Fᵀ + Q for a stable F, by doubling (Anderson & Moore 1979, 6.7)."""
     X = Q
     for _ in range(_DOUBLINGS):
-        change = F @ X @ F.T
+        change = F.dot(X).dot(F.T)
         X = X + change
         if np.vdot(change, change) <= _FADED**2 * np.vdot(X, X):
             break
-        F = F @ F
+        F = F.dot(F)
     return X

@@ -89,7 +89,7 @@ class _Point:
     `omega` and `iota` are w − mean and 1 through 1/θ, `e` the residuals from the best start s, each
     [runs, L]; `response` is the impulse response h of 1/θ [L], `H` [m, L] its shifts and `pull` H e = P⁻¹ s
     [runs, m]. For every length of a run, `gram` is H Hᵀ over it and `inverse` (I + P H Hᵀ)⁻¹, each
-    [lengths, m, m].
+    [lengths, m, m]. `weights` is that inverse times P for every run, and `jacobian` ∂(mean, a, b) / ∂x.
     """
 
     x: Floats
@@ -102,6 +102,8 @@ class _Point:
     H: Floats
     gram: Floats
     inverse: Floats
+    weights: Floats
+    jacobian: Floats
     pull: Floats
     sse: float
     value: float
@@ -116,9 +118,11 @@ class _Likelihood:
         self._filter = lfilter
         self.order, self.runs, self.first = order, runs, int(order.has_mean)
         self.mask = runs.mask(0)
+        self._fixed = np.concatenate([np.eye(1, self.mask.shape[1]), *[self.mask] * self.first])
         self.rows = int(runs.lengths.sum())
         self.m = max(order.p, order.q + order.season, 1)
-        self.lengths, self.which = np.unique(runs.lengths, return_inverse=True)
+        self.lengths = np.array(sorted(set(runs.lengths.tolist())))
+        self.which, self.unit = self.lengths.searchsorted(runs.lengths), np.eye(self.m)
         self.limit = np.full(order.size, _FURTHEST)
         self.limit[: self.first] = np.inf
 
@@ -127,11 +131,12 @@ class _Likelihood:
         point = self._at(self._start(near))
         if not point.sse > _NOTHING * float(np.vdot(self.runs.w, self.runs.w)):
             raise FitError(f"ARIMA{self.order} leaves no noise in {self.rows} rows; the series is constant")
-        gradient, hessian = self._slope(point)
+        gradient, slopes = self._slope(point)
+        hessian = self._hessian(point, slopes)
         for _ in range(ITERATIONS):
             free = (np.abs(point.x) < self.limit) | (np.sign(point.x) == np.sign(gradient))
             step = np.zeros(self.order.size)
-            step[free] = -np.linalg.solve(hessian[np.ix_(free, free)], gradient[free])
+            step[free] = -np.linalg.solve(hessian[free][:, free], gradient[free])
             promised = -float(step @ gradient) / 2
             if promised < tolerance:
                 return self._result(point)
@@ -174,7 +179,7 @@ class _Likelihood:
         length = min(1.0, _LONGEST / longest) if longest > 0 else 1.0
         for _ in range(_HALVINGS):
             try:
-                found = self._at(np.clip(point.x + length * step, -self.limit, self.limit))
+                found = self._at((point.x + length * step).clip(-self.limit, self.limit))
             except np.linalg.LinAlgError:  # too far out for this precision
                 length /= 2
                 continue
@@ -189,26 +194,29 @@ class _Likelihood:
         )
 
     def _at(self, x: Floats) -> _Point:
-        found = polynomials(self.order, np.tanh(x[self.first :]).tolist())
+        partials = np.tanh(x[self.first :])
+        found = polynomials(self.order, partials.tolist())
         form = innovations_form(found.ar_polynomial, found.ma_polynomial)
+        jacobian = np.eye(self.first + len(found.jacobian), len(x))
+        jacobian[self.first :, self.first :] = found.jacobian * (1 - partials**2)
         w = self.runs.w - x[0] * self.mask if self.first else self.runs.w
-        impulse = np.zeros((1, w.shape[1]))
-        impulse[0, 0] = 1.0
-        recursed = self._recursion(found, np.vstack([w, impulse, *[self.mask] * self.first]))
+        recursed = self._recursion(found, np.concatenate([w, self._fixed]))
         runs = len(w)
         omega, response, iota = recursed[:runs], recursed[runs], recursed[runs + 1 :]
         e0 = _autoregression(found, omega) * self.mask
         H = _shifts(response, self.m)
-        gram = np.stack([H[:, :length] @ H[:, :length].T for length in self.lengths])
-        inverse = np.asarray(np.linalg.inv(np.eye(self.m) + form.P @ gram), dtype=np.float64)
-        state = np.einsum("sij,sj->si", (inverse @ form.P)[self.which], e0 @ H.T)
+        gram = np.array([H[:, :length] @ H[:, :length].T for length in self.lengths])
+        inverse = np.asarray(np.linalg.inv(self.unit + form.P @ gram), dtype=np.float64)
+        weights = (inverse @ form.P)[self.which]
+        state = (weights @ (e0 @ H.T)[:, :, None])[:, :, 0]
         e = (e0 - state @ H) * self.mask
         # P⁻¹ s = H e at the best s, whether P is regular or not
         pull = e @ H.T
         sse = float(np.vdot(e, e) + np.vdot(state, pull))
         logdet = -np.linalg.slogdet(inverse)[1]
         value = math.log(sse) + float(logdet[self.which].sum()) / self.rows if sse > 0 else -math.inf
-        return _Point(x, found, form, omega, iota, e, response, H, gram, inverse, pull, sse, value)
+        matrices = H, gram, inverse, weights, jacobian
+        return _Point(x, found, form, omega, iota, e, response, *matrices, pull, sse, value)
 
     def _recursion(self, found: Polynomials, values: Floats) -> Floats:
         if not found.ma:
@@ -216,20 +224,19 @@ class _Likelihood:
         return np.asarray(self._filter(np.ones(1), found.ma_polynomial, values, axis=-1))
 
     def _slope(self, point: _Point) -> tuple[Floats, Floats]:
-        """Return the gradient and the Gauss-Newton Hessian of the value."""
+        """Return the gradient of the value, and the `_slopes` behind it."""
         found = point.polynomials
-        again = self._recursion(found, np.vstack([point.e, point.response[None]]))
+        again = self._recursion(found, np.concatenate([point.e, point.response[None]]))
         slopes = self._slopes(point, again[:-1])
-        weights = (point.inverse @ point.form.P)[self.which]
         gradient = -2 * slopes.reshape(len(slopes), self.mask.size) @ point.e.ravel() / point.sse
         gradient[self.first :] += self._prior_slope(point)
-        gradient[self.first + len(found.ar) :] += self._response_slope(point, again[-1], weights) / self.rows
-        jacobian = np.eye(len(slopes), self.order.size)
-        bend = 1 - np.tanh(point.x[self.first :]) ** 2
-        jacobian[self.first :, self.first :] = found.jacobian * bend
-        hessian = jacobian.T @ self._curvature(point, slopes, weights) @ jacobian * (2 / point.sse)
-        hessian[np.diag_indices_from(hessian)] += _FLAT * (1 + np.diag(hessian))
-        return jacobian.T @ gradient, hessian
+        gradient[self.first + len(found.ar) :] += self._response_slope(point, again[-1]) / self.rows
+        return point.jacobian.T @ gradient, slopes
+
+    def _hessian(self, point: _Point, slopes: Floats) -> Floats:
+        """Return the Gauss-Newton Hessian of the value."""
+        hessian = point.jacobian.T @ self._curvature(point, slopes) @ point.jacobian * (2 / point.sse)
+        return np.asarray(hessian + np.diag(_FLAT * (1 + hessian.diagonal())))
 
     def _prior_slope(self, point: _Point) -> Floats:
         """Return the derivatives by a and b of what depends on P, through the adjoint of its equation."""
@@ -242,8 +249,9 @@ class _Likelihood:
         slope[: len(found.ar)] += 2 * (adjoint @ form.F @ form.P)[back[: len(found.ar)], 0]
         return slope
 
-    def _curvature(self, point: _Point, slopes: Floats, weights: Floats) -> Floats:
+    def _curvature(self, point: _Point, slopes: Floats) -> Floats:
         """Return Σ ∂e ∂eᵀ less what the states, which follow the coefficients, take up of it."""
+        weights = point.weights
         flat, through = slopes.reshape(len(slopes), self.mask.size), slopes @ point.H.T
         taken = np.einsum("ksm,smn->ksn", through, weights)
         size = weights[:, 0].size
@@ -261,7 +269,7 @@ class _Likelihood:
             row[:, lag:] = source[:, : max(0, source.shape[1] - lag)]
         return slopes * self.mask
 
-    def _response_slope(self, point: _Point, echo: Floats, weights: Floats) -> Floats:
+    def _response_slope(self, point: _Point, echo: Floats) -> Floats:
         """Return Σ tr(W ∂(H Hᵀ)/∂b) over the runs, by moving-average lag."""
         lags = list(point.polynomials.ma)
         if not lags:
@@ -269,7 +277,7 @@ class _Likelihood:
         m, shifted = self.m, _shifts(echo, self.m + max(lags))
         total = np.zeros(len(lags))
         for group, length in enumerate(self.lengths):
-            W = weights[self.which == group].sum(axis=0)
+            W = point.weights[self.which == group].sum(axis=0)
             cross = point.H[:, :length] @ shifted[:, :length].T
             total -= 2 * np.array([np.vdot(W, cross[:, lag : lag + m]) for lag in lags])
         return total
@@ -315,4 +323,4 @@ def _updated(hessian: Floats, step: Floats, change: Floats) -> Floats:
     curvature, before = float(change @ step), float(step @ along)
     if curvature <= 1e-10 * before:
         return hessian
-    return hessian + np.outer(change, change) / curvature - np.outer(along, along) / before
+    return hessian + change[:, None] * change / curvature - along[:, None] * along / before

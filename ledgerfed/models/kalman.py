@@ -69,29 +69,34 @@ class LinearGaussian:
         unknown = np.diag(self.diffuse) if self.diffuse.any() else None
         values, t, last = y.tolist(), 0, len(y) - 1
         stops = np.append(np.flatnonzero(np.isnan(y)), last)
+        both, noise = np.vstack([F, z]), np.block([[self.Q, self.S[:, None]], [self.S, self.R]])
         while t < last:
             seen, before, determined = values[t] == values[t], P, unknown is None
-            gain, P, unknown = self._learn(P, unknown, seen)
-            states[t + 1] = F.dot(states[t]) + (gain * (values[t] - z.dot(states[t])) if seen else 0.0)
+            gain, P, unknown = self._learn(both.dot(P).dot(both.T) + noise, unknown, seen)
+            moved = both.dot(states[t])
+            states[t + 1] = moved[:-1] + gain * (values[t] - moved[-1]) if seen else moved[:-1]
             t += 1
             if seen and determined and not t % _CHECKED and _steady(before, P):
                 stop = int(stops[np.searchsorted(stops[:-1], t)])
                 states[t : stop + 1] = _recursion(F - np.outer(gain, z), states[t], np.outer(y[t:stop], gain))
                 t = stop
 
-    def _learn(self, P: Floats, unknown: Floats | None, seen: bool) -> tuple[Floats, Floats, Floats | None]:
-        """Return the gain of a row, and the finite and the diffuse covariance of the next state."""
+    def _learn(
+        self, joint: Floats, unknown: Floats | None, seen: bool
+    ) -> tuple[Floats, Floats, Floats | None]:
+        """Return the gain of a row, and the finite and the diffuse covariance of the next state.
+
+        `joint` [m + 1, m + 1] is the finite covariance of that state and the row's value, before it is seen.
+        """
         F, z = self.F, self.z
-        moved = F.dot(P)
-        cross, variance = moved.dot(z) + self.S, z.dot(P).dot(z) + self.R
-        P = moved.dot(F.T) + self.Q
+        P, cross, variance = joint[:-1, :-1], joint[:-1, -1], joint[-1, -1]
         if unknown is not None:
             towards, size = F.dot(unknown.dot(z)), z.dot(unknown).dot(z)
             unknown = F.dot(unknown).dot(F.T)
             if seen and size > _DETERMINED:
                 gain = towards / size
-                P += np.outer(gain, variance * gain - cross) - np.outer(cross, gain)
-                unknown -= np.outer(gain, towards)
+                P = P + gain[:, None] * (variance * gain - cross) - cross[:, None] * gain
+                unknown -= gain[:, None] * towards
                 return gain, P, unknown if np.abs(unknown).max() > _DETERMINED else None
         if not seen:
             return np.zeros_like(z), P, unknown

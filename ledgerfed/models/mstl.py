@@ -13,22 +13,23 @@ Rules:
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise, product
 from typing import ClassVar, Final
 
 import numpy as np
 
-from ledgerfed.exchange.design import Design, back
+from ledgerfed.exchange.design import Design
 from ledgerfed.models.univariate import (
     MOST_ORIGINS,
     TINY,
     FromOrigins,
     by_cycle,
     counted,
-    held,
     lagged,
     likelihood_weights,
+    newest,
     repeated,
     rounded,
     smoothed,
@@ -44,6 +45,7 @@ _WINDOWS: Final = (11, 15)
 _ALPHAS: Final = (0.005, 0.02, 0.06, 0.15, 0.3, 0.55, 0.9)
 _BETAS: Final = (0.0, 0.01, 0.1)
 _ERROR_STAYS: Final = (0.0, 0.5, 0.8, 0.95)
+_GRID: Final = np.array([*product(_ALPHAS, _BETAS, _ERROR_STAYS)])
 _DAMPING: Final = 0.97
 _TOGETHER: Final = 6
 _NO_SEASON: Final = 4
@@ -80,7 +82,7 @@ class FittedMSTL(FromOrigins):
     def from_origins(self, values: Floats, steps: int, first: int) -> Floats:
         """Return the forecasts that each row from `first` on makes, float64 [steps, T - first]."""
         rest, horizons = _adjusted(values, self.seasons), np.arange(1.0, steps + 1)
-        states = np.concatenate([_states(rest, alpha, (beta,))[0] for _, alpha, beta, _ in self.smoothers])
+        states = np.concatenate(_states(rest, [(alpha, beta) for _, alpha, beta, _ in self.smoothers]))
         loadings = np.hstack([weight * _loadings(horizons, stays) for weight, *_, stays in self.smoothers])
         found = loadings @ states[:, first:]
         for season in self.seasons:
@@ -161,16 +163,21 @@ def _adjusted(values: Floats, seasons: tuple[Season, ...]) -> Floats:
     return values - sum((season.course(len(values)) for season in seasons), np.zeros(len(values)))
 
 
-def _states(rest: Floats, alpha: float, betas: tuple[float, ...]) -> Floats:
-    """Return level, trend and error after each row, float64 [betas, 3, T]; a β of 0 means no trend."""
-    level, found = smoothed(rest, alpha), np.zeros((len(betas), 3, len(rest)))
-    changes = np.where(np.isnan(rest), np.nan, level - back(level, 1))
-    for states, beta in zip(found, betas, strict=True):
-        if beta:
-            trend = smoothed(changes, beta)
-            np.copyto(states[1], trend, where=~np.isnan(trend))
-        states[0] = level + states[1] * _damped(1 / alpha - 1)  # a smoothed level lags behind a trend
-        states[2] = held(rest - states[0])
+def _states(rest: Floats, shares: Sequence[tuple[float, float]]) -> Floats:
+    """Return level, trend and error after each row for each α and β, float64 [shares, 3, T].
+
+    A β of 0 means no trend.
+    """
+    (alphas, betas), found = np.array(shares).T, np.zeros((len(shares), 3, len(rest)))
+    by_alpha = {alpha: smoothed(rest, alpha) for alpha in set(alphas.tolist())}
+    levels = np.array([by_alpha[alpha] for alpha in alphas.tolist()])
+    changes = np.where(np.isnan(rest[1:]), np.nan, levels[:, 1:] - levels[:, :-1])
+    for beta in set(betas.tolist()) - {0.0}:
+        trends = smoothed(changes[betas == beta], beta)
+        found[betas == beta, 1, 1:] = np.where(np.isnan(trends), 0.0, trends)
+    found[:, 0] = levels + found[:, 1] * _damped(1 / alphas - 1)[:, None]  # a level lags behind a trend
+    errors = rest - found[:, 0]
+    found[:, 2] = errors[:, newest(rest)] if np.isnan(rest).any() else errors
     return found
 
 
@@ -188,13 +195,12 @@ def _smoothers(values: Floats, seasons: tuple[Season, ...]) -> tuple[tuple[float
     reach = seasons[0].cycle if seasons else _NO_SEASON
     rest = _adjusted(values, seasons)[-MOST_ORIGINS:]
     rest = rest[np.argmax(~np.isnan(rest)) :]
-    states = np.concatenate([_states(rest, alpha, _BETAS) for alpha in _ALPHAS])
+    states = _states(rest, [*product(_ALPHAS, _BETAS)])
     errors = [_squared_errors(states, rest, step) for step in sorted({1, -(-reach // 3), reach})]
     logs = np.log(np.array(errors) + TINY).mean(axis=0).ravel()
     best = np.argsort(np.round(logs, 6), kind="stable")[:_TOGETHER]
     weights = likelihood_weights(np.exp(logs[best]), len(rest) / reach)
-    grid = np.array(list(product(_ALPHAS, _BETAS, _ERROR_STAYS)))
-    return tuple(map(rounded, np.column_stack([weights, grid[best]])))
+    return tuple(map(rounded, np.column_stack([weights, _GRID[best]])))
 
 
 def _squared_errors(states: Floats, rest: Floats, step: int) -> Floats:

@@ -13,6 +13,7 @@ from itertools import product
 from typing import Final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from ledgerfed.exchange.basis import Basis
 from ledgerfed.series.arrays import Floats
@@ -55,9 +56,10 @@ class Order:
     @property
     def difference(self) -> Floats:
         """The coefficients of (1 - B)^d (1 - B^season), float64 [lost + 1]."""
-        polynomial = np.ones(1)
+        polynomial = np.zeros(self.lost + 1)
+        polynomial[0] = 1.0
         for lag in [1] * self.d + [self.season] * (self.season > 0):
-            polynomial = np.convolve(polynomial, np.eye(lag + 1)[0] - np.eye(lag + 1)[lag])
+            polynomial[lag:] = polynomial[lag:] - polynomial[:-lag]
         return polynomial
 
     @property
@@ -110,8 +112,16 @@ def near_unit_root(ar: Sequence[float], ma: Sequence[float], reverting: bool = T
     replace it. `auto.arima` of R's forecast refuses roots as close (Hyndman & Khandakar 2008, J. Statistical
     Software 27).
     """
-    moving = np.roots([1.0, *ma])
-    own = np.roots([1.0, *(-value for value in ar)])
+    moving, own = _inverse_roots([-value for value in ma]), _inverse_roots(ar)
     if reverting:
         own = own[(own.real <= 0) | (np.abs(own.imag) > 0)]
     return bool(np.abs(np.concatenate([moving, own])).max(initial=0.0) > CLOSEST)
+
+
+def _inverse_roots(coefficients: Sequence[float]) -> NDArray[np.inexact]:
+    """Return those of 1 − Σ cₖ Bᵏ, which are the eigenvalues of its companion matrix."""
+    if len(coefficients) < 2:
+        return np.array(coefficients, np.float64)
+    companion = np.eye(len(coefficients), k=-1)
+    companion[0] = coefficients
+    return np.linalg.eigvals(companion)

@@ -7,6 +7,7 @@ a peak of the autocorrelation at the season one that drifts.
 
 from __future__ import annotations
 
+from functools import lru_cache
 from typing import Final
 
 import numpy as np
@@ -27,14 +28,20 @@ _SPARE: Final = 8
 
 def season_shown(design: Design) -> int:
     """Return the season of the frequency in rows if the newest values show it, else 0."""
-    season = design.basis.frequency.season
-    places = np.flatnonzero(~np.isnan(design.y))[-max(_ROWS, 4 * season) :]
+    return _shown(np.asarray(design.y, np.float64).tobytes(), design.basis.frequency.season)
+
+
+@lru_cache(maxsize=4)
+def _shown(values: bytes, season: int) -> int:
+    """Return `season_shown` of float64 values; cached, since each family asks it of the same rows."""
+    y = np.frombuffer(values)
+    places = np.flatnonzero(~np.isnan(y))[-max(_ROWS, 4 * season) :]
     phases = places[_LAGS:] % season
     dummies = len(np.unique(phases)) - 1
     if dummies < 1 or len(phases) < 2 * dummies + _SPARE:
         return 0
-    lagged = np.lib.stride_tricks.sliding_window_view(design.y[places], _LAGS + 1)
-    columns = np.column_stack([places[_LAGS:] / len(design.y), lagged])
+    lagged = np.lib.stride_tricks.sliding_window_view(y[places], _LAGS + 1)
+    columns = np.column_stack([places[_LAGS:] / len(y), lagged])
     plain, seasonal = _residuals(columns, np.zeros_like(phases)), _residuals(columns, phases)
     stays = significant(plain, seasonal, dummies, dummies + _LAGS + 2)
     return season if stays or _peaks(plain, places[_LAGS:], season) else 0

@@ -56,7 +56,8 @@ class FittedTheta(FromOrigins):
         """Return the forecasts that each row from `first` on makes, float64 [steps, T - first]."""
         adjusted = self.season.adjusted(values)
         slope = self.drift * _slopes(adjusted)
-        now = smoothed(adjusted, self.alpha) + slope * _lag(adjusted, self.alpha)
+        ((level,), (lag,)) = _levels(adjusted, (self.alpha,))
+        now = level + slope * lag
         levels = np.outer(faded_drift(np.arange(1.0, steps + 1), self.stop), slope[first:])
         levels += now[first:]
         return self.season.restored(levels, first)
@@ -90,20 +91,20 @@ def _slopes(values: Floats) -> Floats:
     return np.asarray((n * sty - st * sy) / np.maximum(n * stt - st * st, 1.0))
 
 
-def _lag(values: Floats, alpha: float) -> Floats:
-    """Return the mean age, in rows, of the values in the smoothed level at each row, float64 [T]."""
+def _levels(values: Floats, alphas: tuple[float, ...]) -> tuple[Floats, Floats]:
+    """Return the smoothed level at each row, and the mean age in rows of its values; [alphas, T] each."""
     rows = np.arange(len(values), dtype=float)
-    return rows - smoothed(np.where(np.isnan(values), np.nan, rows), alpha)
+    both = np.array([values, np.where(np.isnan(values), np.nan, rows)])
+    found = np.array([smoothed(both, alpha) for alpha in alphas])
+    return found[:, 0], rows - found[:, 1]
 
 
 def _alpha_and_drift(adjusted: Floats) -> tuple[float, ...]:
     """Return the means of the grid's α and drift, weighted by their likelihood."""
     known = np.flatnonzero(~np.isnan(adjusted))
     scored = known[max(3, int(_UNSETTLED * len(known))) :][-MOST_ORIGINS:]
-    slope, drifts, errors = _slopes(adjusted)[scored - 1], np.array(_DRIFTS), []
-    for alpha in _ALPHAS:
-        missed = adjusted[scored] - smoothed(adjusted, alpha)[scored - 1]
-        rise = slope * (_lag(adjusted, alpha)[scored - 1] + 1)
-        errors.append(((missed - drifts[:, None] * rise) ** 2).mean(axis=1))
-    weights = likelihood_weights(np.array(errors), len(scored))
-    return rounded(np.array([weights.sum(axis=1) @ _ALPHAS, weights.sum(axis=0) @ drifts]))
+    levels, lags = (found[:, None, scored - 1] for found in _levels(adjusted, _ALPHAS))
+    rise = _slopes(adjusted)[scored - 1] * (lags + 1)
+    errors = ((adjusted[scored] - levels - np.array(_DRIFTS)[:, None] * rise) ** 2).mean(axis=2)
+    weights = likelihood_weights(errors, len(scored))
+    return rounded(np.array([weights.sum(axis=1) @ _ALPHAS, weights.sum(axis=0) @ _DRIFTS]))

@@ -131,14 +131,17 @@ def moving_mean(values: Floats, rows: int) -> Floats:
 def smoothed(values: Floats, share: float) -> Floats:
     """Return the exponentially weighted mean of the values up to each row, float64 [T].
 
-    The weights sum to 1 from the first value on, so there is no initial level to estimate.
+    The weights sum to 1 from the first value on, so there is no initial level to estimate. Several series
+    with the same gaps, [k, T], are smoothed at once.
     """
     from scipy.signal import lfilter
 
-    there = ~np.isnan(values)
-    known = values[there]
-    means = lfilter([1.0], [1.0, share - 1.0], known) * _reciprocal_weights(share, len(known))
-    return np.asarray(means if there.all() else np.concatenate([[np.nan], means])[np.cumsum(there)])
+    there = ~np.isnan(values[0] if values.ndim > 1 else values)
+    known = values if there.all() else values[..., there]
+    means = lfilter([1.0], [1.0, share - 1.0], known) * _reciprocal_weights(share, known.shape[-1])
+    if known is values:
+        return np.asarray(means)
+    return np.concatenate([np.full((*values.shape[:-1], 1), np.nan), means], axis=-1)[..., there.cumsum()]
 
 
 @lru_cache(maxsize=128)

@@ -23,6 +23,12 @@ def usual_size(values: Floats) -> float:
     return float(np.median(sizes)) if sizes.size else 0.0
 
 
+def quantiles(values: Floats, *shares: float) -> Floats:
+    """Return `np.quantile` of values [n] without NaN, float64 [shares]; for few values, ten times as fast."""
+    places = np.array(shares) * (len(values) - 1)
+    return np.asarray(np.interp(places, np.arange(len(values)), np.sort(values)))
+
+
 def read_only_floats(name: str, values: ArrayLike, shape: tuple[int, ...]) -> Floats:
     """Return `values` as read-only float64 of `shape`; NaN means missing.
 

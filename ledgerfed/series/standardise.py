@@ -17,7 +17,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.series.arrays import Floats, usual_size
+from ledgerfed.series.arrays import Floats, quantiles, usual_size
 from ledgerfed.series.bounds import bounds
 from ledgerfed.series.panel import Panel
 from ledgerfed.series.split import Window
@@ -96,7 +96,7 @@ def log_gain(panel: Panel) -> float:
 def _usual_spread(values: Floats) -> float:
     """Return the standard deviation winsorised at 95 %, since rare jumps say little."""
     apart = np.abs(values - values.mean())
-    return float(np.sqrt(np.mean(np.minimum(apart, np.quantile(apart, 0.95)) ** 2)))
+    return float(np.sqrt(np.mean(np.minimum(apart, quantiles(apart, 0.95)) ** 2)))
 
 
 def _limits(values: Floats, logarithm: bool) -> tuple[float, float]:

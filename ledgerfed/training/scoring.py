@@ -121,7 +121,7 @@ def _one_contributor(base: GlobalModel) -> tuple[Floats, Floats]:
     return model_to_theta(base), model_to_precision(base) / max(1, base.contributors)
 
 
-@lru_cache(maxsize=64)
+@lru_cache(maxsize=256)
 def _products(update: Update) -> tuple[Floats, Floats]:
     """Return RᵀR [d, d] and Rᵀz [d]; cached, as every validator of a simulation needs the same."""
     own = dequantise(update)

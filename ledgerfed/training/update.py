@@ -18,6 +18,7 @@ from ledgerfed.exchange import (
     quantise,
 )
 from ledgerfed.exchange.distillation import missed_share
+from ledgerfed.exchange.information import exact_noise
 from ledgerfed.exchange.own_error import apart_from_base, with_own_error
 from ledgerfed.exchange.quantise import bits_needed
 from ledgerfed.exchange.random_effects import (
@@ -76,7 +77,7 @@ def inform(
     weight = local.family.exchange_weight
     s2 = None
     if base.contributors and weight == 1:
-        most = MOST_FOREIGN * information(X, y, local.predictions, weight).s2
+        most = MOST_FOREIGN * exact_noise(X, y)
         s2 = min(noise_about(X, y, model_to_theta(base)), most)
     weights = age_weights(prepared.train.rows, FORGET ** (prepared.train.basis.period / DAY))
     forgets = forgets and weights.sum() >= SAMPLES_PER_COLUMN * X.shape[1]
