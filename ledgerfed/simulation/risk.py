@@ -120,7 +120,7 @@ def simulate_risk(
     )
     with shown.work() as work:
         found = survey(data, options, work, member_col)
-    members = members_of(found.outcomes, member_col)
+    members = members_of(found.outcomes, member_col, on_ledger=bool(workspace))
     sources = sorted(members.values(), key=lambda cases: -cases.sum())
     if hidden is None:
         basis, left_out = basis_of(found, [] if publish_units is False else sources)

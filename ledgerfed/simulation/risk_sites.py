@@ -13,7 +13,7 @@ import pandas as pd
 from threadpoolctl import threadpool_limits
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
+from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS
 from ledgerfed.modalities.encoder import Cases, Encoded, Flags, Texts, Work
 from ledgerfed.modalities.events import is_list
 from ledgerfed.modalities.outcomes import Outcomes, latest_cases, read_cases
@@ -168,8 +168,8 @@ class Sites:
             )
 
 
-def members_of(outcomes: Outcomes, member_col: str) -> dict[str, Flags]:
-    """Return each member's cases, in the order of the table."""
+def members_of(outcomes: Outcomes, member_col: str, *, on_ledger: bool = True) -> dict[str, Flags]:
+    """Return each member's cases, in the order of the table; a ledger is founded with fewer than it admits."""
     events = int(outcomes.y.sum())
     if not 0 < events < len(outcomes.y):
         raise InvalidValueError(
@@ -177,10 +177,11 @@ def members_of(outcomes: Outcomes, member_col: str) -> dict[str, Flags]:
             "cases with the event (1) and cases without it (0)"
         )
     names = [] if outcomes.members is None else [*dict.fromkeys(outcomes.members)]
-    if not FEWEST_MEMBERS <= len(names) <= MOST_FOUNDERS:
+    most = MOST_FOUNDERS if on_ledger else MOST_MEMBERS
+    if not FEWEST_MEMBERS <= len(names) <= most:
         raise InvalidValueError(
             f"{outcomes.origin}: {member_col!r} names {len(names)} members, and a federation is founded with "
-            f"{FEWEST_MEMBERS} to {MOST_FOUNDERS}; name the column of the sites with member_col"
+            f"{FEWEST_MEMBERS} to {most}; name the column of the sites with member_col"
         )
     return {name: outcomes.members == name for name in names}
 

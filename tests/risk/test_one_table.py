@@ -116,6 +116,16 @@ def test_sites_may_number_their_patients_alike():
     assert found.predict()["id"][150] == "B/0"
 
 
+def test_a_simulation_in_memory_takes_more_sites_than_a_ledger_is_founded_with(tmp_path):
+    small = trial(1, [f"small {k}" for k in range(200)], seed=2)
+    table = pd.concat([PLAIN, small[PLAIN.columns]])
+    assert len(lf.simulate_risk(table, **ROLES).members) == 204
+    with pytest.raises(
+        InvalidValueError, match="names 204 members, and a federation is founded with 4 to 200"
+    ):
+        lf.simulate_risk(table, **ROLES, workspace=tmp_path)
+
+
 def test_numbers_mixed_with_text_are_left_out_or_refused_with_a_remedy_that_works():
     table = PLAIN.drop(columns="SITE").assign(CODE=np.resize(["1", "2", "3", "11A"], len(PLAIN)))
     variables, notes = founded(table)
