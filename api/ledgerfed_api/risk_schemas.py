@@ -230,5 +230,7 @@ class RiskRequest(Schema):
     cases: Annotated[list[Case], Field(min_length=1, max_length=MOST_CASES)] | None = Field(
         None, description="Without them, every unit of the rows at its newest time"
     )
-    modalities: dict[Text, Annotated[list[dict[Text, Cell]], Field(min_length=1)]] = Field(min_length=1)
+    modalities: dict[Text, list[dict[Text, Cell]]] = Field(
+        min_length=1, description="Rows by modality; an empty list of codes says that none occurred"
+    )
     level: Level = 95

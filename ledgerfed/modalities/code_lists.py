@@ -11,6 +11,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.modalities.categories import LEAST_UNITS
 from ledgerfed.modalities.cells import read_cells
 from ledgerfed.modalities.encoder import Clock, ModalityTable
 from ledgerfed.modalities.labels import coded
@@ -50,8 +51,9 @@ def code_column(table: ModalityTable) -> str | None:
     ]
     if not candidates:
         return None
-    name = candidates[0]
-    if not all(other in (name, *headed) or _BESIDE.fullmatch(_bare(other)) for other in columns):
+    name: str = candidates[0]
+    others = [n for n in columns if n not in (name, *headed) and not _BESIDE.fullmatch(_bare(n))]
+    if others and not (headed and _has_remarks(table, name, others)):
         return None
     variable = Variable(name, table, slice(None), read_cells(frame[name]))
     if variable.is_category():
@@ -68,6 +70,8 @@ def lists_events(table: ModalityTable, expected: Collection[str] = ()) -> bool:
     if is_meds(table.frame.columns) or (table.clock is not Clock.NONE and np.isneginf(table.times).any()):
         return True
     if long := long_columns(table, ()):
+        if len({*table.units}) < LEAST_UNITS:  # no code could be published, and "window" counts the rows
+            return False
         cells = read_cells(table.frame[long[1]])
         bare = (cells.numbers == 1) | np.isnan(cells.numbers)
         if cells.words is not None and cells.words.sum() > 1:
@@ -82,12 +86,22 @@ def lists_events(table: ModalityTable, expected: Collection[str] = ()) -> bool:
     filled = names[names != ""]
     if rows.duplicated(["unit", "time"]).sum() > len(rows) / 50 or any(re.search("[;|]", n) for n in filled):
         return True
+    if len(filled) == 1:  # as a category it would be constant
+        return True
     named = bool(_OF_CODES.fullmatch(_bare(column))) or all(map(_LIKE_CODES.fullmatch, filled))
     if named and (
         table.clock is not Clock.NONE or len(rows) > len({*table.units}) or any(map(_are_several, filled))
     ):
         return True
     return len({*expected} - {*table.units}) > _LACKING * len(expected)
+
+
+def _has_remarks(table: ModalityTable, name: str, others: Collection[str]) -> bool:
+    """Return whether a unit has several rows of codes such as I10, and the other columns hold only text."""
+    frame = table.frame
+    if any(frame[other].dtype.kind in "iufb" for other in others) or len({*table.units}) == len(frame):
+        return False
+    return all(map(_LIKE_CODES.fullmatch, filter(None, coded(frame[name])[1])))
 
 
 def _bare(name: str) -> str:

@@ -141,7 +141,7 @@ def _listed(table: ModalityTable, column: str, pinned: Collection[str]) -> Event
 
 def _split(cell: str, known: Collection[str]) -> list[str]:
     """Return the codes in a cell. Commas and spaces also stand in names, so they divide only codes."""
-    found = []
+    found: list[str] = []
     for part in re.split(r"[;|\n]", cell):
         words, phrases = part.replace(",", " ").split(), part.split(",")
         if all(map(_CODE.fullmatch, words)):

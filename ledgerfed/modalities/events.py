@@ -20,7 +20,17 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.categories import LEAST_UNITS
 from ledgerfed.modalities.code_settings import chosen_bounds, chosen_codes, pin_codes
 from ledgerfed.modalities.durations import DAY, duration_text
-from ledgerfed.modalities.encoder import Cases, Clock, Encoded, Feature, Flags, ModalityTable, Scale, Work
+from ledgerfed.modalities.encoder import (
+    Cases,
+    Clock,
+    Encoded,
+    Feature,
+    Flags,
+    ModalityTable,
+    Scale,
+    Texts,
+    Work,
+)
 from ledgerfed.modalities.event_rows import BIRTH, DEATH, EventRows, event_rows
 from ledgerfed.modalities.event_settings import MOST_CODES, Kinds, is_of_life, kinds_of
 from ledgerfed.modalities.history import Alignment, Series
@@ -167,7 +177,7 @@ def _occurred(
             at = [places[code] for code in history.names]
             values[:, at] = np.maximum(values[:, at], history.filled.T)
     features = tuple(Feature(code, scale=Scale.FLAG) for code in codes)
-    return Encoded(features, values, values.any(1))
+    return Encoded(features, values, np.asarray(values.any(1)))
 
 
 def _valued(events: EventRows, cases: Cases, options: Options, work: Work) -> Iterator[Encoded]:
@@ -181,7 +191,7 @@ def _valued(events: EventRows, cases: Cases, options: Options, work: Work) -> It
         codes=chosen_codes(options),
         bounds=chosen_bounds(options),
     )
-    parts: list[tuple[Plan, Floats, Flags]] = [(newest, events.numbers, measured)]
+    parts: list[tuple[Plan, Floats | Texts, Flags]] = [(newest, events.numbers, measured)]
     if kinds.variables:
         plan = replace(window_plan(options), levels={})
         parts.append((plan, events.numbers, measured & np.isfinite(events.times)))

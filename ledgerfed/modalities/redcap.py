@@ -29,10 +29,12 @@ EVENT: Final = ("redcap_event_name", "Event Name")
 _FORM: Final = ("redcap_repeat_instrument", "Repeat Instrument")
 _INSTANCE: Final = ("redcap_repeat_instance", "Repeat Instance")
 _OTHERS: Final = ("Data Access Group", "Survey Identifier", "Survey Timestamp")
-_STATUS: Final = re.compile(r".+_complete|complete\?\W*\d*\W*", re.IGNORECASE)
+_STATUS: Final = re.compile(r".+[_ ]complete|complete\?\W*\d*\W*", re.IGNORECASE)
 _STATES: Final = frozenset(("", "0", "1", "2", "Incomplete", "Unverified", "Complete"))
-_OWN: Final = re.compile(r"redcap_.+|.+_timestamp", re.IGNORECASE)
-_SIGNS: Final = re.compile(r"redcap_.+|repeat instrument|complete\?|.+\(choice=.*\)|\w+___\w+", re.IGNORECASE)
+_OWN: Final = re.compile(r"redcap[_ ].+|.+_timestamp", re.IGNORECASE)
+_SIGNS: Final = re.compile(
+    r"redcap[_ ].+|repeat instrument|complete\?|.+\(choice=.*\)|\w+___\w+", re.IGNORECASE
+)
 _TICKS: Final = {"Checked": 1.0, "Unchecked": 0.0, "": np.nan}
 _EMPTY: Final = (MISSING | DOTS) - {"none"}
 _REMEDY: Final = "give each row its time, or choose rows with `keep` in your column settings"

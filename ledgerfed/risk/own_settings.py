@@ -123,8 +123,8 @@ class OwnSettings:
 
 
 def _beside(outcomes: Data) -> tuple[str, object]:
-    is_file = isinstance(outcomes, str | os.PathLike) and "://" not in os.fspath(outcomes)
-    if not is_file or (file := settings_beside(Path(outcomes).expanduser())) is None:
+    place = os.fspath(outcomes) if isinstance(outcomes, str | os.PathLike) else ""
+    if not place or "://" in place or (file := settings_beside(Path(place).expanduser())) is None:
         return "", {}
     try:
         return file.name, tomllib.loads(file.read_text(encoding="utf-8-sig"))

@@ -21,6 +21,10 @@ from ledgerfed.series.arrays import Floats
 LEAST_FACTOR: Final = 1.2
 APART: Final = 1.5
 """So many scales from the centre, a median is doubtful if the spread differs by the same factor."""
+FAR_APART: Final = 2.25
+"""From here on it is doubtful whatever the spread; beside a public range, from FAR on."""
+_SAME: Final = 1.3
+"""Up to this ratio, two sites' spreads are alike."""
 _ERRORS: Final = 3.0
 """The standard errors by which a median must lie beyond that."""
 
@@ -63,12 +67,12 @@ def _factor(column: Column, values: Floats, units: int) -> float | None:
     low, median, high = np.quantile(own, [0.16, 0.5, 0.84])
     spread = float(high - low) / 2
     distance = abs(median) - _ERRORS * 1.25 * spread / np.sqrt(units)
-    if distance > FAR or column.coarse:
-        return factor if distance > FAR else None
+    if column.coarse or distance > FAR_APART:
+        return factor if distance > (FAR if column.coarse else FAR_APART) else None
     if column.log_shift is not None:  # a factor leaves the spread of logarithms as it is
         return factor if distance > APART and 1 / APART < spread < APART else None
     after = float(np.diff(np.quantile(converted, [0.16, 0.84]))[0]) / 2
-    fits_better = spread > 0 and abs(np.log(after)) < abs(np.log(spread))
+    fits_better = spread > 0 and abs(np.log(after)) < max(abs(np.log(spread)), np.log(_SAME))
     return factor if distance > APART and fits_better else None
 
 

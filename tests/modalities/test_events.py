@@ -45,6 +45,7 @@ WORDS = LISTED.replace({"I10": "high pressure", "E11": "leak, left"})
         WORDS,
         WORDS.assign(ds=np.arange(11) / 10),
         LISTED.rename(columns={"x": "variable"}).assign(ds=3, value=1),
+        LISTED.rename(columns={"x": "diagnosis"}).assign(ds=3, doctor=[*"ababababcde"]),
         LISTED.rename(columns={"x": "code"}).assign(value=np.nan),
         LISTED.rename(columns={"x": "icd_code"}).assign(seq_num=range(11), description=WORDS["x"]),
         LISTED[["unique_id"]].assign(alarm=[4711] * 6 + [815] * 5, severity="high", ds=range(11)),
@@ -62,6 +63,11 @@ def test_a_row_means_present_and_no_row_absent(table, tmp_path):
 def test_a_category_that_everybody_has_stays_one():
     found = features(pd.DataFrame({"unique_id": IDS, "diagnosis": ["bleed"] * 5 + ["clot"] * 7}))[0]
     assert [*found] == ["diagnosis=bleed"]
+
+
+def test_a_long_table_of_too_few_units_keeps_its_counts():
+    alarms = pd.DataFrame({"unique_id": [1, 1, 2], "ds": [1, 2, 3], "variable": "A17", "value": 1})
+    np.testing.assert_allclose(features(alarms, ds=5)[0]["A17.count"][:2], np.log1p([2, 1]))
 
 
 def test_a_code_counts_from_its_time_and_within_the_window():
@@ -178,7 +184,12 @@ LABELLED = (
 
 
 @pytest.mark.parametrize(
-    ("head", "ticks", "done"), [(RAW, "01", "2"), (LABELLED, ("Unchecked", "Checked"), "Complete")]
+    ("head", "ticks", "done"),
+    [
+        (RAW, "01", "2"),
+        (RAW.replace("___", "").replace("_", " ").title(), "01", "2"),
+        (LABELLED, ("Unchecked", "Checked"), "Complete"),
+    ],
 )
 def test_a_records_rows_are_joined_and_different_values_are_named(tmp_path, head, ticks, done):
     rows = (
