@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import asdict
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import numpy as np
 
@@ -14,9 +14,6 @@ from ledgerfed.measures.defences import Defences
 from ledgerfed.measures.estimable import CONSTANT, CUT, MASKED, SEPARATION, Counts, Flags, levels_of
 from ledgerfed.protocol.column_mark import EVENTS, NON_EVENTS
 from ledgerfed.protocol.manifest import Reason
-
-if TYPE_CHECKING:
-    import pandas as pd
 
 Name = Callable[[int], str]
 """Returns what a sentence calls the member with a registry index."""
@@ -44,7 +41,8 @@ def notes_on(found: Defences, name: Name = by_index) -> list[str]:
         *map(Grave, (*_unfinished(found), *_left_out(found, name))),
         *(_in_sums(found, name) if found.is_hidden else _weights(found, name)),
         *_masked(found),
-        *map(Grave, (*_separation(found), *_collinear(found))),
+        *map(Grave, _separation(found)),
+        *map(str if found.basis.is_penalised else Grave, _collinear(found)),
         *_cut(found),
         *_ridge(found),
         *_unknown(found),
@@ -68,15 +66,6 @@ def own_notes(found: Defences, node: int | None, cases: int, hidden: Counts, cut
 def member_rows(found: Defences) -> list[dict[str, Any]]:
     """Return each member's cases as a JSON object."""
     return [asdict(member) | {"reasons": [*member.reasons]} for member in found.members]
-
-
-def member_table(found: Defences, name: Name) -> pd.DataFrame:
-    """Return each member's `cases` and `events`, those `sent`, as how many they `counted`, and `why`."""
-    import pandas as pd
-
-    rows = [(name(m.node), m.cases, m.events, m.sent, m.counted, ", ".join(m.reasons)) for m in found.members]
-    frame = pd.DataFrame(rows, columns=["member", "cases", "events", "sent", "counted", "why"])
-    return frame.astype({"cases": "Int64", "events": "Int64", "sent": "Int64", "counted": float})
 
 
 def _unfinished(found: Defences) -> Iterator[str]:
@@ -199,7 +188,7 @@ def _separation(found: Defences) -> Iterator[str]:
     if not separates.any():
         return
     plain = np.isin(sides, (EVENTS, NON_EVENTS)).any(1) & separates
-    said = [*dict.fromkeys(_one_sided(found, j) for j in np.flatnonzero(plain))]
+    said = [*dict.fromkeys(_one_sided(found, j) for j in np.flatnonzero(plain).tolist())]
     what = _few(said, "; ") or "some features, alone or together, tell the outcome of some cases for certain"
     held = "only the ridge keeps the estimate finite" if found.basis.is_penalised else "no estimate is finite"
     yield (
@@ -225,7 +214,7 @@ def _collinear(found: Defences) -> Iterator[str]:
         said = _few([f"({_few(_column(found, j) for j in group)})" for group in groups], most=3)
         yield (
             f"collinear or duplicated columns, which follow from each other: {said}. They share one effect, "
-            "and get no odds ratio; remove one of each group to get them. Risks are not affected"
+            "and get no odds ratio; remove the redundant ones to get it. Risks are not affected"
         )
     if (flat := found.findings.reasons[CONSTANT]).any():
         yield f"the cases that count do not vary in {_columns(found, flat)}, so there is no odds ratio"
@@ -239,7 +228,7 @@ def _cut(found: Defences) -> Iterator[str]:
             f"the fit has cut {values} at {found.basis.limit} scales from the centre, in {_most(found, cut)}"
         )
         mostly = f"; there is no odds ratio for {_columns(found, lost)}, as most unusual values were cut"
-        yield Grave(line + mostly) if lost.any() else line
+        yield line + mostly * bool(lost.any())
 
 
 def _ridge(found: Defences) -> Iterator[str]:
@@ -265,7 +254,7 @@ def _column(found: Defences, j: int) -> str:
 
 
 def _columns(found: Defences, chosen: Flags) -> str:
-    return _few(_column(found, j) for j in np.flatnonzero(chosen))
+    return _few(_column(found, j) for j in np.flatnonzero(chosen).tolist())
 
 
 def _most(found: Defences, counts: Counts) -> str:

@@ -156,16 +156,9 @@ def _collinear(products: Floats, places: Counts, cases: int) -> Iterator[tuple[i
         return
     spread = np.sqrt(np.diag(products)[places])
     correlation = products[np.ix_(places, places)] / np.outer(spread, spread)
-    if cases < CASES_PER_COLUMN * len(places):
-        linked = correlation**2 > 1 - 1 / INFLATED
-    else:
-        values, vectors = np.linalg.eigh(correlation)
-        # rounding may make an eigenvalue zero, and would then inflate every column that it touches
-        inverse = vectors / np.maximum(values, 0.01 / INFLATED) @ vectors.T
-        inflation = np.diag(inverse)
-        linked = inverse**2 > 0.01 * np.outer(inflation, inflation)
-        linked &= np.outer(inflation > INFLATED / 10, inflation > INFLATED / 10)
-        linked &= (inflation > INFLATED) | (inflation > INFLATED)[:, None]
+    linked = correlation**2 > 1 - 1 / INFLATED
+    if cases >= CASES_PER_COLUMN * len(places):
+        linked |= _partners(correlation)
     free = linked.sum(1) > linked.diagonal()
     while free.any():
         group = linked[free.argmax()]
@@ -173,3 +166,15 @@ def _collinear(products: Floats, places: Counts, cases: int) -> Iterator[tuple[i
             group = wider
         free &= ~group
         yield tuple(places[group].tolist())
+
+
+def _partners(correlation: Floats) -> Flags:
+    """Return which columns [k, k] follow from each other given the rest, by their partial correlations."""
+    values, vectors = np.linalg.eigh(correlation)
+    # rounding may make an eigenvalue zero, and would then inflate every column that it touches
+    inverse = vectors / np.maximum(values, 0.01 / INFLATED) @ vectors.T
+    inflation = np.diag(inverse)
+    partial = inverse**2 / np.outer(inflation, inflation) - np.eye(len(inflation))
+    is_close = partial >= np.minimum(0.5, partial.max(1, keepdims=True))
+    linked = is_close & (inflation > INFLATED)[:, None]
+    return np.asarray(linked | linked.T)

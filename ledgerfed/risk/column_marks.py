@@ -7,7 +7,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.measures.estimable import levels_of
+from ledgerfed.measures.estimable import Counts, levels_of
 from ledgerfed.modalities.encoder import Flags
 from ledgerfed.protocol.column_mark import BOTH, EVENTS, NON_EVENTS, Values, mark_of
 from ledgerfed.protocol.risk_basis import RiskBasis, Shape
@@ -21,7 +21,7 @@ FEWEST_RECORDED: Final = 10
 
 def column_marks(design: Design, rows: RiskRows, basis: RiskBasis, least: int) -> tuple[int, ...]:
     """Return each column's mark; `rows` give the outcomes, and fewer than `least` cases count as none."""
-    outcomes = EVENTS * rows.events.any(1) + NON_EVENTS * (rows.at_risk > rows.events).any(1)
+    outcomes = np.asarray(EVENTS * rows.events.any(1) + NON_EVENTS * (rows.at_risk > rows.events).any(1))
     present = design.present[:, modality_of_columns(basis)]
     sides = dict(_of_flags(design.X, present, outcomes, basis, least))
     cut, marks = at_limit(design.X, basis).sum(0), []
@@ -44,7 +44,7 @@ def at_limit(X: Floats, basis: RiskBasis) -> Flags:
 
 
 def _of_flags(
-    X: Floats, present: Flags, outcomes: Floats, basis: RiskBasis, least: int
+    X: Floats, present: Flags, outcomes: Counts, basis: RiskBasis, least: int
 ) -> Iterator[tuple[int, tuple[int, int]]]:
     limit = basis.limit or np.inf
     for places in levels_of(basis):
@@ -56,11 +56,11 @@ def _of_flags(
             yield j, (_seen(outcomes[has[:, k]], least), _seen(outcomes[lower], least))
 
 
-def _seen(outcomes: Floats, least: int) -> int:
+def _seen(outcomes: Counts, least: int) -> int:
     return int(np.bitwise_or.reduce(outcomes)) if len(outcomes) >= least else 0
 
 
-def _of_threshold(values: Floats, outcomes: Floats, least: int) -> tuple[int, int]:
+def _of_threshold(values: Floats, outcomes: Counts, least: int) -> tuple[int, int]:
     """Return the outcomes above and below a threshold; cases on it may have both."""
     recorded = values != 0
     for chosen, fewest in ((slice(None), least), (recorded, max(least, FEWEST_RECORDED))):

@@ -144,7 +144,7 @@ class RiskMember(Withdrawing):
 
         They are what the members declare; with secure sums, the ledger has none of them.
         """
-        from ledgerfed.measures.defence_notes import member_table
+        from ledgerfed.risk.case_table import member_table
 
         return member_table(self._defences(), self._names())
 

@@ -12,7 +12,7 @@ import numpy as np
 import pandas as pd
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.measures.defence_notes import Grave, member_table, notes_on
+from ledgerfed.measures.defence_notes import Grave, notes_on
 from ledgerfed.measures.defences import Defences
 from ledgerfed.measures.odds_ratios import normal_quantile
 from ledgerfed.modalities.labels import counted
@@ -20,6 +20,7 @@ from ledgerfed.modalities.read import Data
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.case_table import member_table
 from ledgerfed.risk.checks import leaks
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.data import RiskData, notes_of

@@ -124,7 +124,7 @@ def _pooled(
 
 def _separating(rows: RiskRows, theta: Floats) -> tuple[int, ...]:
     """Return the columns that together divide all events from all non-events; few cases always allow it."""
-    y = rows.events.any(1).astype(np.float64)
+    y = np.asarray(rows.events.any(1), np.float64)
     if min(y.sum(), (1 - y).sum()) < CASES_PER_COLUMN * rows.X.shape[1]:
         return ()
     if auroc(y, rows.log_odds(theta)[:, 0]) < NEARLY_SEPARATED:

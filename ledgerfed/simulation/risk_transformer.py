@@ -13,6 +13,7 @@ import pandas as pd
 
 from ledgerfed.errors import InvalidValueError, RoundAbortedError
 from ledgerfed.limits import checked_count
+from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.membership.network_defaults import network_config
 from ledgerfed.modalities.read import Data
 from ledgerfed.neural.clients import ClientLearner, found
@@ -110,6 +111,7 @@ def simulate_risk_transformer(
         played = _play(network, clients, rounds, rule, tell)
     warn(played.notes)
     notes = (*doubtful, *notes_of(read.encoded), *left_out, *played.notes)
+    notes += lighter_updates(played.decided, lambda index: repr([*played.learners][index]))
     return RiskTransformerSimulation(
         network, examples, Sites(linear, cohorts, data, member_col, shown), played, notes
     )

@@ -82,6 +82,8 @@ def test_rest_and_the_dashboard_say_it(directory, walk):
         assert [found["items"][1][key] for key in ("odds_ratio", "lower", "upper", "std_error")] == [None] * 4
         assert [member["counted"] for member in found["members"]] == [120] * 4 + [0]
         assert any(note.startswith(SEPARATION) for note in found["notes"])
+        by_hash = latest.replace("rounds/latest", f"models/{found['model']}")
+        assert client.get(by_hash).json()["notes"] == found["notes"]
         assert client.get(f"{latest}/model").json()["notes"] == found["notes"]
         assert_page(client.get("/model").text)
 

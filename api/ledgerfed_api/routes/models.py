@@ -15,6 +15,7 @@ from ledgerfed.store.records import RoundRecord
 from ledgerfed_api import present
 from ledgerfed_api.paging import PageAsked, cut
 from ledgerfed_api.replies import reply, reply_live
+from ledgerfed_api.risk_figures import model_notes
 from ledgerfed_api.routes.parameters import DeskOf, FederationId
 from ledgerfed_api.schemas import ModelAnswer, ModelList, ModelSummary
 from ledgerfed_api.view import View
@@ -59,13 +60,12 @@ def get_model(desk: DeskOf, federation: FederationId, model_hash: ModelHash) -> 
         )
         if found is None:
             raise NotFoundError(f"no round of this federation left the model {model_hash}")
-        return reply(
-            view,
-            found,
-            model_hash,
-            "model",
-            lambda: ModelAnswer(model=present.model(view, found, digest), meta=view.meta(found)),
-        )
+
+        def build() -> ModelAnswer:
+            model = present.model(view, found, digest)
+            return ModelAnswer(model=model, notes=model_notes(view, found), meta=view.meta(found))
+
+        return reply(view, found, model_hash, "model", build)
 
 
 def _models(view: View, after: int | None, limit: int) -> list[RoundRecord]:
