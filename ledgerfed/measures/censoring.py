@@ -16,7 +16,7 @@ from ledgerfed.series.arrays import Floats
 
 FEWEST_CASES: Final = 10
 """Cases of neighbouring times since entry share their estimate of the censoring until they are so many."""
-LEAST_FOLLOWED: Final = 0.2
+LEAST_FOLLOWED: Final = 1 / 3
 """Later cases are left out where their chance to be followed to the end is below this share of the first
 ones': a few cases would stand for all."""
 

@@ -48,12 +48,18 @@ def with_entry(
 
     `given` is the table that the cases were read from, and `columns` are the names of its ids and times.
     Raises:
-        InvalidValueError: the times are not of the kind of the horizon, or an entry is malformed.
+        InvalidValueError: an entry is malformed.
     """
     if not basis.knots:
         return cases, []
     timed = next((one for one in (cases, *tables.values()) if one.clock is not Clock.NONE), cases)
-    horizon = parse_duration(basis.horizon, timed.clock, "the horizon")
+    clock = clock_of(basis.horizon)
+    if timed.clock not in (clock, Clock.NONE):
+        other = (
+            f"the times are {timed.clock} and those of the event log {clock}, so all risks are those at entry"
+        )
+        return replace(cases, since_entry=np.zeros(len(cases))), [other]
+    horizon = parse_duration(basis.horizon, clock)
     logged: Entries = {} if log is None else log.entries
     stated: Entries = {} if given is None else read_entries("cases", given, *columns, timed)
     entries = {**logged, **stated} if log and log.has_same_ids else stated

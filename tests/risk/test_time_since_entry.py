@@ -48,6 +48,8 @@ def test_a_falling_hazard_gives_the_risk_at_entry_and_later():
         assert fed.predict(found.at(time)).risk.mean() == pytest.approx(found.risk(time).mean(), rel=0.2)
     assert fed.predict().risk.tolist() == at_entry.tolist()
     assert fed.predict(found.at(30)).since_entry.eq(30).all()
+    with pytest.warns(UserWarning, match="the times are dates .* so all risks are those at entry"):
+        assert fed.predict(found.at(DAY_0)).risk.tolist() == at_entry.tolist()
 
 
 @pytest.mark.parametrize("options", [{}, {"ridge": 1000}, {"min_events": 30}], ids=str)
