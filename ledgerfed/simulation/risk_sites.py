@@ -169,7 +169,7 @@ class Sites:
 
 
 def members_of(outcomes: Outcomes, member_col: str, *, on_ledger: bool = True) -> dict[str, Flags]:
-    """Return each member's cases, in the order of the table; a ledger is founded with fewer than it admits."""
+    """Return each member's cases, in the order of the table; fewer can found a ledger than join it."""
     events = int(outcomes.y.sum())
     if not 0 < events < len(outcomes.y):
         raise InvalidValueError(

@@ -118,10 +118,10 @@ def test_sites_may_number_their_patients_alike():
 
 def test_a_simulation_in_memory_takes_more_sites_than_a_ledger_is_founded_with(tmp_path):
     small = trial(1, [f"small {k}" for k in range(200)], seed=2)
-    table = pd.concat([PLAIN, small[PLAIN.columns]])
-    assert len(lf.simulate_risk(table, **ROLES).members) == 204
+    table = pd.concat([trial(60, "ABCDEF"), small])[PLAIN.columns]
+    assert len(lf.simulate_risk(table, **ROLES).members) == 206
     with pytest.raises(
-        InvalidValueError, match="names 204 members, and a federation is founded with 4 to 200"
+        InvalidValueError, match="names 206 members, and a federation is founded with 4 to 200"
     ):
         lf.simulate_risk(table, **ROLES, workspace=tmp_path)
 
