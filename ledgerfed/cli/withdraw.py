@@ -11,7 +11,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import Teller
-from ledgerfed.runtime.withdrawal import WAIT_SECONDS, Withdrawal
+from ledgerfed.runtime.withdrawal import WAIT_SECONDS, Withdrawal, require_withdrawals
 
 
 def withdraw(
@@ -25,18 +25,19 @@ def withdraw(
     ] = WAIT_SECONDS,
     as_json: options.AsJson = False,
 ) -> None:
-    """Withdraw a patient or machine from a risk federation, for good.
+    """Withdraw a patient or machine for good.
 
-    It is kept out of training and predictions, and its cached encodings are erased. Your files are not
-    changed. The answer names the first model without it, and what remains in the history; the same command
-    gives its state later.
+    It is kept out of the training and predictions of a risk federation, and its cached encodings are
+    erased. Your files are not changed. The answer names the first model without it, and what remains in the
+    history; the same command gives its state later.
 
     Example: ledgerfed withdraw P023
     """
-    from ledgerfed.runtime import withdrawing
+    from ledgerfed.runtime.risk_member import open_any_risk
 
-    tell = Teller(as_json=as_json)
-    found = withdrawing.withdraw(directory, ids, wait, tell) if ids else withdrawing.withdrawals(directory)
+    require_withdrawals(directory)
+    member = open_any_risk(directory, Teller(as_json=as_json))
+    found = member.withdraw(*ids, wait=wait) if ids else member.withdrawals()
     lines = [line for one in found for line in _lines(one)] or ["nobody has been withdrawn"]
     emit({"withdrawals": [*map(asdict, found)]}, as_json=as_json, lines=lines)
 

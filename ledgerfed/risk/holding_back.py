@@ -35,7 +35,7 @@ class Groups:
         cases, self._present = [*present, *removed], len(present)
         was_in = np.array([_were_in(cases, earlier) for earlier in before]).T
         self._group = np.unique(np.packbits(was_in, axis=1), axis=0, return_inverse=True)[1].ravel()
-        self._is_new = ~was_in.any(1)
+        self._is_new = np.asarray(~was_in.any(1))
         self._numbers = {unit: k for k, unit in enumerate(dict.fromkeys(case.unit for case in cases))}
         self._unit = np.array([self._numbers[case.unit] for case in cases], np.intp)
         counts = np.zeros(len(cases), np.bool_)

@@ -39,7 +39,7 @@ from ledgerfed.runtime.directory import is_risk, read_record, require_own_data, 
 from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.table_extent import shrunk_note
-from ledgerfed.runtime.withdrawal import Withdrawing
+from ledgerfed.runtime.withdrawal import WithoutWithdrawals
 from ledgerfed.store import BlobStore
 from ledgerfed.store.directory_version import from_fields, require_known
 from ledgerfed.tables.member import MemberRows, Source, read_member
@@ -167,7 +167,7 @@ def _on_one_clock(found: Sequence[Forecast]) -> dict[str, pd.DatetimeIndex]:
 
 
 @dataclass(frozen=True)
-class Member(Withdrawing):
+class Member(WithoutWithdrawals):
     """A member's forecasts, their errors and the rounds behind them; made by `ledgerfed.open`.
 
     `forecast` reads the member's table, its modalities and the last certified model again on each call.

@@ -18,7 +18,7 @@ from ledgerfed.protocol.model import GlobalModel, adopt_model
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.runtime.directory import CERTIFIED, OWN_MODEL, require_founded
 from ledgerfed.runtime.inputs import node_inputs
-from ledgerfed.runtime.withdrawal import Withdrawing
+from ledgerfed.runtime.withdrawal import WithoutWithdrawals
 from ledgerfed.store import BlobStore
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ def open_network(directory: str | Path) -> NetworkMember:
 
 
 @dataclass(frozen=True)
-class NetworkMember(Withdrawing):
+class NetworkMember(WithoutWithdrawals):
     """A network's certified weights and the rounds behind them; made by `ledgerfed.open`.
 
     Each call reads the directory again. A round's `number` is by default the last certified one, and 0 gives

@@ -27,7 +27,7 @@ from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.member import FILE, Member, MemberData, open_node, refusals, remembered
 from ledgerfed.runtime.network_member import NetworkMember, open_network
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.withdrawal import Withdrawing
+from ledgerfed.runtime.withdrawal_methods import Withdrawing
 from ledgerfed.store import BlobStore
 
 if TYPE_CHECKING:

@@ -27,7 +27,7 @@ from ledgerfed.runtime.encoding_work import work_in
 from ledgerfed.runtime.member import MemberData, remembered
 from ledgerfed.runtime.network_member import NetworkMember, certified_in, open_network
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.withdrawal import Withdrawing
+from ledgerfed.runtime.withdrawal_methods import Withdrawing
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -1,4 +1,4 @@
-"""A withdrawn patient or machine as its member is told of it, and the methods that withdraw one."""
+"""A withdrawn patient or machine as its member is told of it, and the federations that withdraw none."""
 
 from __future__ import annotations
 
@@ -7,7 +7,17 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.protocol.network_basis import NETWORK
+from ledgerfed.runtime.directory import product_in
+
 WAIT_SECONDS: Final = 300.0
+_REMEDIES: Final = {
+    NETWORK: "its members' own clients read the data; remove the examples from your client's. What the "
+    "network has learnt from them stays in its weights",
+    "forecast": "it forecasts; remove the series from your table, and delete the forecasts that you stored "
+    "of it. Its earlier updates and the models made from them stay in the history",
+}
 
 
 class State(StrEnum):
@@ -44,26 +54,20 @@ class Withdrawal:
     notes: tuple[str, ...] = ()
 
 
-class Withdrawing:
-    """The methods for withdrawals of whatever `ledgerfed.open` returns."""
+def require_withdrawals(home: Path) -> None:
+    """Raise ConfigurationError with the remedy if a directory's federation predicts no risks."""
+    if (product := product_in(home)) in _REMEDIES:
+        raise ConfigurationError(
+            f"nobody can be withdrawn from the federation of {home}: {_REMEDIES[product]}"
+        )
+
+
+class WithoutWithdrawals:
+    """What a member of a federation that predicts no risks answers to a withdrawal."""
 
     directory: Path
 
-    def withdraw(self, *ids: str | int, wait: float = WAIT_SECONDS) -> tuple[Withdrawal, ...]:
-        """Keep patients or machines out of training and predictions, and erase their cached encodings.
-
-        The member's files are not changed. While its node runs, this waits so many seconds at most for the
-        first model without them. A second call with an id gives its state.
-        Raises:
-            NotFoundError: no file has an id, and no update had it; nobody is withdrawn then.
-            ConfigurationError: the federation predicts no risks, or the member's table has no ids.
-        """
-        from ledgerfed.runtime.withdrawing import withdraw
-
-        return withdraw(self.directory, ids, wait, getattr(self, "tell", None))
-
-    def withdrawals(self) -> tuple[Withdrawal, ...]:
-        """Return all withdrawals with their present states, oldest first; raises as `withdraw`."""
-        from ledgerfed.runtime.withdrawing import withdrawals
-
-        return withdrawals(self.directory)
+    def withdraw(self, *ids: str | int, wait: float = WAIT_SECONDS) -> None:
+        """Raise ConfigurationError, which says how to take the data out by hand."""
+        del ids, wait
+        require_withdrawals(self.directory)

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
-from typing import Final
+from typing import Final, Protocol
 
 from ledgerfed.consensus.sum_totals import is_totals
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
@@ -22,27 +22,48 @@ from ledgerfed.modalities.withdrawn import Withdrawn
 from ledgerfed.node.risk_task import CASES
 from ledgerfed.node.spending import SPENT, Spending
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.hashing import EMPTY, to_hex
+from ledgerfed.protocol.hashing import EMPTY, from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.risk_basis import AUTO
+from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
 from ledgerfed.risk.behind import Behind
 from ledgerfed.risk.refit import first_refit, has_update_of, last_with
 from ledgerfed.risk.sum_choice import units_of
 from ledgerfed.runtime.directory import JOINED
-from ledgerfed.runtime.risk_member import RiskMember
+from ledgerfed.runtime.member import MemberData
+from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.withdrawal import State, Withdrawal
 from ledgerfed.runtime.withdrawal_file import Entry
-from ledgerfed.store import open_store
+from ledgerfed.store import BlobStore, open_store
 
 _ELSEWHERE: Final = "on all members' nodes and in audit bundles"
 _RESTORED: Final = "this directory was restored, and its node has yet to learn what it sent after the backup"
+
+
+class RiskNode(Protocol):
+    """A member's directory in a risk federation, with the linear model or the Transformer."""
+
+    @property
+    def directory(self) -> Path:
+        """Where the node keeps its files."""
+
+    @property
+    def tell(self) -> Reporter | None:
+        """Who hears of long work."""
+
+    @property
+    def data(self) -> MemberData:
+        """Where the member's files are, and which rounds its node has seen by now."""
+
+    @property
+    def basis(self) -> RiskBasis:
+        """The outcome, encoders and columns of the shared model."""
 
 
 @dataclass(frozen=True)
 class History:
     """What a directory knows now of its member's updates; `withdrawn` has the salt of the entries' marks."""
 
-    home: Path
+    member: RiskNode
     withdrawn: Withdrawn
 
     def has_sent(self, entry: Entry) -> bool:
@@ -59,7 +80,7 @@ class History:
         return replace(found, remains=(*found.remains, *self._besides(entry)))
 
     def _in_updates(self, entry: Entry, blank: Withdrawal) -> Withdrawal:
-        manifests, index, known = self._manifests, self._member.data.index, self._units
+        manifests, index, known = self._manifests, self.member.data.index, self._units
         unknown = {one.round for one in manifests if has_update_of(one, index)} - known.keys()
         rounds = tuple(sorted(self._updates_with(entry) | unknown))
         remains = [
@@ -93,11 +114,11 @@ class History:
             summary=said,
             first_round=first.round,
             first_model=model,
-            remains=(*found.remains, *[tuned] * (self._member.basis.ridge == AUTO)),
+            remains=(*found.remains, *[tuned] * (self.member.basis.ridge == AUTO)),
         )
 
     def _in_sums(self, entry: Entry, blank: Withdrawal) -> Withdrawal:
-        index, batches = self._member.data.index, {one.batch for one in self._spendings_with(entry)}
+        index, batches = self.member.data.index, {one.batch for one in self._spendings_with(entry)}
         own = {one.sums.batch: one for one in self._manifests if one.sums and index in one.sums.roster}
         is_lacking = (
             self._journal.is_behind
@@ -120,7 +141,7 @@ class History:
         else:
             said = "no sum has had it under this id, and none will"
             return replace(blank, state=State.NEVER_IN, summary=said)
-        noise = self._config.privacy and self._config.privacy.noise
+        noise = None if self._config.privacy is None else self._config.privacy.noise
         bound = (
             "A sum is not anonymous"
             if noise is None
@@ -129,10 +150,10 @@ class History:
         return replace(found, remains=(f"every sum and every model stay {_ELSEWHERE}. {bound}",))
 
     def _besides(self, entry: Entry) -> Iterator[str]:
-        if not (self.home / JOINED).exists():
+        if not (self.member.directory / JOINED).exists():
             yield (
                 "if it was in the founder's files at the founding, it had a part in the shared units "
-                "(rounded means and spreads, or their ranges) and in the list of categories; they never change"
+                "(rounded means and spreads, or their ranges) and the list of categories, which are final"
             )
         if self.has_sent(entry):
             kept = "hashes of its id and values" if self._config.privacy is None else "its id"
@@ -166,25 +187,24 @@ class History:
     @cached_property
     def _journal(self) -> _Journal:
         self._manifests  # noqa: B018 (first, so that the journal has the update of each)
-        with open_store(self.home) as store:
+        with open_store(self.member.directory) as store:
             cases, spent = (store.journal.steps(self._file.federation, f"{step}:") for step in (CASES, SPENT))
             return _Journal(cases, spent, store.journal.awaits_start())
 
     @cached_property
     def _manifests(self) -> Sequence[Manifest]:
-        return self._member.manifests() if self._config.network is None else ()
+        if self._config.network is not None:
+            return ()
+        blobs, digests = BlobStore(self.member.directory / "blobs"), self.member.data.manifests.values()
+        return [Manifest.from_bytes(blobs.get(from_hex("a hash", digest, 32))) for digest in digests]
 
     @cached_property
     def _file(self) -> FederationFile:
-        return read_federation_file(self.home / FOUNDED)
+        return read_federation_file(self.member.directory / FOUNDED)
 
     @property
     def _config(self) -> FederationConfig:
         return self._file.config
-
-    @property
-    def _member(self) -> RiskMember:
-        return RiskMember(self.home)
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,44 +24,34 @@ from ledgerfed.modalities.read import read_modality
 from ledgerfed.modalities.same_ids import plain, spellings
 from ledgerfed.modalities.source import open_source
 from ledgerfed.modalities.withdrawn import Withdrawn
-from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.risk.data import RiskData
 from ledgerfed.risk.one_table import joined_by
 from ledgerfed.runtime.cohort_files import risk_data
 from ledgerfed.runtime.concerns import concerns_in
-from ledgerfed.runtime.directory import ENCODINGS, product_in
-from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.risk_member import open_any_risk
+from ledgerfed.runtime.directory import ENCODINGS
 from ledgerfed.runtime.standing import read_sight
 from ledgerfed.runtime.withdrawal import State, Withdrawal
 from ledgerfed.runtime.withdrawal_file import Entry, add_to_record, read_record
-from ledgerfed.runtime.withdrawal_history import History
+from ledgerfed.runtime.withdrawal_history import History, RiskNode
 
 LOOK_SECONDS: Final = 1.0
-_REMEDIES: Final = {
-    NETWORK: "its members' own clients read the data; remove the examples from your client's. What the "
-    "network has learnt from them stays in its weights",
-    "forecast": "it forecasts; remove the series from your table, and delete the forecasts that you stored "
-    "of it. Its earlier updates and the models made from them stay in the history",
-}
 
 
-def withdraw(
-    home: Path, ids: Sequence[str | int], wait: float, tell: Reporter | None = None
-) -> tuple[Withdrawal, ...]:
+def withdraw(member: RiskNode, ids: Sequence[str | int], wait: float) -> tuple[Withdrawal, ...]:
     """Withdraw these ids, and return their states after so many seconds at most (`Withdrawing.withdraw`)."""
-    files, record = _Files.of(home), read_record(home)
+    home, files = member.directory, _Files.of(member)
+    record = read_record(home)
     if not ids or not all(isinstance(one, str | int) or hasattr(one, "item") for one in ids):
         raise InvalidValueError(f"name each patient or machine by its id, such as 'P023'; got {ids!r:.80}")
     units = {plain(unit): unit for unit in map(label, ids)}.values()
-    spelt, history = {unit: files.spellings(unit) for unit in units}, History(home, record.withdrawn)
+    spelt, history = {unit: files.spellings(unit) for unit in units}, History(member, record.withdrawn)
     for unit in units:
         entry = record.entry(unit)
         if not (spelt[unit] or entry in record.entries or history.has_sent(entry)):
             raise NotFoundError(files.unknown(unit))
     record = add_to_record(home, spelt)
     entries, erased = [record.entry(unit) for unit in units], files.erase_encodings(record.withdrawn)
-    found = _awaited(home, record.withdrawn, entries, wait, tell)
+    found = _awaited(member, record.withdrawn, entries, wait)
     erased += files.erase_encodings(record.withdrawn)  # a running node may have been encoding
     done = (
         f"erased {counted(erased, 'cached encoding')}; ledgerfed stores no predictions, so delete any that "
@@ -74,30 +64,20 @@ def withdraw(
     )
 
 
-def withdrawals(home: Path) -> tuple[Withdrawal, ...]:
+def withdrawals(member: RiskNode) -> tuple[Withdrawal, ...]:
     """Return the states of all withdrawals, oldest first."""
-    _require_risk(home)
-    record = read_record(home)
-    return _states(home, record.withdrawn, record.entries)
+    record = read_record(member.directory)
+    return _states(member, record.withdrawn, record.entries)
 
 
-def _require_risk(home: Path) -> None:
-    if (product := product_in(home)) in _REMEDIES:
-        raise ConfigurationError(
-            f"nobody can be withdrawn from the federation of {home}: {_REMEDIES[product]}"
-        )
-    open_any_risk(home)
-
-
-def _states(home: Path, withdrawn: Withdrawn, entries: Sequence[Entry]) -> tuple[Withdrawal, ...]:
-    found = tuple(map(History(home, withdrawn).of, entries))
-    if all(one.state is not State.WAITING for one in found):
-        return found
-    node = read_sight(home)
-    notes = _obstacles(home) or ("the node is at work; `ledgerfed withdraw` gives the state later",)
-    if held_back := node and node.note.get("held_back"):
-        notes += (held_back,)
-    return tuple(replace(one, notes=notes) if one.state is State.WAITING else one for one in found)
+def _states(member: RiskNode, withdrawn: Withdrawn, entries: Sequence[Entry]) -> tuple[Withdrawal, ...]:
+    found = tuple(map(History(member, withdrawn).of, entries))
+    notes, node = dict[State, tuple[str, ...]](), read_sight(member.directory)
+    if any(one.state is State.WAITING for one in found):
+        notes[State.WAITING] = _obstacles(member.directory) or ("`ledgerfed withdraw` gives the state later",)
+    if node is not None and (held_back := node.note.get("held_back")):
+        notes[State.OUT] = (f"in this member's updates, {held_back}",)
+    return tuple(replace(one, notes=notes.get(one.state, ())) for one in found)
 
 
 def _obstacles(home: Path) -> tuple[str, ...]:
@@ -108,21 +88,22 @@ def _obstacles(home: Path) -> tuple[str, ...]:
 
 
 def _awaited(
-    home: Path, withdrawn: Withdrawn, entries: Sequence[Entry], seconds: float, tell: Reporter | None
+    member: RiskNode, withdrawn: Withdrawn, entries: Sequence[Entry], seconds: float
 ) -> tuple[Withdrawal, ...]:
     """Return the states once none waits, rounds cannot go on, or the time is over."""
+    home, tell = member.directory, member.tell
     deadline, told = time.monotonic() + seconds, None
     while True:
-        last, found = open_any_risk(home).data.round, _states(home, withdrawn, entries)
+        last, found = member.data.round, _states(member, withdrawn, entries)
         if all(one.state is not State.WAITING for one in found):
             return found
         if tell is not None and told != (last,) and seconds and not _obstacles(home):
             said = f"withdrawn; waiting for a refit, and the last certified round is {last or 'none yet'}"
             tell("waiting", said, round=last)
             told = (last,)
-        while open_any_risk(home).data.round == last:
+        while member.data.round == last:
             if time.monotonic() >= deadline or _obstacles(home):
-                return _states(home, withdrawn, entries)
+                return _states(member, withdrawn, entries)
             time.sleep(LOOK_SECONDS)
 
 
@@ -136,10 +117,9 @@ class _Files:
     unread: list[str] = field(default_factory=list)
 
     @classmethod
-    def of(cls, home: Path) -> _Files:
-        """Read the tables of a risk node; ConfigurationError: it is none, or its table has no ids."""
-        _require_risk(home)
-        member, files = open_any_risk(home), cls(home)
+    def of(cls, member: RiskNode) -> _Files:
+        """Read the tables of a risk node; ConfigurationError: its table has no ids."""
+        files = cls(member.directory)
         source, places = member.data.source, member.data.modalities
         data = risk_data(source, places)
         basis = replace(member.basis, outcome=source.target or member.basis.outcome)

@@ -35,6 +35,7 @@ def sites(new_world, held):
     return new_world(config=settings, tasks=tasks)
 
 
+@pytest.mark.threat("D7")
 def test_one_removal_brings_a_refit_with_all_members_and_then_rest(sites, held) -> None:
     sites.start()
     first = rest(sites)
@@ -64,7 +65,8 @@ def test_a_member_that_cannot_send_any_more_gets_a_model_without_its_update(site
 
 
 @pytest.mark.slow
-def test_a_member_that_calls_for_every_round_gets_a_bounded_number(sites, monkeypatch) -> None:
+@pytest.mark.threat("N18")
+def test_n18_a_member_that_calls_for_every_round_gets_a_bounded_number(sites, monkeypatch) -> None:
     monkeypatch.setattr(refit_calls, "MOST_ROUNDS", 2)
     sites.start()
     first = len(rest(sites))

@@ -100,6 +100,7 @@ def test_a_restored_member_that_has_lost_an_update_draws_anew_for_the_next_remov
     assert len(lost.keys() ^ after.keys()) >= 10
 
 
+@pytest.mark.threat("D6")
 def test_held_back_cases_return_with_enough_new_ones_and_not_before():
     rows = less(patients(90), "p0")
     member = having_sent(patients(90))
@@ -117,6 +118,7 @@ def test_the_held_back_cases_do_not_add_up_over_removals():
         assert 0 < len(rows) - len(member.send(rows)) <= 10
 
 
+@pytest.mark.threat("D6")
 def test_small_corrections_of_others_do_not_hide_a_removed_patient():
     rows = patients(90)
     member = having_sent(rows)
@@ -182,6 +184,7 @@ def test_any_two_updates_differ_by_no_or_enough_rows_also_where_many_rows_are_eq
         assert np.abs(np.subtract(*counts)).sum() not in range(1, 6)
 
 
+@pytest.mark.threat("D6")
 @pytest.mark.parametrize("cases", [1, 4])
 @pytest.mark.parametrize("seed", range(12))
 def test_no_combination_of_updates_has_few_cases_or_one_patient_of_a_class(seed, cases):
