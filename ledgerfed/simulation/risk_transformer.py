@@ -31,7 +31,7 @@ from ledgerfed.risk.checks import leaks, without
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.data import RiskData, notes_of
 from ledgerfed.risk.doubtful_values import checked_values
-from ledgerfed.risk.founding import basis_of, survey
+from ledgerfed.risk.founding import as_pinned, basis_of, survey
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import doubts, require_round, traced
 from ledgerfed.risk.units import design_of
@@ -92,7 +92,7 @@ def simulate_risk_transformer(
         read = survey(data, chosen, work, member_col, from_entry=False)
         members = members_of(read.outcomes, member_col)
         linear, left_out = basis_of(read, sorted(members.values(), key=lambda cases: -cases.sum()))
-        network = RiskNetwork.of(linear)
+        read, network = as_pinned(read, linear), RiskNetwork.of(linear)
         waveforms = network.waveforms(read.tables, read.outcomes.cases, work)
     cohorts = {name: member_cohort(linear, read, name, cases) for name, cases in members.items()}
     examples = {
