@@ -14,6 +14,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import cached_property
 from hashlib import sha256
+from math import isinf
 from pathlib import Path
 from threading import Lock
 from typing import TYPE_CHECKING, Any, Final
@@ -200,7 +201,7 @@ def _outcome_known(member: RiskMember, cases: pd.DataFrame) -> list[bool]:
     newest = {unit: at for at, unit in sorted(zip(ended.times.tolist(), ended.units, strict=True))}
     asked = read_cases(cases.set_axis(_keys(cases), axis=1))[0]
     pairs = zip(asked.units, asked.times.tolist(), strict=True)
-    return [unit in newest and newest[unit] >= at for unit, at in pairs]
+    return [unit in newest and (newest[unit] >= at or isinf(at)) for unit, at in pairs]
 
 
 def _keys(frame: pd.DataFrame) -> list[str]:

@@ -127,6 +127,8 @@ class PatientTable:
 
 def open_patients(name: str, data: Data, roles: Roles) -> PatientTable:
     """Return a table with ids, its own or its rows' numbers; it raises what `open_source` raises."""
+    import pandas as pd
+
     source = open_source(name, data, (roles.id_col, roles.member_col, roles.outcome), roles.time_col)
     taken = {*map(source.find, (roles.outcome, roles.member_col, roles.time_col))}
     usual = (found for found in map(source.find, ID_HEADINGS) if found not in taken)
@@ -137,5 +139,5 @@ def open_patients(name: str, data: Data, roles: Roles) -> PatientTable:
         source = open_source(name, data, (found, roles.member_col, roles.outcome), roles.time_col)
         return PatientTable(source, roles, found, has_ids=True)
     numbers = np.array([f"row {number}" for number in range(1, len(source.frame) + 1)], dtype=object)
-    numbered = replace(source, frame=source.frame.assign(**{roles.id_col: numbers}))
+    numbered = replace(source, frame=pd.concat([pd.DataFrame({roles.id_col: numbers}), source.frame], axis=1))
     return PatientTable(numbered, roles, roles.id_col, has_ids=False)

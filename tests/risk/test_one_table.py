@@ -126,6 +126,13 @@ def test_a_simulation_in_memory_takes_more_sites_than_a_ledger_is_founded_with(t
         lf.simulate_risk(table, **ROLES, workspace=tmp_path)
 
 
+@pytest.mark.filterwarnings("error::pandas.errors.PerformanceWarning")
+def test_a_wide_file_is_numbered_without_a_warning_of_pandas(tmp_path):
+    wide = pd.concat([PLAIN, *(PLAIN[["AGE", "SEX"]].add_suffix(f" {k}") for k in range(60))], axis=1)
+    wide.to_csv(tmp_path / "wide.csv", index=False)
+    assert founded(tmp_path / "wide.csv", predictors=BASELINE)[0] == {*BASELINE}
+
+
 def test_numbers_mixed_with_text_are_left_out_or_refused_with_a_remedy_that_works():
     table = PLAIN.drop(columns="SITE").assign(CODE=np.resize(["1", "2", "3", "11A"], len(PLAIN)))
     variables, notes = founded(table)

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 from fastapi.testclient import TestClient
 from ledgerfed_api.application import create_app
+from ledgerfed_api.own_risks import OwnRisks
 from ledgerfed_api.settings import Settings
 from support.node_processes import called
 from support.trial_tables import BASELINE, trial
@@ -64,3 +65,8 @@ def test_a_file_of_new_patients_gets_the_same_risks_by_command_and_by_rest(top):
         answer = client.post("/v1/risks", json={"modalities": {"attributes": NEW.to_dict("records")}}).json()
     np.testing.assert_allclose([item["risk"] for item in answer["items"]], by_row, rtol=1e-4)
     assert len({*by_row}) > 3
+
+
+def test_the_ranking_knows_who_has_had_the_event(top):
+    known = {risk.unique_id for risk in OwnRisks(top / "B").ranking().risks if risk.outcome_known}
+    assert known == {f"row {k + 1}" for k in np.flatnonzero(TRIAL.query("SITE == 'B'")["DIED"])}
