@@ -27,13 +27,21 @@ class OddsRatio(Schema):
     modality: str = Field(description="Empty for an intercept")
     feature: str
     coefficient: Real = Field(description="Log odds for one unit of the feature, or of its logarithm")
-    std_error: Real | None
+    std_error: Real
     per: Real = Field(description="The change, in such units, that the odds ratio is for")
-    odds_ratio: Real | None = Field(description="Null, like its interval and `std_error`, if it is withheld")
-    lower: Real | None
-    upper: Real | None
-    shrinkage: Real | None = Field(0, description="The share of its precision that is the ridge")
-    withheld: str = Field("", description="Why there is no odds ratio, such as `masked` or `separation`")
+    odds_ratio: Real
+    lower: Real
+    upper: Real
+    shrinkage: Real | None = Field(0, description="The ridge's share of its precision; null with noise")
+
+
+class WithheldTerm(Schema):
+    """A term whose odds ratio would mislead."""
+
+    modality: str
+    feature: str
+    coefficient: Real = Field(description="The model predicts with it; it is no estimate of an effect")
+    reason: str = Field(description="One or more of masked, cut, separation, collinear and constant")
 
 
 class MemberCases(Schema):
@@ -56,6 +64,7 @@ class OddsRatioList(Schema):
     horizon: str = Field(description="Empty unless the risk is that of an event within it")
     level: Level
     items: list[OddsRatio]
+    withheld: list[WithheldTerm] = Field([], description="The terms that are not among the items, and why")
     notes: list[str] = Field([], description="What weights, masks, limits and the ridge did to the model")
     members: list[MemberCases] = Field([], description="How many of each member's cases count")
     notice: str = NO_DEVICE

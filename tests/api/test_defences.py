@@ -78,8 +78,8 @@ def test_rest_and_the_dashboard_say_it(directory, walk):
     with TestClient(create_app(Settings(workspace=directory))) as client:
         latest = f"/v1/federations/0x{walk.federation.contract.hex()}/rounds/latest"
         found = client.get(f"{latest}/coefficients").json()
-        assert [term["withheld"] for term in found["items"]] == WITHHELD
-        assert [found["items"][1][key] for key in ("odds_ratio", "lower", "upper", "std_error")] == [None] * 4
+        assert [term["feature"] for term in found["items"]] == ["lactate.last", "embedding.0", "intercept"]
+        assert [(term["feature"], term["reason"]) for term in found["withheld"]] == [("age", "separation")]
         assert [member["counted"] for member in found["members"]] == [120] * 4 + [0]
         assert any(note.startswith(SEPARATION) for note in found["notes"])
         by_hash = latest.replace("rounds/latest", f"models/{found['model']}")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import asdict
-from typing import Annotated
+from typing import Annotated, Any
 
 from fastapi import APIRouter, Query
 from fastapi.responses import Response
@@ -32,6 +32,7 @@ from ledgerfed_api.risk_schemas import (
     OddsRatioList,
     Validation,
     ValidationAnswer,
+    WithheldTerm,
 )
 from ledgerfed_api.routes.parameters import DeskOf, FederationId, RoundId
 
@@ -50,13 +51,21 @@ def list_coefficients(
 
         def build() -> OddsRatioList:
             done = defences_of(view, found)
+            terms = done.terms(level)
             return OddsRatioList(
                 round=found.number,
                 model=to_hex(done.model.hash()),
                 outcome=done.basis.outcome,
                 horizon=done.basis.horizon,
                 level=level,
-                items=[OddsRatio(**term.document()) for term in done.terms(level)],
+                items=[_ratio(t.document()) for t in terms if not t.withheld],
+                withheld=[
+                    WithheldTerm(
+                        modality=t.modality, feature=t.feature, coefficient=t.coefficient, reason=t.withheld
+                    )
+                    for t in terms
+                    if t.withheld
+                ],
                 notes=notes_on(done),
                 members=[MemberCases(**row) for row in member_rows(done)],
                 notice=f"{NOISY} {NO_DEVICE}" if is_noisy(view) else NO_DEVICE,
@@ -121,3 +130,7 @@ def list_newton_steps(desk: DeskOf, federation: FederationId, asked: PageAsked) 
         return reply_live(
             Convergence(items=items, next_cursor=page.next_cursor, next=page.next, meta=view.meta())
         )
+
+
+def _ratio(term: dict[str, Any]) -> OddsRatio:
+    return OddsRatio(**{name: term[name] for name in OddsRatio.model_fields})
