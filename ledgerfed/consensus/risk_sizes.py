@@ -11,7 +11,6 @@ Rules:
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
@@ -51,8 +50,9 @@ def sizes(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, Siz
 
 def _limit(members: Sequence[tuple[int, int]], most: int) -> int:
     """Return the largest number of cases under which members, as (influence, cases), weigh at most `most`."""
-
-    def weight(limit: int) -> int:
-        return sum(influence * min(cases, limit) for influence, cases in members)
-
-    return bisect_right(range(1, 1 + max((cases for _, cases in members), default=0)), most, key=weight)
+    low, high = 0, max((cases for _, cases in members), default=0)
+    while low < high:
+        middle = (low + high + 1) // 2
+        fits = sum(influence * min(cases, middle) for influence, cases in members) <= most
+        low, high = (middle, high) if fits else (low, middle - 1)
+    return low

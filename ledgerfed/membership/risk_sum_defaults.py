@@ -13,11 +13,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from statistics import median_high
 from typing import Final
 
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.protocol.quorum import Threshold
 
 SPARE: Final = 4
 """A member can spare `min_cases` units for the totals if it has so many times as many."""
@@ -46,7 +48,9 @@ def _smallest_sum(config: FederationConfig, usual: int, units: Sequence[int]) ->
     """Return the least units of each member in a sum, and its least members; the usual ones if none do."""
     behind, possible = usual * (config.min_updates - config.faults), []
     for each in range(usual, 0, -1):
-        needed, able = config.faults - (-behind // each), sum(own >= each for own in units)
-        if able >= needed:
-            possible.append((2 * able >= len(units), each, needed))
+        needed = config.faults + (behind + each - 1) // each
+        if Threshold(frozenset(range(len(units))), needed).is_met(
+            k for k, n in enumerate(units) if n >= each
+        ):
+            possible.append((median_high(units) >= each, each, needed))
     return max(possible)[1:] if possible else (usual, config.min_updates)
