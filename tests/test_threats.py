@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from threats.catalogue import PAGE, ROOT, Removal, marked, threats, unmarked, written
 
-NAMES = [*(f"N{k}" for k in range(1, 19)), *(f"V{k}" for k in range(1, 8))]
+NAMES = [*(f"N{k}" for k in range(1, 20)), *(f"V{k}" for k in range(1, 8))]
 KNOWN = threats()
 FURTHER = [threat.name for threat in KNOWN if threat.name not in NAMES]
 REMOVALS = [removal for threat in KNOWN for removal in threat.removals]

@@ -83,6 +83,7 @@ class Claiming:
         return self.honest.scores(index, given, held)
 
 
+@pytest.mark.threat("N19")
 @pytest.mark.parametrize("members", [5, 12])
 @pytest.mark.parametrize("bias", [0.0, 0.5, 3.0])
 def test_a_member_that_claims_a_million_cases_gains_little_over_one_that_claims_twice_the_median(
@@ -101,6 +102,7 @@ def test_a_claim_so_large_that_its_usual_weight_rounds_to_zero_counts_for_nothin
     assert weights(played([Claiming(honest[0], 200_000, 3.0), *honest[1:]], 1))[0] == 0
 
 
+@pytest.mark.threat("N19")
 def test_a_large_site_that_flips_its_outcomes_is_refused_and_loses_its_reputation():
     first, *others = hospitals((2000, *[150] * 8))
     run = played([RiskTask(first.cohort.flipped(), first.basis), *others])
@@ -108,6 +110,7 @@ def test_a_large_site_that_flips_its_outcomes_is_refused_and_loses_its_reputatio
     assert run.reputations[0].trainer.value < run.config.genesis_reputation.trainer.value
 
 
+@pytest.mark.threat("N19")
 @pytest.mark.parametrize("members", [6, 12])
 def test_both_verifiers_bound_the_move_alike_and_cut_the_member_that_pulls(members):
     """Member 0 is large and pulls, member 1 is large and honest, and member 2 has another event rate."""
