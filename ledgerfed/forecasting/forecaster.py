@@ -29,9 +29,9 @@ from ledgerfed.forecasting.network_weight import with_network
 from ledgerfed.forecasting.own_models import Combined, own_forecast
 from ledgerfed.forecasting.restating import restated
 from ledgerfed.forecasting.result import Part
-from ledgerfed.forecasting.selection import AUTO, named_family
+from ledgerfed.forecasting.selection import AUTO, named_family, own_candidates
 from ledgerfed.forecasting.validation import unseen_errors
-from ledgerfed.forecasting.views import own_view, shared_view
+from ledgerfed.forecasting.views import shared_view
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import PreparedSeries, prepare_all
@@ -54,9 +54,9 @@ class OwnModels:
             )
         self.panel, changes = restated(panel, ahead)
         self.ahead, self.named = ahead, named_family(family)
-        self.candidates = Candidates(own_view(self.panel, basis, ahead))
+        self.candidates, made = own_candidates(self.panel, basis, ahead)
         self.notes = (*changes, *self.candidates.view.notes)
-        self.forecast = cache(partial(own_forecast, self.candidates, named=self.named))
+        self.forecast = cache(partial(own_forecast, self.candidates, named=self.named, made=made))
 
 
 class Forecaster:

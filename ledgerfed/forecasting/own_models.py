@@ -40,10 +40,12 @@ class Combined:
         return self.paths[:, known:].diagonal().copy()
 
 
-def own_forecast(candidates: Candidates, steps: int, named: Family | None) -> Combined:
+def own_forecast(
+    candidates: Candidates, steps: int, named: Family | None, made: Selection | None = None
+) -> Combined:
     """Return the forecasts of the selected families, or of the `named` one if it fits.
 
-    InvalidValueError: no family fits the rows.
+    A selection that was `made` already serves for its horizon. InvalidValueError: no family fits the rows.
     """
     view = candidates.view
     if named is not None:
@@ -56,7 +58,7 @@ def own_forecast(candidates: Candidates, steps: int, named: Family | None) -> Co
             note = f"the family {named.name!r} does not fit ({cause_of(error)}); the selected ones forecast"
             return replace(found, notes=(note, *found.notes))
         return _combined(view, select(candidates, steps, named), {0: whole}, [])
-    selection = select(candidates, steps)
+    selection = made if made and made.weights.shape[1] == steps else select(candidates, steps)
     places = np.flatnonzero(selection.weights.any(axis=1)).tolist()
     fitted, failed = fit_each(candidates, [selection.families[place] for place in places], view.seen, steps)
     earlier = {

@@ -13,13 +13,14 @@ Rules:
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cache
 from typing import Final
 
 import numpy as np
 
 from ledgerfed.errors import LedgerFedError
+from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.autoregression import Autoregression
 from ledgerfed.forecasting.candidates import UNFIT, Candidate, Candidates
 from ledgerfed.forecasting.handover import Handover, fingerprint
@@ -31,7 +32,7 @@ from ledgerfed.models.intermittent import is_intermittent
 from ledgerfed.models.registry import registry
 from ledgerfed.models.seasonality import season_modelled
 from ledgerfed.models.smoothing import ExponentialSmoothing
-from ledgerfed.series import Window
+from ledgerfed.series import Panel, Window
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, own_family, until
 
@@ -64,10 +65,15 @@ class Selection:
         return [self.families[place] for place in np.argsort(-self.weights.mean(axis=1), kind="stable")]
 
 
-_FOR_UPDATES: Final = Handover[tuple[tuple[str, ...], Selection]](64 << 20)
-"""Selections that were made for updates. Their families are names, since a regression holds its rows."""
-_BYTES_A_FAMILY: Final = 2_000
-"""About what a family's validation takes beside its forecasts."""
+_FOR_UPDATES: Final = Handover[tuple[Candidates, Selection]](64 << 20)
+_BYTES_A_FAMILY, _COPIES = 4_000, 6
+"""About what a family's validation takes beside its forecasts, and how often candidates hold their rows."""
+
+
+def own_candidates(panel: Panel, basis: Basis, ahead: int) -> tuple[Candidates, Selection | None]:
+    """Return the candidates of a series' `own_view`, and their selection if an update has made it."""
+    made = _FOR_UPDATES.take(fingerprint((panel, basis, ahead)))
+    return made or (Candidates(own_view(panel, basis, ahead)), None)
 
 
 def named_family(name: str) -> Family | None:
@@ -77,10 +83,6 @@ def named_family(name: str) -> Family | None:
 
 def select(candidates: Candidates, steps: int, named: Family | None = None) -> Selection:
     """Return the weights of the families for forecasts up to `steps` rows ahead; a `named` one has all."""
-    if named is None and (kept := _FOR_UPDATES.take(_key(candidates, steps))):
-        names, selection = kept
-        by_name = {family.name: family for family in (*_selectable(), *candidates.linear)}
-        return replace(selection, families=tuple(by_name[name] for name in names))
     view = candidates.view
     values = view.y[: view.seen]
     cut = first_validated(values, steps, view.basis.frequency)
@@ -96,18 +98,6 @@ def select(candidates: Candidates, steps: int, named: Family | None = None) -> S
     )
     tried = tuple(fitted[place] for place in kept)
     return Selection(tuple(families[place] for place in kept), shares, cut, tried, tuple(failed))
-
-
-def _key(candidates: Candidates, steps: int) -> bytes:
-    return fingerprint((candidates.view, steps, [family.name for family in _selectable()]))
-
-
-def _hand_over(candidates: Candidates, steps: int, selection: Selection) -> None:
-    """Keep a validated selection for the next `select` on the same rows."""
-    if selection.tried:
-        names = tuple(family.name for family in selection.families)
-        size = sum(found.paths.nbytes + _BYTES_A_FAMILY for found in selection.tried)
-        _FOR_UPDATES.put(_key(candidates, steps), (names, replace(selection, families=())), size)
 
 
 def fit_each(
@@ -186,7 +176,10 @@ def _ranked(prepared: PreparedSeries, steps: int) -> list[Family]:
     if prepared.panel is None:
         return []
     basis, asked = prepared.train.basis, until(prepared.panel.head(len(prepared.train.y)), steps)
-    candidates = Candidates(own_view(affordable(asked, basis, steps, steps), basis, steps))
+    given = affordable(asked, basis, steps, steps), basis, steps
+    candidates = Candidates(own_view(*given))
     selection = select(candidates, steps)
-    _hand_over(candidates, steps, selection)
+    size = sum(found.paths.nbytes + _BYTES_A_FAMILY for found in selection.tried)
+    size += _COPIES * candidates.univariate().X.nbytes + _BYTES_A_FAMILY
+    _FOR_UPDATES.put(fingerprint(given), (candidates, selection), size)
     return selection.ranked

@@ -18,6 +18,7 @@ from ledgerfed.models.orders import Order
 from ledgerfed.series.arrays import Floats
 
 _DOUBLINGS: Final = 24
+_FEW_STATES: Final = 4
 _FADED: Final = 1e-13
 
 
@@ -135,7 +136,14 @@ def innovations_form(ar_polynomial: Floats, ma_polynomial: Floats) -> Innovation
 
 
 def stationary(F: Floats, Q: Floats) -> Floats:
-    """Return the solution of X = F X Fᵀ + Q for a stable F, by doubling (Anderson & Moore 1979, 6.7)."""
+    """Return the solution of X = F X Fᵀ + Q for a stable F, by doubling (Anderson & Moore 1979, 6.7).
+
+    For a few states, one linear system in the entries of X takes less time.
+    """
+    if len(F) <= _FEW_STATES:
+        system = -(F[:, None, :, None] * F[None, :, None, :]).reshape(F.size, F.size)
+        system.flat[:: F.size + 1] += 1.0
+        return np.asarray(np.linalg.solve(system, Q.ravel()).reshape(F.shape), np.float64)
     X = Q
     for _ in range(_DOUBLINGS):
         change = F.dot(X).dot(F.T)
