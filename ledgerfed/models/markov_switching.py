@@ -120,7 +120,9 @@ class MarkovSwitching:
         if (lag := _shortest_lag(design)) is not None:
             start = _sudden_start(coefficients, noise, columns.index(lag), float(np.nanvar(y)))
             searches.append((replace(plain, jumps=True), start))
-        return _ordered(columns, _best(self.name, searches, noise))
+        found = _ordered(columns, _best(self.name, searches, noise))
+        noisy(self.name, found.variances[:1])  # the filter divides by each variance
+        return found
 
     def work(self, design: Design) -> float:
         """Return the work of a fit and its paths; infinite unless the series has a sign of regimes."""

@@ -154,6 +154,12 @@ def test_a_series_without_noise_and_a_climb_without_end_are_fit_errors(
         MarkovSwitching().fit(hourly(switching(60)[0]))
 
 
+def test_a_regime_without_noise_is_a_fit_error() -> None:
+    noise = np.random.default_rng(0).normal(size=200) * np.repeat([1e-5, 2e-3], 100)
+    with pytest.raises(FitError, match="reproduces the series exactly"):
+        MarkovSwitching().fit(hourly(noise))
+
+
 def test_the_gradient_of_the_likelihood_is_its_slope() -> None:
     y, x, _ = switching(120)
     seen, restarts = np.arange(120) % 11 != 5, np.arange(120) % 70 == 0
