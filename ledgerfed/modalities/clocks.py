@@ -17,7 +17,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.encoder import Clock
 from ledgerfed.modalities.labels import coded
 from ledgerfed.series.arrays import Floats
-from ledgerfed.tables.numbers import MISSING, read_numbers
+from ledgerfed.tables.numbers import NOT_AVAILABLE, read_numbers
 from ledgerfed.tables.times import read_times
 
 if TYPE_CHECKING:
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 
 _ISO: Final = re.compile(r"\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?)?)?")
 _ZONE: Final = re.compile(r":\d\d(?:[.,]\d+)? ?(?:[ap]m)? ?(?:Z|UTC|GMT|[+-]\d\d:?(?:\d\d)?)$", re.IGNORECASE)
-_NO_TIME: Final = MISSING | {"nat"}
 _MICROSECONDS: Final = 1e6
 
 
@@ -61,7 +60,7 @@ def read_clock(column: pd.Series, place: str) -> Times:
         values = column.to_numpy(dtype=np.float64, na_value=np.nan)
         return Times(np.where(np.isfinite(values), values, np.nan), Clock.NUMBERS)
     codes, cells = coded(column)
-    filled = np.array([cell.lower() not in _NO_TIME for cell in cells])
+    filled = np.array([cell.lower() not in NOT_AVAILABLE for cell in cells])
     first = pd.Series(codes).drop_duplicates()
     rows = dict(zip(first.tolist(), first.index.tolist(), strict=True))
     read = _read(cells[filled].tolist(), [f"row {rows[at] + 1}" for at in np.flatnonzero(filled)], place)

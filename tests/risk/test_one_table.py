@@ -133,6 +133,14 @@ def test_a_wide_file_is_numbered_without_a_warning_of_pandas(tmp_path):
     assert founded(tmp_path / "wide.csv", predictors=BASELINE)[0] == {*BASELINE}
 
 
+def test_a_survival_time_may_be_missing_as_sas_writes_it(tmp_path):
+    table = TRIAL.assign(TD=TRIAL["TD"].astype(str).mask(TRIAL.index < 2, "."))
+    table.to_csv(tmp_path / "trial.csv", index=False)
+    assert (
+        "left out 2 rows without 'TD'" in founded(tmp_path / "trial.csv", "TD", 180, predictors=BASELINE)[1]
+    )
+
+
 def test_numbers_mixed_with_text_are_left_out_or_refused_with_a_remedy_that_works():
     table = PLAIN.drop(columns="SITE").assign(CODE=np.resize(["1", "2", "3", "11A"], len(PLAIN)))
     variables, notes = founded(table)
