@@ -100,10 +100,9 @@ def without_labs(folder: Path, seed: int) -> Figures:
     yield "honest updates refused", refused(fed, [])
 
 
-def attacked(folder: Path, seed: int) -> Figures:
+def attacked(folder: Path, seed: int, kinds: dict[str, Any]) -> Figures:
     scenario = data.icu(folder, seed)
     clean = by_member(trained(scenario), scenario)["log_loss", "federated"].drop(BYZANTINE).mean()
-    kinds = {"flipped": "flip", "shuffled": shuffled_labels, "ring": Ring(), "freezing ring": Ring(True)}
     for name, attack in kinds.items():
         fed = trained(scenario, attacks=dict.fromkeys(BYZANTINE, attack))
         loss, verdicts = (
@@ -173,7 +172,14 @@ STUDIES: dict[str, Callable[[Path, int], Figures]] = {
     "icu": lambda folder, seed: against_rivals(data.icu(folder, seed)),
     "icu-set-b": lambda folder, seed: against_rivals(data.icu(folder, seed, set_b=True)),
     "labs": without_labs,
-    "attacks": attacked,
+    "attacks": lambda folder, seed: attacked(
+        folder,
+        seed,
+        {"flipped": "flip", "shuffled": shuffled_labels, "ring": Ring(), "freezing ring": Ring(True)},
+    ),
+    "claims": lambda folder, seed: attacked(
+        folder, seed, {"one is large": Ring(large=1), "all large, freezing": Ring(True, large=4)}
+    ),
     "engines": lambda folder, seed: against_rivals(data.engines(folder, seed)),
     "engine-log": lambda folder, seed: plainly(data.engine_log(folder, seed), horizon=data.HORIZON),
     "types-200": lambda folder, seed: natural(data.icu_types(folder, seed, 200)),

@@ -62,7 +62,7 @@ def icu_types(folder: Path, seed: int, stays: int | None) -> Scenario:
     outcomes, tables = icu_tables(folder)
     kinds = tables["patients"].set_index("unique_id").ICUType.map("type {:.0f}".format)
     tables = tables | {"patients": tables["patients"].drop(columns="ICUType")}
-    return _by_site(outcomes.assign(member=outcomes.unique_id.map(kinds)), tables, seed, stays)
+    return by_site(outcomes.assign(member=outcomes.unique_id.map(kinds)), tables, seed, stays)
 
 
 def engines(folder: Path, seed: int) -> Scenario:
@@ -100,7 +100,7 @@ def heart(folder: Path, seed: int) -> Scenario:
         dict.fromkeys(("chest_pain", "resting"), "category")
     )
     tables = {name: rows[["unique_id", *columns]] for name, columns in HEART.items()}
-    return _by_site(rows[["unique_id", "y", "member"]], tables, seed, None)
+    return by_site(rows[["unique_id", "y", "member"]], tables, seed, None)
 
 
 def _dealt(
@@ -113,7 +113,7 @@ def _dealt(
     return Scenario(train.sort_values("member", kind="stable"), test, tables)
 
 
-def _by_site(
+def by_site(
     outcomes: pd.DataFrame, tables: Mapping[str, pd.DataFrame], seed: int, most: int | None
 ) -> Scenario:
     sites = [rows.sample(frac=1, random_state=seed) for _, rows in outcomes.groupby("member")]

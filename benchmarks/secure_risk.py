@@ -89,6 +89,7 @@ STUDIES: dict[str, Callable[[Path, int], Figures]] = {
     "labs": without_labs,
     "liver": lambda _, seed: liver(seed),
     "heart": lambda folder, seed: secure(data.heart(folder, seed)),
+    "engines": lambda folder, seed: secure(data.engines(folder, seed)),
     "engine-log": lambda folder, seed: secure(
         data.engine_log(folder, seed), horizon=data.HORIZON, publish_units=True
     ),
