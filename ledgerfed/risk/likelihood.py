@@ -21,6 +21,8 @@ INTERCEPT_RIDGE: Final = 1 / 16
 """The penalty on intercepts in a member's own fit: they stay finite if it has one class only."""
 BASELINE_RIDGE: Final = 1 / 2
 """That on the changes of a baseline hazard, of which there are many for a member's few events."""
+FLAT: Final = 1e6
+"""That without any event: the hazard would else seem to fall, as the changes share the low level."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -119,7 +121,8 @@ class RiskRows:
 
     def penalty(self, ridge: float) -> Floats:
         """Return the penalty of each coefficient in a member's own fit, [d]."""
-        features, between = self.X.shape[1], INTERCEPT_RIDGE if self.terms is None else BASELINE_RIDGE
+        features, of_baseline = self.X.shape[1], BASELINE_RIDGE if self.events.any() else FLAT
+        between = INTERCEPT_RIDGE if self.terms is None else of_baseline
         return np.repeat([ridge, between, INTERCEPT_RIDGE], [features, self.width - features - 1, 1])
 
     def _of_intercepts(self, values: Floats) -> Floats:

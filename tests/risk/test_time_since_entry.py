@@ -163,3 +163,9 @@ def test_an_update_does_not_hold_the_row_of_the_longest_survivor():
     assert whole.information[0, alone] / whole.information[-1, alone] == pytest.approx(3)
     assert not sent.information[: len(basis.columns), alone].any()
     assert sent.moment == pytest.approx(whole.moment)
+
+
+def test_the_own_model_of_a_member_without_events_has_a_flat_baseline():
+    ids = [*range(6)]
+    basis, _, cohort = cases_of({"unique_id": ids, "ds": 90, "y": 0}, {"unique_id": ids, "x": ids})
+    assert np.abs(cohort.rows(basis).fit(1.0)[-basis.intervals : -1]).max() < 1e-4
