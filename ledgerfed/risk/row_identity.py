@@ -40,7 +40,7 @@ def by_content(outcomes: Outcomes, attributes: Encoded) -> Outcomes:
     cases = np.split(followed[np.argsort(owner, kind="stable")], np.cumsum(np.bincount(owner))[:-1])
     seen, names = Counter[str](), np.empty(len(units), dtype=object)
     for unit in np.argsort(first):
-        content = "-".join(_hash(rows[unit]) for rows in (*blocks, cases))
+        content = "-".join(map(_hash, [*(block[unit] for block in blocks), cases[unit]]))
         seen[content] += 1
         names[unit] = f"row-{content}-{seen[content]}"
     return replace(outcomes, cases=replace(outcomes.cases, units=names[owner]))

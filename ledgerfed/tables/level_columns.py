@@ -19,7 +19,8 @@ from ledgerfed.tables.table import Column, Kind, Table, coded
 
 def own_levels(table: Table, layout: Layout, texts: Iterable[str]) -> list[Levels]:
     """Return those of a founder's columns of text that have a few levels, and change within a series."""
-    valued = ~np.isnan([table.values(name, Kind.NUMBER) for name in layout.targets]).all(axis=0)
+    targets = [table.values(name, Kind.NUMBER) for name in layout.targets]
+    valued: Booleans = np.asarray(~np.isnan(targets).all(axis=0))
     keys = [table.columns[key].cells for key in layout.keys]
     series = max(1, len({*zip(*keys, strict=True)}))
     changing = (name for name in texts if len({*zip(table.columns[name].cells, *keys, strict=True)}) > series)
