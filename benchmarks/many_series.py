@@ -1,11 +1,14 @@
-"""Measures CPU time and peak memory for thousands of generated daily series, beside statsforecast.
+"""Measures CPU time and peak memory for many generated daily or quarterly series, beside statsforecast.
 
     python benchmarks/many_series.py [--series 5000] [--rival-series 5000] [--jobs 1] [--command]
+    python benchmarks/many_series.py --quarterly [--series 150] [--repeats 3]
 
-ledgerfed trains a federation on the table and forecasts a week with an 80 % interval; statsforecast forecasts
-the same with AutoETS, AutoTheta and MSTL. Each runs in a process of its own, without a pretrained model. CPU
-time includes imports and child processes, and memory is the largest sum over the processes at one time.
-statsforecast fits each series alone, so with fewer `--rival-series` its time is scaled up to all of them.
+ledgerfed trains a federation on the table and forecasts a week, or two years, with an 80 % interval;
+statsforecast forecasts the same with AutoETS, AutoTheta and MSTL. Each runs in a process of its own, without
+a pretrained model. CPU time includes imports and child processes, and memory is the largest sum over the
+processes at one time. statsforecast 2.1 does without numba, so neither compiles anything. It fits each series
+alone, so with fewer `--rival-series` its time is scaled up to all of them. With `--repeats` the two take
+turns, and the least time of each counts.
 """
 
 from __future__ import annotations
@@ -30,7 +33,7 @@ import sys, pandas as pd, ledgerfed as lf
 from ledgerfed.cli.jobs import pool
 df = pd.read_parquet(sys.argv[1])
 with pool(int(sys.argv[2])) as executor:
-    found = lf.simulate(df, h=7, member_col="member", executor=executor).forecast(level=[80])
+    found = lf.simulate(df, h=int(sys.argv[4]), member_col="member", executor=executor).forecast(level=[80])
 found.to_parquet(sys.argv[3])
 """
 STATSFORECAST = """
@@ -38,14 +41,15 @@ import sys, pandas as pd
 from statsforecast import StatsForecast
 from statsforecast.models import MSTL, AutoETS, AutoTheta
 df = pd.read_parquet(sys.argv[1], columns=["unique_id", "ds", "y"])
-models = StatsForecast([AutoETS(7), AutoTheta(7), MSTL(7)], freq="D", verbose=sys.stderr.isatty())
+h, season, freq = int(sys.argv[3]), int(sys.argv[4]), sys.argv[5]
+models = StatsForecast([AutoETS(season), AutoTheta(season), MSTL(season)], freq, verbose=sys.stderr.isatty())
 if len(df):
-    models.forecast(df=df, h=7, level=[80]).to_parquet(sys.argv[2])
+    models.forecast(df=df, h=h, level=[80]).to_parquet(sys.argv[2])
 """
 COMMAND = "from ledgerfed.cli import main; main()"
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, order=True)
 class Cost:
     """What a program took, with its child processes."""
 
@@ -53,7 +57,7 @@ class Cost:
     gigabytes: float
 
     def __str__(self) -> str:
-        return f"{self.cpu_seconds:,.0f} s of CPU, {self.gigabytes:.2f} GB"
+        return f"{self.cpu_seconds:,.1f} s of CPU, {self.gigabytes:.2f} GB"
 
 
 def generated(series: int, days: int, members: int) -> pd.DataFrame:
@@ -70,6 +74,27 @@ def generated(series: int, days: int, members: int) -> pd.DataFrame:
             "y": y.ravel(),
         }
     )
+
+
+def quarterly(series: int, members: int, h: int) -> pd.DataFrame:
+    """Return series of 24 to 120 quarters and `h` more, which end together.
+
+    Half have a steady trend and half a wandering one. A third each has no season, a weak or a strong one,
+    which is added to the level or multiplies it.
+    """
+    rng, tables = np.random.default_rng(0), []
+    for number in range(series):
+        rows = int(rng.integers(24, 121)) + h
+        slope = rng.normal(0.005, 0.008) + rng.normal(0, rng.choice([0, 0.001]), rows).cumsum()
+        level = np.exp((slope + rng.normal(0, rng.uniform(0.003, 0.03), rows)).cumsum())
+        season = np.resize(rng.normal(0, rng.choice([0, 0.03, 0.15]), 4), rows)
+        y = level + season * (level if rng.random() < 0.5 else level.min())
+        y *= rng.uniform(50, 5_000) * np.exp(rng.normal(0, rng.uniform(0.003, 0.05), rows))
+        names = {"member": f"m{number % members}", "unique_id": f"s{number}"}
+        tables.append(
+            pd.DataFrame({**names, "ds": pd.date_range(end="2025", periods=rows, freq="QS"), "y": y})
+        )
+    return pd.concat(tables, ignore_index=True)
 
 
 def cost(program: str, *arguments: object) -> Cost:
@@ -97,33 +122,38 @@ def cost(program: str, *arguments: object) -> Cost:
 
 
 def errors(forecasts: pd.DataFrame, truth: pd.DataFrame, models: list[str]) -> str:
-    """Return each model's mean absolute percentage error on the week that follows."""
+    """Return each model's mean absolute percentage error on the rows that follow."""
     both = forecasts.merge(truth[["unique_id", "ds", "y"]])
     return ", ".join(f"{model} {100 * (both[model] / both.y - 1).abs().mean():.2f} %" for model in models)
 
 
 def measure(options: argparse.Namespace, folder: Path) -> None:
     """Print the costs, their ratio, and the errors."""
-    whole = generated(options.series, options.days + 7, options.members)
-    known = whole.ds < whole.ds.min() + pd.Timedelta(days=options.days)
-    table, truth, asked = (
-        whole[known],
-        whole[~known],
-        min(options.rival_series or options.series, options.series),
-    )
+    series = options.series or (150 if options.quarterly else 5_000)
+    members = options.members or (series if options.quarterly else 20)
+    if options.quarterly:
+        (h, *season), whole, size = (8, 4, "QS"), quarterly(series, members, 8), "24 to 120 quarters"
+    else:
+        (h, *season), size = (7, 7, "D"), f"{options.days} days"
+        whole = generated(series, options.days + 7, members)
+    known = whole.groupby("unique_id").cumcount(ascending=False) >= h
+    table, truth, asked = whole[known], whole[~known], min(options.rival_series or series, series)
     every, some, none, ours, theirs = (folder / f"{n}.parquet" for n in ("all", "some", "none", "lf", "sf"))
-    for path, series in ((every, options.series), (some, asked), (none, 0)):
-        table[: series * options.days].to_parquet(path, index=False)
-    say(f"{options.series:,} generated series of {options.days} days in {options.members} members")
-    own = cost(LEDGERFED, every, options.jobs, ours)
+    for path, count in ((every, series), (some, asked), (none, 0)):
+        table[table.unique_id.isin(table.unique_id.unique()[:count])].to_parquet(path, index=False)
+    say(f"{series:,} generated series of {size} in {members} members")
+    turns = [
+        (cost(LEDGERFED, every, options.jobs, ours, h), cost(STATSFORECAST, some, theirs, h, *season))
+        for _ in range(options.repeats)
+    ]
+    own, rival = map(min, zip(*turns, strict=True))
     if len(found := pd.read_parquet(ours)) != len(truth):
         raise SystemExit(f"ledgerfed made {len(found):,} of {len(truth):,} forecasts")
     say(f"lf.simulate and forecast, jobs={options.jobs}: {own}")
-    start, rival = cost(STATSFORECAST, none, theirs), cost(STATSFORECAST, some, theirs)
-    scaled = start.cpu_seconds + (rival.cpu_seconds - start.cpu_seconds) * options.series / asked
+    start = cost(STATSFORECAST, none, theirs, h, *season)
+    scaled = start.cpu_seconds + (rival.cpu_seconds - start.cpu_seconds) * series / asked
     say(
-        f"statsforecast on {asked:,} series: {rival}"
-        + f"; scaled to all, {scaled:,.0f} s" * (asked < options.series)
+        f"statsforecast on {asked:,} series: {rival}" + f"; scaled to all, {scaled:,.0f} s" * (asked < series)
     )
     say(f"ratio of CPU: {own.cpu_seconds / scaled:.2f}")
     both = pd.read_parquet(theirs).merge(found)
@@ -140,8 +170,11 @@ def say(line: str) -> None:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
-    for option, default in (("series", 5_000), ("days", 365), ("members", 20), ("jobs", 1)):
+    for option, default in (("days", 365), ("jobs", 1), ("repeats", 1)):
         parser.add_argument(f"--{option}", type=int, default=default)
+    parser.add_argument("--quarterly", action="store_true", help="quarterly series in place of daily ones")
+    parser.add_argument("--series", type=int, help="default: 5,000 daily or 150 quarterly ones")
+    parser.add_argument("--members", type=int, help="default: 20, or each quarterly series is one")
     parser.add_argument("--rival-series", type=int, help="how many statsforecast gets; default: all")
     parser.add_argument("--command", action="store_true", help="measure the command line, too")
     with tempfile.TemporaryDirectory() as scratch:
