@@ -7,6 +7,7 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.modalities.clocks import Timed
 from ledgerfed.modalities.durations import DAY, clock_of, parse_duration
 from ledgerfed.modalities.encoder import Cases, Clock
 from ledgerfed.modalities.entry import ENTRY, Entries, read_entries, time_since_entry
@@ -52,7 +53,8 @@ def with_entry(
     """
     if not basis.knots:
         return cases, []
-    timed = next((one for one in (cases, *tables.values()) if one.clock is not Clock.NONE), cases)
+    clocks: list[Timed] = [cases, *tables.values()]
+    timed = next((one for one in clocks if one.clock is not Clock.NONE), cases)
     clock = clock_of(basis.horizon)
     if timed.clock not in (clock, Clock.NONE):
         other = (
