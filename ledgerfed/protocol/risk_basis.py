@@ -143,8 +143,8 @@ class RiskBasis(Document):
     def intercept_names(self) -> tuple[str, ...]:
         """What people call the intercepts, in their order."""
         later = range(2, self.intervals - len(self.knots[1:]) + 1)
-        times = pairwise(knot / KNOTS_A_HORIZON for knot in self.knots)
-        changes = (f"{one:g} to {other:g} horizons since entry" for one, other in times)
+        times = pairwise(map(_in_horizons, self.knots))
+        changes = (f"{one} to {other} horizons since entry" for one, other in times)
         return (*(f"interval {k}" for k in later), *changes, "intercept")
 
     @property
@@ -184,6 +184,11 @@ def require_decimal(name: str, text: str) -> str:
     if not _DECIMAL.fullmatch(text):
         raise InvalidValueError(f"{name} is a decimal number such as 0.25, got {text!r}")
     return text
+
+
+def _in_horizons(knot: int) -> str:
+    whole, thousandths = divmod(1000 * knot // KNOTS_A_HORIZON, 1000)
+    return f"{whole}.{thousandths:03}".rstrip("0").rstrip(".")
 
 
 def is_positive(decimal: str) -> bool:
