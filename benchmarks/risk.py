@@ -40,7 +40,7 @@ def trained(scenario: data.Scenario, **options: Any) -> lf.RiskSimulation:
 
 def by_member(fed: lf.RiskSimulation, scenario: data.Scenario) -> pd.DataFrame:
     """Return the measures with a row for each member, and columns by measure and model."""
-    return fed.compare(scenario.test).pivot(index="member", columns="model")
+    return fed.compare(scenario.test, scenario.tested).pivot(index="member", columns="model")
 
 
 def features(fed: lf.RiskSimulation, outcomes: pd.DataFrame) -> np.ndarray:

@@ -30,11 +30,15 @@ HEART = {
 
 @dataclass(frozen=True)
 class Scenario:
-    """Outcomes to train on, with `member`; outcomes of other units, with it at natural sites; modalities."""
+    """Outcomes to train on, with `member`; outcomes of other units, with it at natural sites; modalities.
+
+    In an event log every unit of the modalities is at risk, so its test has `tested` ones of its own.
+    """
 
     train: pd.DataFrame
     test: pd.DataFrame
     modalities: Mapping[str, pd.DataFrame]
+    tested: Mapping[str, pd.DataFrame] | None = None
 
     def lacking(self, modality: str, members: list[str]) -> Scenario:
         """Return the scenario in which these members have no rows of a modality."""
@@ -86,7 +90,8 @@ def engine_log(folder: Path, seed: int) -> Scenario:
     train = found.train.assign(
         y=(found.train.ds <= watched).astype(int), ds=np.minimum(found.train.ds, watched)
     )
-    return replace(found, train=train)
+    tested = {name: table[table.unique_id.isin(found.test.unique_id)] for name, table in whole.items()}
+    return replace(found, train=train, tested=tested)
 
 
 def heart(folder: Path, seed: int) -> Scenario:

@@ -1,8 +1,8 @@
 """Measures time-to-event risks, through the public API and with its defaults.
 
-    python benchmarks/risk_survival.py FOLDER [trial generated engines reference] [--seeds 0 1 2 3 4]
+    python benchmarks/risk_survival.py FOLDER [trial generated reference] [--seeds 0 1 2 3 4]
 
-FOLDER holds `trials/IST.csv` and `cmapss/`. The study `reference` needs lifelines and scikit-survival, which
+FOLDER holds `trials/IST.csv`. The study `reference` needs lifelines and scikit-survival, which
 are no dependencies of ledgerfed; `--reference-python` names an interpreter that has them.
 docs/risk-results.md has the last results.
 """
@@ -19,12 +19,11 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
-import risk_data
 from statsmodels.duration.survfunc import SurvfuncRight
 
 import ledgerfed as lf
 from ledgerfed.measures.censoring import censoring_weights, concordance
-from ledgerfed.measures.metrics import all_measures, auroc, log_loss
+from ledgerfed.measures.metrics import all_measures
 
 MODES = {"open": {}, "secure sums": {"privacy": "secure-sum"}, "epsilon 3": {"epsilon": 3}}
 BASELINE = "AGE,SEX,RCONSC,RSBP,RDELAY,RATRIAL,STYPE,RXASP"
@@ -89,26 +88,6 @@ def generated(asked: argparse.Namespace) -> Iterator[str]:
             yield "{}, {}: {:.4f} at entry, {:.4f} later".format(name, mode, *np.mean(risks, 0))
 
 
-def engines(asked: argparse.Namespace) -> Iterator[str]:
-    """Yield AUROC / log loss of the engines' event log, as `compare` has them and on two subsets of cases."""
-    for mode, options in {"open": {}, "secure sums": MODES["secure sums"] | {"publish_units": True}}.items():
-        found = []
-        for seed in asked.seeds:
-            data = risk_data.engine_log(asked.folder, seed)
-            fed = lf.simulate_risk(data.train, data.modalities, horizon=risk_data.HORIZON, **options)
-            held = fed.held_out(data.test)
-            test, table = held.tests[fed.members[0]], held.table().groupby("model", sort=False)
-            figures = table[["auroc", "log_loss", "calibration_slope"]].mean().stack().to_dict()
-            failed = np.isin(test.cases.units, data.test.unique_id.astype(str))
-            for subset, cases in {"uncensored, unweighted": test.known, "test engines alone": failed}.items():
-                for measure in (auroc, log_loss):
-                    each = [measure(test.y[cases], risks[1, cases]) for risks in held.risks.values()]
-                    figures[subset, measure.__name__] = np.mean(each)
-            found.append(figures)
-        for (what, measure), values in pd.DataFrame(found).items():
-            yield f"{mode}, {what}, {measure}: {values.mean():.3f} ({values.min():.3f} to {values.max():.3f})"
-
-
 def reference(asked: argparse.Namespace) -> Iterator[str]:
     """Yield the measures of the generated cases of tests/measures/test_censoring.py, and the references'."""
     random = np.random.default_rng(0)
@@ -127,7 +106,7 @@ def reference(asked: argparse.Namespace) -> Iterator[str]:
         yield f"{name}: {ours[name]:.10f}, reference {value:.10f}"
 
 
-STUDIES = {study.__name__: study for study in (trial, generated, engines, reference)}
+STUDIES = {study.__name__: study for study in (trial, generated, reference)}
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
