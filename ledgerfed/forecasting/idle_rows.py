@@ -43,7 +43,7 @@ def idle_rows(values: Floats, cycles: tuple[int, ...], rows: int, steps: int) ->
         wrong = zeros + np.count_nonzero(newest[~running] > zero)
         count = np.count_nonzero(~np.isnan(newest[running]))
         if count >= _FEWEST and zeros <= _SURPRISES * count and wrong < fewest:
-            fewest, best = wrong, (~(usual > 0), np.nan_to_num(usual))
+            fewest, best = float(wrong), (~(usual > 0), np.nan_to_num(usual))
     return best
 
 

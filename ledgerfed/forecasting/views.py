@@ -128,7 +128,7 @@ def adjusted_view(panel: Panel, basis: Basis, ahead: int, model: GlobalModel | N
             return series
         return replace(series, target=target_in_unit(standard(series.target) - effect, basis, scale))
 
-    days = usual_days(panel, seen, flags.any(axis=0))
+    days = usual_days(panel, seen, np.asarray(flags.any(axis=0)))
     marked = marked_effect(panel, seen, flags, standard, less_mean=model is not None)
     today = np.nan_to_num(standard(days.today) - standard(days.usual))
     yearly = yearly_profile(less(aligned, marked), basis, scale, seen, model)
