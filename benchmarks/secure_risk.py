@@ -42,7 +42,9 @@ def widths(federation: RiskFederation) -> float:
     whole = sum(own.information(own.residuals(own.log_odds(shared.theta))[1]) for own in rows)
     whole += np.diag([federation.rounds.fit.ridge[0] / 65536] * len(basis.columns) + [0] * basis.intervals)
     X = rows[0].by_case(np.eye(basis.parts)[[0] * len(rows[0].X)])
-    ours, theirs = (np.sum(X @ covariance * X, 1) for covariance in (shared.covariance, np.linalg.inv(whole)))
+    ours, theirs = (
+        np.sum(X @ covariance * X, 1) for covariance in (shared.covariance, np.linalg.pinv(whole))
+    )
     return float(np.median(np.sqrt(ours / theirs)))
 
 
