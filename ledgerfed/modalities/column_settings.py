@@ -1,4 +1,4 @@
-"""A member's own settings for the columns of its tables: other names, other units, codes, and rows to keep.
+"""A member's own settings for the columns of its tables: other names, units and levels, codes, rows to keep.
 
 They are applied when a table is opened, stay on the member's machine, and each is named in a note.
 """
@@ -30,7 +30,8 @@ class ColumnSetting:
     """What to do with a column, or with a variable of a long table.
 
     Values in `missing` are left out, and the others become `factor` × value + `offset`. `name` is the
-    federation's. With `keep`, only rows that have one of these values, or none, are read.
+    federation's. With `keep`, only rows that have one of these values, or none, are read. `values` are pairs
+    of a value as it is written and as it is to be read; they come first.
     """
 
     name: str = ""
@@ -38,6 +39,7 @@ class ColumnSetting:
     offset: float = 0.0
     missing: tuple[float, ...] | None = None
     keep: tuple[str, ...] = ()
+    values: tuple[tuple[str, str], ...] = ()
 
     @property
     def converts(self) -> bool:
@@ -87,7 +89,16 @@ def _setting(given: object, where: str) -> ColumnSetting:
     if not isinstance(name, str):
         raise InvalidValueError(f"{where}: name is a text in quotes, got {name!r}")
     missing = tuple(map(float, lists["missing"])) if "missing" in lists else None
-    return ColumnSetting(name.strip(), factor, offset, missing, tuple(map(label, lists.get("keep", ()))))
+    keep, values = tuple(map(label, lists.get("keep", ()))), _pairs(given.get("values", {}), where)
+    return ColumnSetting(name.strip(), factor, offset, missing, keep, values)
+
+
+def _pairs(given: object, where: str) -> tuple[tuple[str, str], ...]:
+    if not isinstance(given, Mapping) or not all(isinstance(v, str | int | float) for v in given.values()):
+        raise InvalidValueError(
+            f"{where}: values says how each is to be read, such as {{dead = 1, alive = 0}}; got {given!r}"
+        )
+    return tuple((label(written), label(read)) for written, read in given.items())
 
 
 def _changed(settings: ColumnSettings, whose: str, rows: Rows | None, source: Source) -> Source:
@@ -138,10 +149,24 @@ def _kept(cells: pd.Series, setting: ColumnSetting) -> Flags:
     return np.asarray(np.array([not setting.keep or plain(text) in wanted for text in texts])[codes])
 
 
+def _recoded(cells: pd.Series, setting: ColumnSetting, chosen: Flags) -> pd.Series:
+    """Return the cells as text, the chosen ones recoded; all at once, so that two codes may swap."""
+    if not setting.values:
+        return cells
+    import pandas as pd
+
+    codes, texts = coded(cells)
+    others = {plain(written): read for written, read in setting.values}
+    read = np.array([others.get(plain(text), text) for text in texts], dtype=object)
+    found = np.where(chosen, read[codes], texts[codes])
+    return pd.Series(found, cells.index, dtype=object).mask(found == "")
+
+
 def _converted(
     cells: pd.Series, setting: ColumnSetting, chosen: Flags, place: str, doubt: str | None
 ) -> pd.Series:
     """Return the cells with the chosen numbers converted; words stay, for the encoder to judge."""
+    cells = _recoded(cells, setting, chosen)
     if not setting.converts and not setting.missing:
         return cells
     read = read_cells(cells, doubt)
@@ -206,6 +231,7 @@ def _move(target: Source, name: str, cells: pd.Series, chosen: Flags) -> None:
 
 def _in_words(setting: ColumnSetting) -> str:
     said = [
+        *(f"{written!r} read as {read!r}" for written, read in setting.values),
         *([f"{', '.join(map(label, setting.missing))} left out as missing"] if setting.missing else []),
         *([f"multiplied by {setting.factor:g}"] if setting.factor != 1 else []),
         *([f"{setting.offset:g} added"] if setting.offset else []),

@@ -14,6 +14,7 @@ from ledgerfed.modalities.cells import read_cells
 from ledgerfed.modalities.clocks import require_same_clock, time_column, time_text
 from ledgerfed.modalities.encoder import Cases, Clock, Flags, ModalityTable, Texts
 from ledgerfed.modalities.labels import Codes, counted, label, labels, listed
+from ledgerfed.modalities.other_names import toml_key
 from ledgerfed.modalities.source import Data, Source, open_source
 from ledgerfed.modalities.standard_headings import MEDS_LABEL
 from ledgerfed.series.arrays import Floats
@@ -177,7 +178,9 @@ def _answers(source: Source, outcome: str) -> tuple[Floats, list[str]]:
         others = dict.fromkeys(map(label, source.frame[outcome][wrong]))
         raise InvalidValueError(
             f"{source.origin}, row {wrong.argmax() + 1}: {outcome!r} holds {listed(others)}; write 1 for an "
-            "event and 0 for none (or true and false, yes and no), and leave an unknown outcome empty"
+            "event and 0 for none (or true and false, yes and no), and leave an unknown outcome empty; or "
+            f"say which is the event in the column settings: {toml_key(outcome)} = "
+            "{values = {EVENT = 1, NONE = 0}}"
         )
     if np.isnan(y).all():
         raise InvalidValueError(f"{source.origin}: {outcome!r} is empty in every row; fill in 1 or 0")

@@ -1,10 +1,11 @@
-"""Names a site that may use another unit or another name. Its patients may just differ, so nothing changes.
+"""Names a site that may use another unit, name or code. Its patients may just differ, so nothing changes.
 
 `risk.checks` has the units that differ so much that a variable is left out.
 """
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from typing import Final
 
@@ -101,6 +102,42 @@ def under_other_names(
                     "other members, so the model takes them for two variables. "
                     f"If they are one, write {renaming(rare, common)} into the column settings"
                 )
+
+
+def with_other_codes(
+    encoded: Mapping[str, Encoded], origins: Mapping[str, str], members: Mapping[str, Flags]
+) -> Iterator[str]:
+    """Yield a line for each variable of a simulation that some members write with other codes than most.
+
+    Such members share no level of a category with most; or everybody has two numbers, and they another pair.
+    """
+    for name, modality in encoded.items():
+        for variable, (codes, are_levels) in _codes(modality).items():
+            known = {member: codes[cases & ~np.isnan(codes)] for member, cases in members.items()}
+            used = {
+                member: frozenset(own.tolist()) for member, own in known.items() if len(own) >= FEWEST_UNITS
+            }
+            used = {member: own for member, own in used.items() if len(own) > 1}
+            if not used or (not are_levels and max(map(len, used.values())) > 2):
+                continue
+            most = Counter(used.values()).most_common(1)[0][0]
+            if odd := [m for m, own in used.items() if (own.isdisjoint(most) if are_levels else own != most)]:
+                yield (
+                    f"{origins[name]}: {variable!r} has other codes at {listed(odd)} than at most members, "
+                    "and the model takes them for other values. If they mean the same, say so in the column "
+                    f"settings: {toml_key(variable)} = {{values = {{OWN = USUAL}}}}"
+                )
+
+
+def _codes(modality: Encoded) -> dict[str, tuple[Floats, bool]]:
+    """Return each variable's values [n], for a category the number of its level, and whether it is one."""
+    found = {feature.variable: (modality.values[:, k], False) for k, feature in leading(modality)}
+    levels = defaultdict[str, list[int]](list)
+    for k, feature in enumerate(modality.features):
+        if feature.scale is Scale.FLAG:
+            levels[feature.variable].append(k)
+    numbered = {name: modality.values[:, at] @ np.arange(1.0, len(at) + 1) for name, at in levels.items()}
+    return found | {name: (numbers, True) for name, numbers in numbered.items()}
 
 
 def _values(modality: Encoded) -> dict[str, Floats]:

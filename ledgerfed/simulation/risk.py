@@ -31,7 +31,7 @@ from ledgerfed.risk.one_table import Names, chosen_modality, joined, own_columns
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.own_settings import OwnSettings
 from ledgerfed.risk.predict import doubts, traced
-from ledgerfed.risk.site_differences import under_other_names
+from ledgerfed.risk.site_differences import under_other_names, with_other_codes
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.played import absences
 from ledgerfed.simulation.risk_comparison import HeldOut, cross_validated, on_test_cases
@@ -136,6 +136,7 @@ def simulate_risk(
         *follow_up_notes(basis, found.outcomes, found.encoded, origins),
         *leaks(found.outcomes, found.encoded, origins),
         *under_other_names(found.encoded, origins, members),
+        *with_other_codes(found.encoded, origins, members),
         *_about(cohorts),
     ]
     warn(doubtful)
