@@ -103,7 +103,7 @@ def test_a_claim_so_large_that_its_usual_weight_rounds_to_zero_counts_for_nothin
 
 
 @pytest.mark.threat("N19")
-def test_a_large_site_that_flips_its_outcomes_is_refused_and_loses_its_reputation():
+def test_n19_a_large_site_that_flips_its_outcomes_is_refused_and_loses_its_reputation():
     first, *others = hospitals((2000, *[150] * 8))
     run = played([RiskTask(first.cohort.flipped(), first.basis), *others])
     assert run.last.verdicts[0].reason == "V8:contradicts"
