@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.limits import some_of
 from ledgerfed.measures.gain import Gain, Losses, gain_over_units, standing_out
 from ledgerfed.risk.cohort import FOLDS, Cohort
 from ledgerfed.risk.measuring import WEIGHTED, Measured, ends_early
@@ -49,13 +50,24 @@ class HeldOut:
 
     def gain(self, other: str = LOCAL) -> Gain:
         """Return the members' mean gain of the federated model over another of MODELS."""
-        return gain_over_units([*self.losses().values()], FEDERATED, other)
+        return gain_over_units([*self._with_both_outcomes().values()], FEDERATED, other)
 
     def summary(self) -> list[str]:
         """Return sentences on the mean gain from joining, and on the members whose own gain is shown."""
-        each = {name: gain_over_units([own], FEDERATED, LOCAL) for name, own in self.losses().items()}
+        counting = self._with_both_outcomes()
+        each = {name: gain_over_units([own], FEDERATED, LOCAL) for name, own in counting.items()}
         mean = f"{self.gain().of_joining('the log loss is')}, on average over {len(each)} members"
+        if others := [name for name in self.losses() if name not in counting]:
+            mean += f"; without {some_of(others)}, whose cases have only one outcome"
         return [mean, *standing_out(each), *[WEIGHTED] * self._is_weighted]
+
+    def _with_both_outcomes(self) -> dict[str, Losses]:
+        """Return the losses of those members, if any: without an event, the lower risk always wins."""
+        losses = self.losses()
+        mixed = {
+            n: own for n, own in losses.items() if np.any(own.events) and np.any(own.events != own.counts)
+        }
+        return mixed or losses
 
     @property
     def _is_weighted(self) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import numpy as np
+import pandas as pd
 import pytest
 from support.daily_series import NAMES, daily
 
@@ -76,3 +77,15 @@ def test_a_member_that_sat_out_is_not_called_refused():
     played = lf.simulate(daily(90, NAMES[:5]), h=1, hostile={NAMES[0]: "sign flip"}, rounds=1).played
     assert [member for member, *_ in refusals(played)] == [NAMES[0]]
     assert not refusals(replace(played, sat_out=(SatOut(1, played.names.index(NAMES[0]), "too noisy"),)))
+
+
+@pytest.mark.filterwarnings("ignore::UserWarning")
+def test_a_tiny_site_without_events_does_not_decide_the_mean_gain():
+    rng = np.random.default_rng(3)
+    trial = pd.DataFrame({"site": np.repeat([*"ABCD"], [70, 70, 70, 3]), "x": rng.normal(size=213)})
+    trial["y"] = (rng.random(213) < 0.35 + 0.1 * trial.x) & (trial.site != "D")
+    held = lf.simulate_risk(trial, member_col="site").held_out()
+    gains = held.table().query("model == 'federated'").set_index("member").gain
+    assert gains["D"] < -50
+    assert held.gain().ratio == pytest.approx(np.prod(1 - gains[[*"ABC"]] / 100) ** (1 / 3))
+    assert held.summary()[0].endswith("over 3 members; without D, whose cases have only one outcome")
