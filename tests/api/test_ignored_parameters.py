@@ -31,7 +31,7 @@ def test_the_level_of_risks_is_taken_from_the_query_by_get_and_post(home):
         usual, narrow = ask("").json(), ask("?level=50").json()
         assert (usual["level"], narrow["level"]) == (95, 50)
         assert usual["items"][0]["lower"] < narrow["items"][0]["lower"] < usual["items"][0]["risk"]
-    assert home.post("/v1/risks?level=50", json={**SENT, "level": 80}).status_code == 422
+    assert home.post("/v1/risks?level=50", json={**SENT, "level": 80}).status_code == 409
 
 
 def test_parameters_that_a_resource_does_not_take_are_named_in_a_header(home):

@@ -12,7 +12,7 @@ from fastapi.routing import APIRoute
 from pydantic import BaseModel
 from starlette.types import Message
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import ConflictError
 from ledgerfed_api.access import require_reader
 from ledgerfed_api.own_risks import LEVEL, OwnRisks
 from ledgerfed_api.paging import Key, PageAsked, cut
@@ -123,7 +123,7 @@ def predict_risks(
 ) -> Response:
     """Nothing is stored, and no file can be named. Only on the member's machine, or with a reader's key."""
     if level is not None and "level" in asked.model_fields_set and level != asked.level:
-        raise InvalidValueError(
+        raise ConflictError(
             f"the level is {level:g} in the query and {asked.level:g} in the body; keep one"
         )
     return _private(own.predict(asked.model_copy(update={"level": level or asked.level}), number))
