@@ -123,9 +123,7 @@ def predict_risks(
 ) -> Response:
     """Nothing is stored, and no file can be named. Only on the member's machine, or with a reader's key."""
     if level is not None and "level" in asked.model_fields_set and level != asked.level:
-        raise ConflictError(
-            f"the level is {level:g} in the query and {asked.level:g} in the body; keep one"
-        )
+        raise ConflictError(f"the level is {level:g} in the query and {asked.level:g} in the body; keep one")
     return _private(own.predict(asked.model_copy(update={"level": level or asked.level}), number))
 
 
