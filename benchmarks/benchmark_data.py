@@ -38,7 +38,7 @@ class Round:
         return [squared_norm(self.basis, update, self.shards.__getitem__) for update in self.updates]
 
     def aggregate(self, rule: Rule, hostile: int) -> list[bytes]:
-        """Return the new model's shards, by the steps of `consensus.network_weights` for equal members."""
+        """Return the new model's shards, by the steps of `consensus.vector.weights` for equal members."""
         basis, updates, n, read = self.basis, self.updates, len(self.updates), self.shards.__getitem__
         base = vector_model(EMPTY, 0, basis.size, basis.initial)
         if rule in BY_COORDINATE:

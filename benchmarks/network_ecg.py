@@ -38,7 +38,7 @@ from ledgerfed.neural.risk_inputs import Examples, RiskNetwork, with_waveforms
 from ledgerfed.risk.cohort import read_cohort
 from ledgerfed.risk.data import RiskData
 from ledgerfed.risk.likelihood import risk_of
-from ledgerfed.simulation.risk_transformer import ALONE, ROUNDS
+from ledgerfed.tasks.transformer.simulation.risk import ALONE, ROUNDS
 
 
 def pooled(network: RiskNetwork, train: RiskData, test: RiskData, cache: Path) -> np.ndarray:

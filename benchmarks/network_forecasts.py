@@ -36,19 +36,19 @@ from ledgerfed.forecasting.parallel import one_thread
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.validation import unseen_errors
 from ledgerfed.measures.gain import Losses, gain_over_time
-from ledgerfed.membership.log_transform import suits_logarithm
 from ledgerfed.neural.forecast_client import ForecastClient, torch
 from ledgerfed.neural.forecast_model import ForecastTransformer
 from ledgerfed.neural.forecast_plan import ForecastPlan
 from ledgerfed.neural.forecast_windows import trainable
 from ledgerfed.neural.schedule import Schedule
 from ledgerfed.series import Panel
-from ledgerfed.simulation.backtest import truth
-from ledgerfed.simulation.covariates import chosen_basis
-from ledgerfed.simulation.rounds import play
-from ledgerfed.simulation.simulated import ROUNDS as LINEAR_ROUNDS
-from ledgerfed.simulation.transformer_rounds import ROUNDS, play_transformer
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.log_transform import suits_logarithm
+from ledgerfed.tasks.forecast.simulation.backtest import truth
+from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
+from ledgerfed.tasks.forecast.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.simulate import ROUNDS as LINEAR_ROUNDS
+from ledgerfed.tasks.transformer.simulation.forecast import ROUNDS, play_transformer
 
 MEMBERS = 6
 CUTOFFS = 4

@@ -22,7 +22,7 @@ from support.consortium import three_ports
 from support.node_processes import Running, called
 
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.runtime.network_member import open_network
+from ledgerfed.tasks.network.member import open_network
 
 PATIENCE = 900.0
 CLIENT = f"{Path(__file__).with_name('network_plain_client.py')}:PlainClient"

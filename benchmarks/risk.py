@@ -24,9 +24,9 @@ from risk_attacks import Ring, shuffled_labels
 
 import ledgerfed as lf
 from ledgerfed.measures.metrics import auroc, log_loss
-from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.risk.shared_model import Step
 from ledgerfed.risk.task import RiskTask
+from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.training.task import RoundStart
 
 Figures = Iterator[tuple[str, float]]

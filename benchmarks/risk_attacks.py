@@ -12,7 +12,7 @@ from itertools import product
 import numpy as np
 
 from ledgerfed.consensus import RoundInput
-from ledgerfed.consensus.risk_sizes import GROWTH
+from ledgerfed.consensus.newton.sizes import GROWTH
 from ledgerfed.exchange import quantise
 from ledgerfed.measures.step_scores import Sizes, shares
 from ledgerfed.protocol.newton import NewtonUpdate
@@ -81,7 +81,7 @@ class Ring:
         own = [Step.of(member.update(start)) for member in self.members]
         penalty, whole = penalty_matrix(basis, np.array(start.last.fit.ridge) / ONE), total(honest)
         truth = np.linalg.solve(whole.information + penalty, whole.moment)
-        # the weights of `consensus.risk_sizes`, among members of equal size
+        # the weights of `consensus.newton.sizes`, among members of equal size
         times = np.array([1] * len(honest) + [self.times(place) for place in range(len(own))])
         room = (GROWTH - 1) * (len(honest) + CLAIM * len(own)) / (CLAIM * max(1, self.large))
         sizes = Sizes(np.minimum(1, (1 + room) / times), 1 / times)

@@ -13,8 +13,8 @@ from itertools import product
 import numpy as np
 
 from ledgerfed.aggregation.bounded_step import RADIUS
-from ledgerfed.consensus.sum_risk import plan_of
-from ledgerfed.consensus.sum_totals import refined, totals_are_due
+from ledgerfed.consensus.newton.sums import plan_of
+from ledgerfed.consensus.newton.totals import refined, totals_are_due
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.likelihood import RiskRows
 from ledgerfed.risk.shared_model import in_floats

@@ -31,15 +31,15 @@ from support.secure_world import Numbers
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.membership.secure_defaults import with_holders, with_privacy
-from ledgerfed.node import dealer
+from ledgerfed.node.secure import dealer
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.risk_basis import Column, Encoding, RiskBasis
-from ledgerfed.runtime.audit_export import read_history
-from ledgerfed.runtime.devnet import own_chain
+from ledgerfed.runtime.chain.devnet import own_chain
+from ledgerfed.runtime.storage.audit_export import read_history
 from ledgerfed.simulation.federation import SimulatedFederation, TaskMember, simulated_tasks
+from ledgerfed.tasks.risk.defaults import risk_configuration
 
 
 @dataclass(frozen=True, slots=True)

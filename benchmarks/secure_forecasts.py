@@ -25,28 +25,28 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from ledgerfed.consensus.sum_forecast import plan_of
+from ledgerfed.consensus.information.sums import plan_of
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.cold_start import shared_paths
 from ledgerfed.forecasting.forecaster import Forecaster, OwnModels
 from ledgerfed.forecasting.parallel import one_thread
+from ledgerfed.forecasting.training.update import UpdateMaker
 from ledgerfed.forecasting.views import shared_view
 from ledgerfed.membership.defaults import BATCHES
-from ledgerfed.membership.log_transform import suits_logarithm
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
-from ledgerfed.simulation.attacks import SignFlip
-from ledgerfed.simulation.backtest import backtest
-from ledgerfed.simulation.rounds import Played, play
-from ledgerfed.simulation.simulated import ROUNDS
+from ledgerfed.tasks.forecast.log_transform import suits_logarithm
+from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
+from ledgerfed.tasks.forecast.simulation.backtest import backtest
+from ledgerfed.tasks.forecast.simulation.rounds import Played, play
+from ledgerfed.tasks.forecast.simulation.simulate import ROUNDS
 from ledgerfed.training.bounded_update import Whitening, integers
 from ledgerfed.training.sum_task import SumStart
-from ledgerfed.training.update import UpdateMaker
 
 MEMBERS = 20
 HEADINGS = (

@@ -26,13 +26,13 @@ import secure_leaks_risk as risk
 import secure_leaks_series as series
 from secure_leaks_views import Batch, Reading, closest, correlation, in_memory, on_nodes, shares_in
 
-from ledgerfed.consensus.sum_totals import totals_are_due
+from ledgerfed.consensus.newton.totals import totals_are_due
+from ledgerfed.forecasting.training.sums import ForecastSums
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.risk.founding import Survey
 from ledgerfed.risk.noise import noise_terms
 from ledgerfed.risk.units import modality_of_columns
 from ledgerfed.simulation.sum_run import SumRun
-from ledgerfed.training.forecast_sums import ForecastSums
 from ledgerfed.training.sum_task import SumTask
 from studies.privacy import newest_value
 

@@ -16,12 +16,11 @@ from scipy.special import logsumexp
 from secure_leaks_views import Batch, Reading
 
 from ledgerfed.aggregation.bounded_step import RADIUS, ROOT_TWO
-from ledgerfed.consensus import noisy_risk
-from ledgerfed.consensus.sum_risk import plan_of
-from ledgerfed.consensus.sum_rules import Before, Opened
-from ledgerfed.consensus.sum_totals import TOTALS, refined, summed_columns, totals_are_due
+from ledgerfed.consensus.newton import noisy_sums as noisy_risk
+from ledgerfed.consensus.newton.sums import plan_of
+from ledgerfed.consensus.newton.totals import TOTALS, refined, summed_columns, totals_are_due
+from ledgerfed.consensus.secure.rules import Before, Opened
 from ledgerfed.measures.metrics import auroc, expit
-from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.modalities.encoder import Work
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.noise import CLIP, Noise
@@ -42,7 +41,8 @@ from ledgerfed.risk.task import RiskTask
 from ledgerfed.risk.totals import CUT, in_units
 from ledgerfed.risk.units import standardised
 from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation.risk_sums import Hidden
+from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.simulation.sums import Hidden
 from ledgerfed.training.bounded_update import Whitening, floats
 from ledgerfed.training.sum_task import SumTask
 from ledgerfed.training.task import RoundStart

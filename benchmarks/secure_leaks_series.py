@@ -14,20 +14,20 @@ import numpy as np
 from secure_leaks_views import Batch, Reading
 
 from ledgerfed.aggregation.bounded_step import RADIUS, ROOT_TWO
-from ledgerfed.consensus.sum_forecast import INFORMATION, plan_of
+from ledgerfed.consensus.information.sums import INFORMATION, plan_of
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange import Basis, model_to_theta
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.information import RIDGE
+from ledgerfed.forecasting.training.batches import next_batch
+from ledgerfed.forecasting.training.sums import _CAPS, ForecastSums
 from ledgerfed.membership.defaults import configuration, forecast_privacy
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.batches import next_batch
 from ledgerfed.training.bounded_update import Whitening
-from ledgerfed.training.forecast_sums import _CAPS, ForecastSums
 from ledgerfed.training.sum_task import SumTask
 
 DAYS = 400

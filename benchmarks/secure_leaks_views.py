@@ -20,7 +20,7 @@ from pathlib import Path
 import numpy as np
 
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.consensus.sum_rules import Before
+from ledgerfed.consensus.secure.rules import Before
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.network import InProcessTransport
@@ -28,8 +28,8 @@ from ledgerfed.node import Progress
 from ledgerfed.node.messages import PART, SHARE, ShareRequest
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.opened_sum import Part
-from ledgerfed.runtime.audit_export import read_history
-from ledgerfed.runtime.devnet import own_chain
+from ledgerfed.runtime.chain.devnet import own_chain
+from ledgerfed.runtime.storage.audit_export import read_history
 from ledgerfed.secagg import Terms, open_sum
 from ledgerfed.secagg.hpke import HolderKey
 from ledgerfed.secagg.scalars import ORDER, decode, encode, signed

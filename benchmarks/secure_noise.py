@@ -30,8 +30,8 @@ from ledgerfed.risk.data import encode_asked, read_tables
 from ledgerfed.risk.local import fit_alone
 from ledgerfed.risk.predict import Predictor
 from ledgerfed.risk.units import design_of
-from ledgerfed.simulation.risk_federation import RiskFederation
-from ledgerfed.simulation.risk_sums import Hidden
+from ledgerfed.tasks.risk.simulation.federation import RiskFederation
+from ledgerfed.tasks.risk.simulation.sums import Hidden
 
 EPSILONS = (0.5, 1, 2, 4, 8, 16)
 

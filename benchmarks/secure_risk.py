@@ -21,7 +21,7 @@ from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.shared_model import in_floats
 from ledgerfed.risk.totals import in_units
-from ledgerfed.simulation.risk_federation import RiskFederation, flip_labels
+from ledgerfed.tasks.risk.simulation.federation import RiskFederation, flip_labels
 
 POISONERS = ("m02", "m12")
 

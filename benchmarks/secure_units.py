@@ -21,9 +21,8 @@ import pandas as pd
 import risk_data as data
 
 import ledgerfed as lf
-from ledgerfed.consensus.sum_totals import BLOCK, basis_in_force, totals_are_due
+from ledgerfed.consensus.newton.totals import BLOCK, basis_in_force, totals_are_due
 from ledgerfed.measures.metrics import auroc, log_loss
-from ledgerfed.membership.risk_defaults import risk_configuration, risk_privacy
 from ledgerfed.membership.secure_defaults import HOLDERS, with_holders, with_privacy
 from ledgerfed.modalities.encoder import Flags, Work
 from ledgerfed.protocol.risk_basis import RiskBasis
@@ -35,6 +34,7 @@ from ledgerfed.risk.predict import Predictor
 from ledgerfed.risk.sum_task import RiskSums
 from ledgerfed.risk.totals import in_units
 from ledgerfed.simulation.sum_run import SumRun
+from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.training.sum_task import Summand, SumStart
 
 

@@ -2,6 +2,7 @@ from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.report import AuditReport
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
+from ledgerfed.commands import functions as commands
 from ledgerfed.compat.python.datasets import load_transit
 from ledgerfed.compat.python.deployment import deploy
 from ledgerfed.compat.python.gateway import LedgerGateway
@@ -16,18 +17,17 @@ from ledgerfed.neural.forecast_model import load_transformer
 from ledgerfed.neural.torch_client import TorchClient
 from ledgerfed.node import NodeAgent, Ports, run_rounds
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
-from ledgerfed.runtime import commands
-from ledgerfed.runtime.member import Member
-from ledgerfed.runtime.network_member import NetworkMember
 from ledgerfed.runtime.progress import NodeEvent
-from ledgerfed.runtime.risk_member import RiskMember, open_member
 from ledgerfed.series import Panel, split
 from ledgerfed.series.panel import Modality
-from ledgerfed.simulation.network import NetworkSimulation, simulate_network
-from ledgerfed.simulation.risk import RiskSimulation, simulate_risk
-from ledgerfed.simulation.risk_transformer import RiskTransformerSimulation, simulate_risk_transformer
-from ledgerfed.simulation.simulated import Simulation, simulate
 from ledgerfed.store import open_store
+from ledgerfed.tasks.forecast.member import Member
+from ledgerfed.tasks.forecast.simulation.simulate import Simulation, simulate
+from ledgerfed.tasks.network.member import NetworkMember
+from ledgerfed.tasks.network.simulation.simulate import NetworkSimulation, simulate_network
+from ledgerfed.tasks.risk.member import RiskMember, open_member
+from ledgerfed.tasks.risk.simulation.simulate import RiskSimulation, simulate_risk
+from ledgerfed.tasks.transformer.simulation.risk import RiskTransformerSimulation, simulate_risk_transformer
 
 __all__ = [
     "AuditReport",

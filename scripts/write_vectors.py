@@ -25,10 +25,10 @@ from ledgerfed import secagg
 from ledgerfed.aggregation.differences import encode_difference
 from ledgerfed.aggregation.shards import encode_shard
 from ledgerfed.consensus import RoundInput, decide
-from ledgerfed.consensus.hidden_entries import batch_terms
 from ledgerfed.consensus.reputation import influence, train_step
-from ledgerfed.consensus.sum_outcome import VerifiedSum, conclude
-from ledgerfed.consensus.sum_rules import Opened
+from ledgerfed.consensus.secure.entries import batch_terms
+from ledgerfed.consensus.secure.outcome import VerifiedSum, conclude
+from ledgerfed.consensus.secure.rules import Opened
 from ledgerfed.protocol import merkle, opened_sum, transcript, typed_data
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.change import VACANT, Change

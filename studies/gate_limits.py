@@ -23,7 +23,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.aggregation.information import ExactInformation
-from ledgerfed.consensus.claims import UNIT_SLACK, claims_of
+from ledgerfed.consensus.information.claims import UNIT_SLACK, claims_of
 from ledgerfed.datasets.health import load_health_wards
 from ledgerfed.datasets.industry import load_industry
 from ledgerfed.datasets.transit import load_transit
@@ -39,15 +39,15 @@ from ledgerfed.evaluation.demo import (
     without,
 )
 from ledgerfed.exchange import Information, dequantise, model_to_theta
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, fit_local, prepare
+from ledgerfed.forecasting.training.update import UpdateMaker, make_update
 from ledgerfed.models import load_family
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation.attacks import FreeRider, SignFlip
-from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
-from ledgerfed.training.update import UpdateMaker, make_update
+from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 
 _PANELS: Final[Mapping[str, Callable[[], Sequence[Panel]]]] = {
     "transit": load_transit,

@@ -25,13 +25,13 @@ import numpy as np
 import pandas as pd
 
 from ledgerfed.forecasting.selection import AUTO
-from ledgerfed.membership.log_transform import suits_logarithm
+from ledgerfed.forecasting.training.update import UpdateMaker
 from ledgerfed.series import Panel
-from ledgerfed.simulation.attacks import FreeRider, SignFlip
-from ledgerfed.simulation.covariates import chosen_basis
-from ledgerfed.simulation.rounds import Played, play
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.training.update import UpdateMaker
+from ledgerfed.tasks.forecast.log_transform import suits_logarithm
+from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
+from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
+from ledgerfed.tasks.forecast.simulation.rounds import Played, play
 from studies.honest_panels import KINDS, Draw, from_csv
 
 ROUNDS: Final = 3

@@ -14,10 +14,10 @@ import pandas as pd
 from ledgerfed.datasets.health import load_health_wards
 from ledgerfed.datasets.industry import load_industry
 from ledgerfed.datasets.transit import load_transit
+from ledgerfed.forecasting.training.local import until
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
-from ledgerfed.training.local import until
 
 START: Final = np.datetime64("2024-01-01", "s")
 WEEKDAYS: Final = np.array([0.2, 0.4, 0.5, 0.6, 1.0, -1.1, -1.6])

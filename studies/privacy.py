@@ -29,17 +29,24 @@ from ledgerfed.exchange import Basis, dequantise
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.quantise import model_to_precision, model_to_theta
 from ledgerfed.exchange.random_effects import add_up
+from ledgerfed.forecasting.training.local import (
+    LocalModel,
+    PreparedSeries,
+    fit_local,
+    prepare,
+    until,
+    windows,
+)
+from ledgerfed.forecasting.training.update import make_update
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.models import load_family
-from ledgerfed.node.min_cohort import BLUR, blurred
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import HOUR
-from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare, until, windows
-from ledgerfed.training.update import make_update
+from ledgerfed.tasks.forecast.min_cohort import BLUR, blurred
 from studies.cases.bases import ALL_CHANNELS
 from studies.honest_panels import hourly, panels
 

@@ -21,7 +21,7 @@ import numpy as np
 
 from ledgerfed.consensus import reputation as rule
 from ledgerfed.consensus.collusion import APART, BAND, COMMON
-from ledgerfed.consensus.regret import quality
+from ledgerfed.consensus.information.regret import quality
 from ledgerfed.consensus.scores import COUNTS_ONCE, COUNTS_TWICE, SPREADS
 from ledgerfed.datasets.health import load_health_wards
 from ledgerfed.datasets.industry import load_industry
@@ -37,6 +37,8 @@ from ledgerfed.evaluation.demo import (
     demo_config,
     without,
 )
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, fit_local, prepare
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.membership.defaults import EARNED, GATES
 from ledgerfed.models import load_family
 from ledgerfed.protocol.manifest import Outcome
@@ -44,9 +46,7 @@ from ledgerfed.protocol.reputation import Evidence, Reputation
 from ledgerfed.protocol.score import ONE, lower_median
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation.attacks import SignFlip
-from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
-from ledgerfed.training.update import honest_update
+from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 
 SEED: Final = 11
 ROUNDS: Final = 12
@@ -276,7 +276,7 @@ Quality = Callable[[int, int], int]
 
 
 def as_it_is(_score: int, regretted: int) -> int:
-    """Return the quality by `consensus.regret`."""
+    """Return the quality by `consensus.information.regret`."""
     return quality(regretted, GATES.regret_scale)
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from support.command_line import MAIN, commands_of, run_in_shell
 
-from ledgerfed.runtime.network_member import open_network
+from ledgerfed.tasks.network.member import open_network
 
 DOCS = Path(__file__).parents[1] / "docs"
 SECONDS = 1500

@@ -16,12 +16,12 @@ from support.number_search import encodings, files_in, found, needles, spellings
 from support.recorded_nodes import recorded, recording
 
 import ledgerfed as lf
-from ledgerfed.consensus.sum_rules import Before
+from ledgerfed.consensus.newton.totals import refined
+from ledgerfed.consensus.secure.rules import Before
 from ledgerfed.consensus.sum_tasks import sum_rules
-from ledgerfed.consensus.sum_totals import refined
 from ledgerfed.measures.metrics import auroc
 from ledgerfed.node.archive import Archive
-from ledgerfed.node.spending import SPENT, Spending
+from ledgerfed.node.secure.spending import SPENT, Spending
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import GlobalModel
@@ -31,12 +31,12 @@ from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.sum_choice import sums_of
 from ledgerfed.risk.task import RiskTask
 from ledgerfed.risk.totals import in_units
-from ledgerfed.runtime.cohort_files import own_cohort
-from ledgerfed.runtime.directory import own_signer, require_founded
-from ledgerfed.runtime.encoding_work import work_in
-from ledgerfed.runtime.member import remembered
 from ledgerfed.runtime.node import BATCHES
+from ledgerfed.runtime.storage.directory import own_signer, require_founded
+from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.store import BlobStore, open_store
+from ledgerfed.tasks.forecast.member import remembered
+from ledgerfed.tasks.risk.cohort_files import own_cohort
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import SumStart
 from ledgerfed.training.task import RoundStart

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from ledgerfed.runtime.concerns import Concern, concerns_in
-from ledgerfed.runtime.standing import Standing
+from ledgerfed.runtime.health.concerns import Concern, concerns_in
+from ledgerfed.runtime.health.standing import Standing
 from ledgerfed.store.reading import read_round
 from ledgerfed_api.view import Desk, View
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from ledgerfed.exchange import Basis
     from ledgerfed.forecasting.result import Forecast
-    from ledgerfed.runtime.member import Member
+    from ledgerfed.tasks.forecast.member import Member
 
 MOST_SERIES: Final = 200
 MOST_ROWS: Final = 20_000
@@ -80,7 +80,7 @@ def forecasts_json(directory: Path, asked: Asked) -> str:
         BusyError: too many requests are waiting.
     """
     from ledgerfed.forecasting.accuracy import newest_forecasts
-    from ledgerfed.runtime.member import open_node
+    from ledgerfed.tasks.forecast.member import open_node
 
     if asked.is_plain:
         return _json(open_node(directory).basis, newest_forecasts(directory), asked.notes, _STORED_DECIMALS)
@@ -91,8 +91,8 @@ def forecasts_json(directory: Path, asked: Asked) -> str:
 def models_json(directory: Path, asked: Asked) -> str:
     """Return the answer of /v1/forecasts/models: those behind `forecasts_json`; it raises what that does."""
     from ledgerfed.forecasting.tried import as_document, tried
-    from ledgerfed.runtime.kept_models import KeptModels, kept_models
-    from ledgerfed.runtime.member import open_node
+    from ledgerfed.tasks.forecast.kept_models import KeptModels, kept_models
+    from ledgerfed.tasks.forecast.member import open_node
 
     notes = asked.notes
     if not asked.is_plain:
@@ -109,7 +109,7 @@ def models_json(directory: Path, asked: Asked) -> str:
 
 def _computed(directory: Path, asked: Asked) -> str:
     from ledgerfed.forecasting.accuracy import forecast_table, kept_manifest
-    from ledgerfed.runtime.member import open_node
+    from ledgerfed.tasks.forecast.member import open_node
 
     member = open_node(directory)
     data, (found, notes) = member.data, _made(member, asked)

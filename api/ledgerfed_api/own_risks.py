@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
     from ledgerfed.risk.predict import Predictor
     from ledgerfed.risk.since_entry import OwnLog
-    from ledgerfed.runtime.risk_member import RiskMember
+    from ledgerfed.tasks.risk.member import RiskMember
 
 LEVEL: Final = 95.0
 OF_TABLES: Final = frozenset({"autoregression", "columns", "events", "static", "window"})
@@ -71,7 +71,7 @@ class OwnRisks:
         """Return the risks of a caller's cases; InvalidValueError: its rows cannot be used."""
         import pandas as pd
 
-        from ledgerfed.runtime.encoding_work import work_in
+        from ledgerfed.runtime.storage.encoding_work import work_in
 
         with self._lock:
             now = self._present(number)
@@ -86,9 +86,9 @@ class OwnRisks:
 
     def _present(self, number: int | None) -> _Snapshot:
         """Return the snapshot of a round; those of the last model and of one chosen round are kept."""
-        from ledgerfed.runtime.directory import require_own_data
-        from ledgerfed.runtime.member import FILE
-        from ledgerfed.runtime.risk_member import open_risk
+        from ledgerfed.runtime.storage.directory import require_own_data
+        from ledgerfed.tasks.forecast.member import FILE
+        from ledgerfed.tasks.risk.member import open_risk
 
         if not (self._directory / FILE).exists():
             require_own_data(self._directory)
@@ -129,8 +129,8 @@ class _Snapshot:
 
     def ranking_at(self, level: float) -> Ranking:
         """Return the risks of all units, with intervals of this level."""
-        from ledgerfed.runtime.cohort_files import own_tables
-        from ledgerfed.runtime.encoding_work import work_in
+        from ledgerfed.runtime.storage.encoding_work import work_in
+        from ledgerfed.tasks.risk.cohort_files import own_tables
 
         member, (predictor, notes) = self._member, self.predictor
         data = own_tables(member.data.source, member.data.modalities, member.basis)
@@ -148,7 +148,7 @@ class _Snapshot:
     def log(self) -> OwnLog | None:
         """The entries in the member's event log; None if it cannot be read."""
         from ledgerfed.risk.since_entry import OwnLog
-        from ledgerfed.runtime.cohort_files import risk_data
+        from ledgerfed.tasks.risk.cohort_files import risk_data
 
         try:
             return OwnLog.of(self._member.basis, risk_data(self._member.data.source, {}), has_same_ids=True)
@@ -164,10 +164,10 @@ class _Snapshot:
 
 def _version(member: RiskMember) -> str:
     """Return what changes with the member's model, files or withdrawals; with a server, also with time."""
-    from ledgerfed.runtime.cohort_files import SERVER_SECONDS
-    from ledgerfed.runtime.inputs import file_stamp
-    from ledgerfed.runtime.withdrawal_file import FILE as WITHDRAWALS
+    from ledgerfed.runtime.storage.inputs import file_stamp
     from ledgerfed.tables.read import files_of
+    from ledgerfed.tasks.risk.cohort_files import SERVER_SECONDS
+    from ledgerfed.tasks.risk.withdrawal.record import FILE as WITHDRAWALS
 
     data, period = member.data, time.time() // SERVER_SECONDS
     places = data.source.place, *data.modalities.values()
@@ -180,7 +180,7 @@ def _outcome_known(member: RiskMember, cases: pd.DataFrame) -> list[bool]:
     """Return for each case whether an outcome (with a horizon: an event) is recorded from its time on."""
     from ledgerfed.modalities.outcomes import read_cases, read_outcomes
     from ledgerfed.risk.one_table import joined, own_encoding, roles_of
-    from ledgerfed.runtime.cohort_files import risk_data
+    from ledgerfed.tasks.risk.cohort_files import risk_data
 
     source, basis = member.data.source, member.basis
     data, outcome = risk_data(source, {}), source.target or basis.outcome

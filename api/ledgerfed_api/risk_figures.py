@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from functools import lru_cache
 
-from ledgerfed.consensus.sum_totals import basis_in_force, is_totals
+from ledgerfed.consensus.newton.totals import basis_in_force, is_totals
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.measures.defence_notes import notes_on
 from ledgerfed.measures.defences import Defences

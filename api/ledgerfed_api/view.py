@@ -20,7 +20,7 @@ from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.epochs import Epoch
 from ledgerfed.replay.events import Genesis
-from ledgerfed.runtime.chain_watch import ChainSight
+from ledgerfed.runtime.chain.watch import ChainSight
 from ledgerfed.store import BlobStore, Store
 from ledgerfed.store.chain_log import canonical_block, checkpoint, list_federations
 from ledgerfed.store.names import read_names

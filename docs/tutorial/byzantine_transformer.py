@@ -1,6 +1,6 @@
 """A Byzantine member: it trains the built-in Transformer, and sends the opposite of what it has learned."""
 
-from ledgerfed.runtime.transformer_forecast import client
+from ledgerfed.tasks.transformer.forecast import client
 
 
 def sign_flipper(**options):

@@ -62,7 +62,8 @@ class Decision:
         """Decide the round again, and return its model's shards; VerificationError: it has another manifest.
 
         The manifest holds the hash of the model and the root of the reputations, so these are checked too.
-        Of hidden updates, the decision verifies the proofs, the roster and the sum (`consensus.hidden_sum`).
+        Of hidden updates, the decision verifies the proofs, the roster and the sum
+        (`consensus.secure.verification`).
         """
         _, trace, documents = self.certificate
         with in_round(trace.number):

@@ -9,7 +9,7 @@ from typing import Final
 from markupsafe import Markup
 
 from ledgerfed.audit.plot import INK, OTHER, Axis, Plot, Point, linear_axis, log_axis, rows_axis
-from ledgerfed.consensus.risk import CONVERGED, CONVERGED_WITHOUT_RIDGE
+from ledgerfed.consensus.newton.decision import CONVERGED, CONVERGED_WITHOUT_RIDGE
 from ledgerfed.display.text import without_middle
 from ledgerfed.measures.figures import RiskRound
 from ledgerfed.measures.odds_ratios import OddsRatio

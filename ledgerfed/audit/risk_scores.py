@@ -21,7 +21,7 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.consensus.authenticate import effective_leaves
-from ledgerfed.consensus.risk_scoring import score_inputs
+from ledgerfed.consensus.newton.scoring import score_inputs
 from ledgerfed.consensus.round_input import RoundInput
 from ledgerfed.consensus.scores import counted_scores, weigh_scorers
 from ledgerfed.errors import VerificationError

@@ -39,7 +39,7 @@ from ledgerfed.audit.statements import StatementSummary, statement_summaries
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.weights import CertifiedWeights, replay_network
 from ledgerfed.consensus import shard_limit
-from ledgerfed.consensus.hidden_sum import BoundError, RosterError, TotalError
+from ledgerfed.consensus.secure.verification import BoundError, RosterError, TotalError
 from ledgerfed.consensus.succession import Succession, require_succession
 from ledgerfed.errors import InvalidValueError, UnprovableError, VerificationError
 from ledgerfed.measures.privacy_loss import false_epsilon, given_epsilon

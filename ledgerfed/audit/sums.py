@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import asdict, dataclass
 from typing import Any, Final, Literal
 
-from ledgerfed.consensus.sum_totals import is_totals
+from ledgerfed.consensus.newton.totals import is_totals
 from ledgerfed.measures.privacy_loss import false_epsilon
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence

@@ -30,7 +30,7 @@ from ledgerfed.audit.report import (
 from ledgerfed.audit.steps import Case
 from ledgerfed.audit.sums import SumFigures, sum_summary
 from ledgerfed.audit.trust import TrustInputs
-from ledgerfed.consensus.sum_totals import basis_in_force
+from ledgerfed.consensus.newton.totals import basis_in_force
 from ledgerfed.errors import InvalidValueError, NewerVersionError, UnprovableError, VerificationError
 from ledgerfed.measures.defences import Defences
 from ledgerfed.measures.figures import ROUNDS, RiskFigures, risk_round

@@ -18,8 +18,8 @@ from ledgerfed.errors import InvalidValueError, NotFoundError, VerificationError
 from ledgerfed.files import require_spared
 from ledgerfed.protocol.hashing import EMPTY, from_hex, to_hex
 from ledgerfed.released import keep_released
-from ledgerfed.runtime.directory import own_signer, require_founded, require_home
-from ledgerfed.runtime.inputs import node_inputs
+from ledgerfed.runtime.storage.directory import own_signer, require_founded, require_home
+from ledgerfed.runtime.storage.inputs import node_inputs
 
 _PAGES: Final = (".html", ".htm", ".pdf")
 _PROVENANCE: Final = ".intoto.json"
@@ -309,7 +309,7 @@ def audit_export(
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.document import plain
     from ledgerfed.replay.events import Certified
-    from ledgerfed.runtime.audit_export import read_directory
+    from ledgerfed.runtime.storage.audit_export import read_directory
 
     if output is not None:
         require_spared(node_inputs(directory), [output, _stamp_of(output, time_stamp)])
@@ -360,7 +360,7 @@ def audit_report(
 
     Example: ledgerfed audit report --dir ledgerfed-node -o report.pdf
     """
-    from ledgerfed.runtime.audit_export import read_directory
+    from ledgerfed.runtime.storage.audit_export import read_directory
     from ledgerfed.store.names import read_names
 
     bundle = Path(f"{output}.zip")
@@ -400,8 +400,8 @@ def audit_report(
 
 def report_for_page(url: str, store: Store, file: FederationFile, ending: str) -> bytes:
     """Return the same report, as `pdf` or `html`; its archive goes where `audit export` puts them."""
-    from ledgerfed.runtime.audit_export import read_history
-    from ledgerfed.runtime.workspace import connect
+    from ledgerfed.runtime.storage.audit_export import read_history
+    from ledgerfed.runtime.storage.workspace import connect
     from ledgerfed.store.names import read_names
 
     history = read_history(connect(url, file), file.deployed_in, store.blobs.get)

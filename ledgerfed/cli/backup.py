@@ -14,8 +14,8 @@ from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.passphrase import VARIABLE, WAYS, passphrase_for
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared, write_whole
-from ledgerfed.runtime.directory import JOINED, founded, own_signer, require_home
-from ledgerfed.runtime.inputs import node_inputs
+from ledgerfed.runtime.storage.directory import JOINED, founded, own_signer, require_home
+from ledgerfed.runtime.storage.inputs import node_inputs
 
 AFTER_RESTORE: Final = (
     "no value may enter two secure sums, and a backup does not know what was sent after it. So a restored "
@@ -44,7 +44,7 @@ def backup(
 
     Example: ledgerfed backup north.backup
     """
-    from ledgerfed.runtime.backup import kinds, write_backup
+    from ledgerfed.runtime.storage.backup import kinds, write_backup
 
     require_spared(node_inputs(directory, file), [output])
     require_spared([passphrase_file], [output])
@@ -89,7 +89,7 @@ def restore(
     Example: ledgerfed restore north.backup --dir ledgerfed-node
     """
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.runtime.backup import DECISIONS, unpack_backup
+    from ledgerfed.runtime.storage.backup import DECISIONS, unpack_backup
 
     def passphrase() -> str:
         found = passphrase_for(backup, passphrase_file, is_new=False)
@@ -110,7 +110,7 @@ def restore(
 
 
 def _restored(home: Path, address: str, names: list[str], decisions: Path | None) -> Iterator[str]:
-    from ledgerfed.runtime.backup import CHAIN, kinds
+    from ledgerfed.runtime.storage.backup import CHAIN, kinds
 
     yield f"brought back to {home}: {', '.join(kinds(names))}"
     yield f"the key is that of {address}; stop the old node first if it still runs"

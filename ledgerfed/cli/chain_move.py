@@ -30,7 +30,7 @@ def move(
 
     Example: ledgerfed chain move south
     """
-    from ledgerfed.runtime.chain_move import NO_SEAT, THERE, VOTED, WITHDRAWN, vote_for_host
+    from ledgerfed.runtime.chain.move import NO_SEAT, THERE, VOTED, WITHDRAWN, vote_for_host
 
     cast = vote_for_host(directory, name, listen)
     needed = f"{cast.quorum} committee members and {name} itself"

@@ -15,7 +15,7 @@ from ledgerfed.cli.risk_text import basis_lines, modality_lines
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.released import keep_released
-from ledgerfed.runtime.directory import founded
+from ledgerfed.runtime.storage.directory import founded
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ledgerfed.ledger.transactions import MinedTransaction
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.protocol.configuration import FederationConfig
-    from ledgerfed.runtime.governance import Announcement, Moved
+    from ledgerfed.runtime.members.governance import Announcement, Moved
 
 config_app = typer.Typer(no_args_is_help=True, help="Show the rules, or change them between rounds.")
 owner_app = typer.Typer(no_args_is_help=True, help="Hand the ownership of a federation over, or end it.")
@@ -52,22 +52,22 @@ def config_show(
 
 def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
     """Return the configuration that a founder's settings give, and what stands before the founding."""
-    from ledgerfed.membership.network_settings import NetworkDecisions
-    from ledgerfed.membership.risk_settings import RiskDecisions
     from ledgerfed.membership.settings_file import read_founder
-    from ledgerfed.runtime.chain_access import block_seconds_in
+    from ledgerfed.runtime.chain.access import block_seconds_in
+    from ledgerfed.tasks.network.settings import NetworkDecisions
+    from ledgerfed.tasks.risk.settings import RiskDecisions
 
     founder, what = read_founder(file), "as it would be founded now"
     decisions = founder.decisions
     if isinstance(decisions, NetworkDecisions):
-        from ledgerfed.runtime.network_founding import tried
+        from ledgerfed.tasks.network.founding import tried
 
         decisions = replace(decisions, basis=tried(founder, Teller(as_json=False)).basis)
         what += "; the hash changes with the first weights"
     elif isinstance(decisions, RiskDecisions):
-        from ledgerfed.runtime.cohort_files import own_cohort
-        from ledgerfed.runtime.encoding_work import work_in
-        from ledgerfed.runtime.risk_founding import shown_basis
+        from ledgerfed.runtime.storage.encoding_work import work_in
+        from ledgerfed.tasks.risk.cohort_files import own_cohort
+        from ledgerfed.tasks.risk.founding import shown_basis
 
         basis = shown_basis(directory, founder, tell := Teller(as_json=False))
         decisions = replace(decisions, basis=basis)
@@ -77,7 +77,7 @@ def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
             decisions = decisions.sized(len(cohort), cohort.units, cohort.events)
         what += "; all of this would be public"
     elif decisions.modalities:
-        from ledgerfed.runtime.forecast_founding import with_encodings
+        from ledgerfed.tasks.forecast.founding import with_encodings
 
         decisions = with_encodings(founder, decisions)
     return decisions.configuration(decisions.members, block_seconds_in(directory)), what
@@ -113,8 +113,8 @@ def config_propose(
 
     Example: ledgerfed config propose --top-k 0.05 --gossip-steps 2
     """
-    from ledgerfed.membership.network_settings import NetworkPlan
-    from ledgerfed.runtime.governance import propose_file, propose_plan
+    from ledgerfed.runtime.members.governance import propose_file, propose_plan
+    from ledgerfed.tasks.network.settings import NetworkPlan
 
     given = {"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps}
     plan = NetworkPlan.written(given | {"stale_rounds": stale_rounds, "stale_discount": stale_discount})
@@ -138,7 +138,7 @@ def announce(
     command: str = "up",
 ) -> None:
     """Propose the epoch of the federation file at `path`, and say how members give it to their `command`."""
-    from ledgerfed.runtime.governance import announced
+    from ledgerfed.runtime.members.governance import announced
 
     document, said = _of_announcement(announced(after, ledger, signer))
     remedy = f"give {path} to every member, who runs: ledgerfed {command} --next {path}"
@@ -191,7 +191,7 @@ def owner_replace(
 
     Example: ledgerfed owner replace south
     """
-    from ledgerfed.runtime.governance import replace_owner
+    from ledgerfed.runtime.members.governance import replace_owner
 
     tell_moved(replace_owner(directory, name, rpc), as_json=as_json)
 
@@ -210,7 +210,7 @@ def owner_renounce(
 
     Example: ledgerfed owner renounce
     """
-    from ledgerfed.runtime.governance import renounce_ownership
+    from ledgerfed.runtime.members.governance import renounce_ownership
 
     moved = renounce_ownership(directory, rpc)
     if moved.offer is None:
@@ -236,7 +236,7 @@ def owner_propose(
 
     Example: ledgerfed owner propose 0x…
     """
-    from ledgerfed.runtime.owner import owned
+    from ledgerfed.runtime.members.owner import owned
 
     named = from_hex("the successor", successor.lower(), 20)
     with owned(directory, rpc) as (_, ledger, signer):
@@ -253,7 +253,7 @@ def owner_accept(
 
     Example: ledgerfed owner accept --dir south
     """
-    from ledgerfed.runtime.owner import owned
+    from ledgerfed.runtime.members.owner import owned
 
     with owned(directory, rpc) as (_, ledger, signer):
         tell_owner(ledger, ledger.accept_ownership(signer), as_json=as_json)
@@ -281,8 +281,8 @@ def shown_address(address: bytes) -> str | None:
 
 
 def _lines(config: FederationConfig) -> list[str]:
-    from ledgerfed.membership.network_settings import task_of
     from ledgerfed.membership.secure_settings import promises
+    from ledgerfed.tasks.network.settings import task_of
 
     windows, anchors = config.windows, config.anchors
     anchored = f"after every {anchors.every} rounds, on chain {anchors.chain_id}" if anchors else ""
@@ -304,7 +304,7 @@ def _lines(config: FederationConfig) -> list[str]:
 
 
 def _of_network(config: FederationConfig) -> list[str]:
-    from ledgerfed.membership.network_settings import NetworkPlan, model_in_words
+    from ledgerfed.tasks.network.settings import NetworkPlan, model_in_words
 
     if config.network is None:
         return []

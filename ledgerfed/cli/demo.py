@@ -16,8 +16,8 @@ from ledgerfed.cli.demo_text import program, proof, refusals
 from ledgerfed.cli.demo_workspace import OWN, PICTURE, RISK, claim
 from ledgerfed.cli.output import aligned, emit, say
 from ledgerfed.errors import ConfigurationError, VerificationError
-from ledgerfed.runtime.directory import SEED_FILE, founded
 from ledgerfed.runtime.progress import round_in_words
+from ledgerfed.runtime.storage.directory import SEED_FILE, founded
 from ledgerfed.simulation.progress import progress_bar
 
 if TYPE_CHECKING:
@@ -113,10 +113,10 @@ def _forecast_part(
     from ledgerfed.evaluation.demo import demo_members, errors_of_nodes, mean_errors, next_rows
     from ledgerfed.ledger.rpc import JsonRpc
     from ledgerfed.observer import Finality, observe
-    from ledgerfed.runtime.audit_export import gas_by_round, read_history
-    from ledgerfed.runtime.devnet import own_chain
-    from ledgerfed.simulation.plots import draw
+    from ledgerfed.runtime.chain.devnet import own_chain
+    from ledgerfed.runtime.storage.audit_export import gas_by_round, read_history
     from ledgerfed.store import open_store
+    from ledgerfed.tasks.forecast.simulation.plots import draw
 
     members = demo_members(seed, chosen)
     panels = [member.panel for member in members]

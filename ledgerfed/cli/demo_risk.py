@@ -23,8 +23,8 @@ from ledgerfed.evaluation.risk_demo import (
     mean_measures,
     train_clinics,
 )
-from ledgerfed.runtime.audit_export import read_directory
-from ledgerfed.runtime.directory import require_founded
+from ledgerfed.runtime.storage.audit_export import read_directory
+from ledgerfed.runtime.storage.directory import require_founded
 
 if TYPE_CHECKING:
     import pandas as pd

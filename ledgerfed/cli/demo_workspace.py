@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.runtime.directory import EARLIER, SEED_FILE
+from ledgerfed.runtime.storage.directory import EARLIER, SEED_FILE
 
 PICTURE: Final = "forecasts.png"
 RISK: Final = "risk"

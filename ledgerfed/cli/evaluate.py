@@ -121,7 +121,7 @@ def show(document: Mapping[str, Any], *, as_json: bool) -> None:
 
 def _has_baselines() -> bool:
     """Return whether the extra `compare` is installed; if not, say so before minutes of work."""
-    from ledgerfed.simulation.baselines import own_models
+    from ledgerfed.tasks.forecast.simulation.baselines import own_models
 
     try:
         own_models()

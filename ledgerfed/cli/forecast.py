@@ -14,7 +14,7 @@ from ledgerfed.cli.output import aligned, emit, shortened
 from ledgerfed.cli.progress import Teller
 from ledgerfed.files import require_spared
 from ledgerfed.limits import checked_horizon
-from ledgerfed.runtime.inputs import node_inputs
+from ledgerfed.runtime.storage.inputs import node_inputs
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -55,9 +55,9 @@ def forecast(
     from ledgerfed.forecasting.plugins import added_models
     from ledgerfed.forecasting.tried import weight_of
     from ledgerfed.membership.modality_tables import named_places, resolved_places
-    from ledgerfed.runtime.member import open_node
     from ledgerfed.tables.read import files_of, written_like
     from ledgerfed.tables.write import FOR_PEOPLE, checked_ending, plain, write_table
+    from ledgerfed.tasks.forecast.member import open_node
 
     steps = None if horizon is None else checked_horizon(horizon)
     places = resolved_places(named_places(modality))
@@ -121,7 +121,7 @@ def accuracy(
     """
     from ledgerfed.forecasting.accuracy import accuracy as errors_of
     from ledgerfed.forecasting.accuracy import gain_from_joining
-    from ledgerfed.runtime.member import open_node
+    from ledgerfed.tasks.forecast.member import open_node
 
     rows = open_node(directory).rows(series)
     found, joining = errors_of(directory, rows), gain_from_joining(directory, rows)

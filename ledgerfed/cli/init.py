@@ -83,11 +83,11 @@ def init(
 
     Example: ledgerfed init north.csv --target riders --client transformer
     """
+    from ledgerfed.commands.init import write_task_settings
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.membership.network_settings import NetworkPlan
-    from ledgerfed.runtime.init import write_task_settings
     from ledgerfed.runtime.init_options import Wanted
     from ledgerfed.tables.member import Source
+    from ledgerfed.tasks.network.settings import NetworkPlan
 
     source = Source(table, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)
     plan = NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps})

@@ -37,7 +37,7 @@ def invite(
     """
     from ledgerfed.membership.invitees import GuestBook
     from ledgerfed.pins import split_pin
-    from ledgerfed.runtime.inviting import invite_partners
+    from ledgerfed.runtime.members.inviting import invite_partners
 
     invitations = invite_partners(directory, file, names, again=again, new_key=new_key, door=door)
     lines = {name: f"ledgerfed join {invitation.to_text()}" for name, invitation in invitations.items()}

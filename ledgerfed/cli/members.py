@@ -13,7 +13,7 @@ from ledgerfed.cli.config import tell_moved
 from ledgerfed.cli.output import aligned, emit, say
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
-from ledgerfed.runtime.inputs import node_inputs
+from ledgerfed.runtime.storage.inputs import node_inputs
 
 
 def approve(
@@ -37,7 +37,7 @@ def approve(
     from ledgerfed.membership.ballot_box import in_words
     from ledgerfed.membership.invitation import fingerprint
     from ledgerfed.membership.invitees import GuestBook
-    from ledgerfed.runtime.admission import approve_partners
+    from ledgerfed.runtime.members.admission import approve_partners
 
     compare = (lambda *_: None) if yes or key else _compare
     votes = approve_partners(directory, file, names or [], compare, _tell_waiting, key=key, tell=say)
@@ -67,7 +67,7 @@ def remove(
 
     Example: ledgerfed remove south
     """
-    from ledgerfed.runtime.governance import remove_member
+    from ledgerfed.runtime.members.governance import remove_member
 
     require_spared(node_inputs(directory), [output])
     tell_moved(remove_member(directory, name, rpc, output), as_json=as_json)
@@ -85,7 +85,7 @@ def motions(
     Example: ledgerfed motions
     """
     from ledgerfed.membership.ballot_box import in_words
-    from ledgerfed.runtime.governance import list_motions, withdraw_vote
+    from ledgerfed.runtime.members.governance import list_motions, withdraw_vote
 
     if withdraw is not None:
         say(f"withdrew the vote to {withdraw_vote(directory, withdraw)}; your node tells the others")

@@ -114,8 +114,8 @@ def models(
     node = directory or here or options.DEFAULT_NODE
     if export is not None:
         from ledgerfed.files import require_spared
-        from ledgerfed.runtime.directory import is_risk
-        from ledgerfed.runtime.inputs import node_inputs
+        from ledgerfed.runtime.storage.directory import is_risk
+        from ledgerfed.runtime.storage.inputs import node_inputs
 
         require_spared(node_inputs(node), [export])
         if is_risk(node) and not is_network(node):
@@ -158,7 +158,7 @@ def _of_tables(asked: Asked, series: str | None) -> _Chosen:
 
 def _of_node(directory: Path, series: str | None, steps: int | None, jobs: int | None) -> _Chosen:
     from ledgerfed.forecasting.tried import tried
-    from ledgerfed.runtime.member import open_node
+    from ledgerfed.tasks.forecast.member import open_node
 
     member = open_node(directory, Teller(as_json=False))
     member.global_model()  # before a large table is read, say if there is none

@@ -21,8 +21,8 @@ def is_network(directory: Path) -> bool:
 
 def show_network(directory: Path, export: Path | None, number: int | None, *, as_json: bool) -> None:
     """Print the certified models of a node's network; with `export`, write that of the round `number`."""
-    from ledgerfed.membership.network_settings import model_in_words
-    from ledgerfed.runtime.network_member import open_network
+    from ledgerfed.tasks.network.member import open_network
+    from ledgerfed.tasks.network.settings import model_in_words
 
     member = open_network(directory)
     what, own = model_in_words(member.basis), member.own_model

@@ -10,7 +10,7 @@ import typer
 
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.protocol.hashing import from_hex
-from ledgerfed.runtime import directory
+from ledgerfed.runtime.storage import directory
 
 TargetColumn = Annotated[
     str | None, typer.Option(help="The column to forecast, or of outcomes; default: detected.")

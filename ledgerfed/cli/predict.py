@@ -13,13 +13,13 @@ from ledgerfed.cli.progress import Teller
 from ledgerfed.errors import ConfigurationError, LedgerFedError
 from ledgerfed.files import require_spared
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.runtime.inputs import node_inputs
+from ledgerfed.runtime.storage.inputs import node_inputs
 
 if TYPE_CHECKING:
     import pandas as pd
 
-    from ledgerfed.runtime.risk_member import Certified, RiskMember
-    from ledgerfed.runtime.transformer_risk_member import Blended, TransformerRiskMember
+    from ledgerfed.tasks.risk.member import Certified, RiskMember
+    from ledgerfed.tasks.transformer.risk_member import Blended, TransformerRiskMember
 
 _USUAL_LEVEL: Final = 95
 
@@ -53,9 +53,9 @@ def predict(
     Example: ledgerfed predict cases.csv --modality labs=today.csv --top 10
     """
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.runtime.risk_member import RiskMember, open_any_risk
     from ledgerfed.tables.read import files_of
     from ledgerfed.tables.write import checked_ending
+    from ledgerfed.tasks.risk.member import RiskMember, open_any_risk
 
     places = named_places(modality)
     if output is not None:
@@ -97,7 +97,7 @@ def model(
 
     Example: ledgerfed model --dir ledgerfed-node
     """
-    from ledgerfed.runtime.risk_member import RiskMember, open_any_risk
+    from ledgerfed.tasks.risk.member import RiskMember, open_any_risk
 
     member = open_any_risk(directory, Teller(as_json=False))
     if not isinstance(member, RiskMember):

@@ -18,7 +18,7 @@ from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import Teller
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.network.peer import peer_url
-from ledgerfed.runtime.directory import listening, own_signer
+from ledgerfed.runtime.storage.directory import listening, own_signer
 
 LOOK_SECONDS: Final = 2.0
 DEFAULT_RELAY: Final = Path("ledgerfed-relay")
@@ -42,7 +42,7 @@ def relay(
     """
     from ledgerfed.network.tls import TlsKey
     from ledgerfed.network.wire import Plan, Wire
-    from ledgerfed.runtime.relay_members import RelayMembers
+    from ledgerfed.runtime.members.relay_members import RelayMembers
 
     key, parts = TlsKey(own_signer(directory)), urlsplit(peer_url(listen))
     admitted = RelayMembers(directory, federation)

@@ -22,7 +22,7 @@ from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import Teller, log_as_json
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
 from ledgerfed.files import write_whole
-from ledgerfed.runtime.directory import KEY, require_founded
+from ledgerfed.runtime.storage.directory import KEY, require_founded
 
 if TYPE_CHECKING:
     from ledgerfed_api import Settings
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
     from ledgerfed.ledger.transactions import ObservedTransaction
     from ledgerfed.membership.federation_file import FederationFile
-    from ledgerfed.runtime.indexing import Indexing
+    from ledgerfed.runtime.storage.indexing import Indexing
     from ledgerfed.store import Store
 
 PORT = 8080
@@ -189,8 +189,8 @@ def _server(settings: Settings, rpc: str | None, finality: str, *, of_node: bool
     from ledgerfed.ledger.rpc import JsonRpc
     from ledgerfed.network.web_server import web_server
     from ledgerfed.protocol.hashing import EMPTY
-    from ledgerfed.runtime.balances import Balances
-    from ledgerfed.runtime.workspace import chain_of
+    from ledgerfed.runtime.health.balances import Balances
+    from ledgerfed.runtime.storage.workspace import chain_of
     from ledgerfed.store.chain_log import block_of
 
     file = require_founded(settings.workspace)
@@ -249,9 +249,9 @@ def _indexing(
 ) -> Indexing:
     """Return the indexer. Unless it `waits`, a chain that was named wrongly, or never read, is an error."""
     from ledgerfed.observer import Finality
-    from ledgerfed.runtime.chain_source import ChainSource
-    from ledgerfed.runtime.indexing import Indexing
-    from ledgerfed.runtime.workspace import chain_of
+    from ledgerfed.runtime.chain.source import ChainSource
+    from ledgerfed.runtime.storage.indexing import Indexing
+    from ledgerfed.runtime.storage.workspace import chain_of
     from ledgerfed.store.chain_place import remembered_chain
 
     home, final = store.directory, Finality.from_text(finality)

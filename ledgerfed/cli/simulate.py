@@ -16,7 +16,7 @@ from ledgerfed.files import require_spared
 from ledgerfed.limits import MOST_MEMBERS, checked_horizon, require_few_members
 
 if TYPE_CHECKING:
-    from ledgerfed.simulation.simulated import Simulation
+    from ledgerfed.tasks.forecast.simulation.simulate import Simulation
 
 _RIVALS_COST = 50
 """How many times as long a series takes with the baselines."""
@@ -100,8 +100,8 @@ def simulate(
     if task == "forecast":
         _refuse_at_once(files or (), _steps(horizon), target, time, series, member_col, members, ignore)
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.membership.risk_settings import FORECAST, RISK, require_task
     from ledgerfed.membership.secure_settings import require_mode
+    from ledgerfed.tasks.risk.settings import FORECAST, RISK, require_task
 
     mode = require_mode("open" if privacy is None else privacy)
     places = named_places(modality)
@@ -256,10 +256,17 @@ def compare(
     """
     _refuse_at_once(files or (), horizon, target, time, series, member_col, members, ignore)
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.simulation.baselines import own_models
-    from ledgerfed.simulation.comparison import ALONE, OWN, details, gain_of, verdict, verdict_alone
-    from ledgerfed.simulation.gains import span
-    from ledgerfed.simulation.plots import draw_worth
+    from ledgerfed.tasks.forecast.simulation.baselines import own_models
+    from ledgerfed.tasks.forecast.simulation.comparison import (
+        ALONE,
+        OWN,
+        details,
+        gain_of,
+        verdict,
+        verdict_alone,
+    )
+    from ledgerfed.tasks.forecast.simulation.gains import span
+    from ledgerfed.tasks.forecast.simulation.plots import draw_worth
 
     places = named_places(modality)
     _require_spared(files or (), None, picture, places)
@@ -317,7 +324,7 @@ def _require_spared(
     from ledgerfed.tables.read import files_of
 
     if picture is not None:
-        from ledgerfed.simulation.plots import saved_as
+        from ledgerfed.tasks.forecast.simulation.plots import saved_as
 
         picture = saved_as(picture)
     others = [file for place in modalities.values() for file in files_of(place)]
@@ -351,7 +358,7 @@ def _attack(text: str) -> tuple[str, str]:
 
 def _comparison(federation: Simulation, decimal: str) -> list[str]:
     """Return each member's errors, what joining is worth on average, and who was refused."""
-    from ledgerfed.simulation.gains import last_season, span
+    from ledgerfed.tasks.forecast.simulation.gains import last_season, span
 
     rows, worth = federation.compare_rows(), federation.summary()
     if not rows:

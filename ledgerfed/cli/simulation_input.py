@@ -15,9 +15,9 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import require_at_most
 
 if TYPE_CHECKING:
-    from ledgerfed.simulation.simulated import Simulation
     from ledgerfed.tables.dialect import Writing
     from ledgerfed.tables.simulation_files import Found
+    from ledgerfed.tasks.forecast.simulation.simulate import Simulation
 
 Ignored = Annotated[
     list[str] | None, typer.Option(metavar="COLUMN", help="A column that the model must not use; repeatable.")
@@ -83,9 +83,9 @@ def trained(asked: Asked, output: Path | None, cost: int = 1) -> Iterator[tuple[
 
     Its processes run until the context ends; by default there are enough for `cost` times the usual work.
     """
-    from ledgerfed.simulation.members import grouped
     from ledgerfed.tables.simulation_files import read_files
     from ledgerfed.tables.timing import Timing
+    from ledgerfed.tasks.forecast.simulation.members import grouped
 
     timing, (default, own) = Timing(**asked.timing).checked(), families(asked.families)
     if asked.files:
@@ -93,15 +93,17 @@ def trained(asked: Asked, output: Path | None, cost: int = 1) -> Iterator[tuple[
             asked.files, *asked.columns, sheet=asked.sheet, timing=timing, member=asked.member_col
         )
     else:
-        from ledgerfed.simulation.example import example
+        from ledgerfed.tasks.forecast.simulation.example import example
 
         found = example()
     names, member = found.names, found.member or asked.member_col
     grouping, keys = grouped(found.frame, names.keys or names.series, member, asked.settings["n_members"])
     series = grouping.require_few_enough(found.frame, keys, asked.horizon)
     _require_room(output, series * asked.horizon)
-    from ledgerfed.simulation import simulated  # only now, so that a refusal comes at once
-    from ledgerfed.simulation.choices import ByMember
+    from ledgerfed.tasks.forecast.simulation import (
+        simulate as simulated,
+    )  # only now, so that a refusal comes at once
+    from ledgerfed.tasks.forecast.simulation.choices import ByMember
 
     with pool(asked.jobs or default_jobs(cost * series)) as executor:
         federation = simulated.simulate(

@@ -19,11 +19,11 @@ from ledgerfed.files import read_toml, require_spared, write_whole
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.statement import ANSWERS, OPTIONAL, MemberStatement, digest_of, require_answers
-from ledgerfed.runtime.directory import own_signer, require_founded, require_home
+from ledgerfed.runtime.storage.directory import own_signer, require_founded, require_home
 
 if TYPE_CHECKING:
     from ledgerfed.audit.statements import StatementSummary
-    from ledgerfed.runtime.risk_member import RiskMember
+    from ledgerfed.tasks.risk.member import RiskMember
 
 
 statement_app = typer.Typer(
@@ -53,7 +53,7 @@ def sign(
 
     Example: ledgerfed statement sign statement.toml --dir ledgerfed-node
     """
-    from ledgerfed.runtime.member import STATEMENT
+    from ledgerfed.tasks.forecast.member import STATEMENT
 
     path = directory / STATEMENT
     require_spared([file], [path], "keep your answers under another name")
@@ -161,9 +161,9 @@ def show(
     Example: ledgerfed statement show --dir ledgerfed-node
     """
     from ledgerfed.audit.statements import statements_in
-    from ledgerfed.runtime.audit_export import read_directory
-    from ledgerfed.runtime.member import STATEMENT
+    from ledgerfed.runtime.storage.audit_export import read_directory
     from ledgerfed.store.names import read_names
+    from ledgerfed.tasks.forecast.member import STATEMENT
 
     found, names = statements_in(read_directory(directory, rpc)), read_names(directory)
     own = _read(directory / STATEMENT) if (directory / STATEMENT).exists() else None
@@ -187,8 +187,8 @@ def read_answers(file: Path) -> dict[str, str]:
 def _measured(directory: Path) -> str:
     """Return how good a node's forecasts or risks were, in a sentence; empty if it has none or too few."""
     from ledgerfed.forecasting.accuracy import accuracy_in_words
-    from ledgerfed.runtime.member import Member
-    from ledgerfed.runtime.risk_member import RiskMember, open_member
+    from ledgerfed.tasks.forecast.member import Member
+    from ledgerfed.tasks.risk.member import RiskMember, open_member
 
     try:
         member = open_member(directory)

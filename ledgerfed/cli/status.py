@@ -10,8 +10,8 @@ from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 
 if TYPE_CHECKING:
-    from ledgerfed.runtime.concerns import Concern
-    from ledgerfed.runtime.status import Status
+    from ledgerfed.runtime.health.concerns import Concern
+    from ledgerfed.runtime.health.status import Status
 
 
 def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: options.AsJson = False) -> None:
@@ -21,9 +21,9 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
 
     Example: ledgerfed status
     """
-    from ledgerfed.membership.network_settings import task_of
     from ledgerfed.membership.secure_settings import mode_of
-    from ledgerfed.runtime.status import read_status
+    from ledgerfed.runtime.health.status import read_status
+    from ledgerfed.tasks.network.settings import task_of
 
     found = read_status(directory)
     node = found.node
@@ -49,11 +49,11 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
 
 
 def _lines(found: Status) -> Iterator[str]:
-    from ledgerfed.membership.network_settings import model_in_words
     from ledgerfed.membership.secure_settings import promises
     from ledgerfed.network.peers_note import awaits_batch, sitting_out
     from ledgerfed.replay.words import namer
-    from ledgerfed.runtime.concerns import listed
+    from ledgerfed.runtime.health.concerns import listed
+    from ledgerfed.tasks.network.settings import model_in_words
 
     node, file = found.node, found.file
     yield f"{file.config.name}: contract 0x{file.federation.contract.hex()}, chain {file.federation.chain_id}"

@@ -26,16 +26,14 @@ from ledgerfed.cli.process import until_told
 from ledgerfed.cli.progress import PLAIN
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.files import require_spared, write_whole
-from ledgerfed.membership.first_settings import decide
 from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
 from ledgerfed.membership.table_options import checked_source
-from ledgerfed.runtime.closing import settle_founders_privacy
-from ledgerfed.runtime.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
-from ledgerfed.runtime.inputs import require_table_spared
-from ledgerfed.runtime.inviting import founders_url
-from ledgerfed.runtime.table_extent import SHRUNK
+from ledgerfed.runtime.members.inviting import founders_url
+from ledgerfed.runtime.storage.closing import settle_founders_privacy
+from ledgerfed.runtime.storage.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
+from ledgerfed.runtime.storage.inputs import require_table_spared
 from ledgerfed.series.zones import Zone
 from ledgerfed.store.directory_version import require_known
 from ledgerfed.tables.member import Source
@@ -43,6 +41,8 @@ from ledgerfed.tables.profile import Survey, survey
 from ledgerfed.tables.read import files_of, read_dated
 from ledgerfed.tables.schema import lay_out, long_rows
 from ledgerfed.tables.series_rows import LongRows
+from ledgerfed.tasks.forecast.first_settings import decide
+from ledgerfed.tasks.forecast.table_extent import SHRUNK
 
 MOST_PROCESSES: Final = 16
 """Each takes about 150 MB; `ledgerfed simulate` tries as many members as you like within one process."""

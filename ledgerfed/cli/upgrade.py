@@ -47,7 +47,7 @@ def upgrade(
     Example: ledgerfed upgrade --federation federation-5fbdb231.json
     """
     from ledgerfed.protocol.versions import NEWEST_CONTRACT
-    from ledgerfed.runtime.upgrade import upgrade_directory
+    from ledgerfed.runtime.storage.upgrade import upgrade_directory
 
     payer = partial(_payer, directory, keystore, password_file)
     with private_files():
@@ -75,8 +75,8 @@ def _payer(directory: Path, keystore: Path | None, password_file: Path | None) -
     """Return who pays for the new contract, None for the node's key; a demonstration has keys of its own."""
     from ledgerfed.cli.signing import KEY_VARIABLE, open_signer
     from ledgerfed.ledger.keys import demo_key
-    from ledgerfed.runtime.directory import KEY
-    from ledgerfed.runtime.upgrade import demo_seed
+    from ledgerfed.runtime.storage.directory import KEY
+    from ledgerfed.runtime.storage.upgrade import demo_seed
 
     if keystore is None and KEY_VARIABLE not in os.environ and (directory / KEY).exists():
         return None

@@ -11,7 +11,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import Teller
-from ledgerfed.runtime.withdrawal import WAIT_SECONDS, Withdrawal, require_withdrawals
+from ledgerfed.tasks.withdrawal import WAIT_SECONDS, Withdrawal, require_withdrawals
 
 
 def withdraw(
@@ -33,7 +33,7 @@ def withdraw(
 
     Example: ledgerfed withdraw P023
     """
-    from ledgerfed.runtime.risk_member import open_any_risk
+    from ledgerfed.tasks.risk.member import open_any_risk
 
     require_withdrawals(directory)
     member = open_any_risk(directory, Teller(as_json=as_json))

@@ -58,7 +58,7 @@ def node(
     from ledgerfed.membership.federation_file import read_federation_file
     from ledgerfed.models import load_family
     from ledgerfed.runtime.equipment import Equipment, Run
-    from ledgerfed.runtime.roster import following_files
+    from ledgerfed.runtime.members.roster import following_files
 
     file, run = read_federation_file(federation), Run(rounds, poll, following=tuple(following or ()))
     files = (file, *following_files(run, file))

@@ -10,10 +10,10 @@ from ledgerfed.compat.panel_table import read_panel
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.exchange.basis import Basis
+from ledgerfed.forecasting.training.local import Reading, prepare
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.series.panel import Panel
 from ledgerfed.series.split import split
-from ledgerfed.training.local import Reading, prepare
 
 OF_TABLE: Final = "60,60,1"
 OF_STATION: Final = "60,60,365"

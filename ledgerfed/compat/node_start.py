@@ -32,13 +32,13 @@ from ledgerfed.network.peer import TCP, TLS, Peer
 from ledgerfed.node.reporting import Progress
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.runtime import moving
-from ledgerfed.runtime.directory import EARLIER, founded, held
 from ledgerfed.runtime.equipment import Equipment, Run
-from ledgerfed.runtime.first_directory import first_lock
+from ledgerfed.runtime.members.roster import checked_members
 from ledgerfed.runtime.node import run_node
-from ledgerfed.runtime.roster import checked_members
-from ledgerfed.runtime.workspace import connect
+from ledgerfed.runtime.storage import moving
+from ledgerfed.runtime.storage.directory import EARLIER, founded, held
+from ledgerfed.runtime.storage.first_directory import first_lock
+from ledgerfed.runtime.storage.workspace import connect
 from ledgerfed.store import chain_place, open_store
 from ledgerfed.store.directory_version import MARKER
 from ledgerfed.store.workspace import DATABASE_FILE

@@ -17,7 +17,7 @@ from ledgerfed.compat.federation_options import DEFAULT_FEDERATION, DEFAULT_OWNE
 from ledgerfed.compat.notes import note
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.protocol.hashing import from_hex
-from ledgerfed.runtime.directory import KEY
+from ledgerfed.runtime.storage.directory import KEY
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
@@ -37,9 +37,9 @@ class Sender:
 
     @contextmanager
     def connected(self) -> Iterator[tuple[FederationFile, LedgerGateway, Signer]]:
-        """Yield what `runtime.owner.owned` yields for a node's directory."""
+        """Yield what `runtime.members.owner.owned` yields for a node's directory."""
         from ledgerfed.membership.federation_file import read_federation_file
-        from ledgerfed.runtime.owner import owned_contract
+        from ledgerfed.runtime.members.owner import owned_contract
 
         file, signer = read_federation_file(self.federation), open_signer(self.keystore, self.password_file)
         with owned_contract(self.rpc, file, signer, self.directory) as ledger:

@@ -3,8 +3,8 @@
 from ledgerfed.consensus.authenticate import authenticate
 from ledgerfed.consensus.decide import decide
 from ledgerfed.consensus.gates import needed_shards, pass_gates
-from ledgerfed.consensus.network_gates import shard_limit
 from ledgerfed.consensus.round_input import PastUpdate, RoundInput
+from ledgerfed.consensus.vector.gates import shard_limit
 from ledgerfed.released import keep_released
 
 __all__ = ["PastUpdate", "RoundInput", "authenticate", "decide", "needed_shards", "pass_gates", "shard_limit"]

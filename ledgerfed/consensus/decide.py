@@ -3,11 +3,12 @@
 Rules:
 - with fewer than 2f + 1 score reveals the round aborts;
 - V3 an update counts as available when f + 1 reveals hold it;
-- the task judges the updates that pass the gates V1-V6, weighs them and makes the model (`consensus.task`);
+- the task judges the updates that pass the gates V1-V6, weighs them and makes the model (`consensus.scheme`);
 - the round aborts if fewer than `min_updates` admitted updates have influence, or if none keeps any weight;
   it never falls back to a plain mean. An aborted round changes nothing. A network counts its updates before
-  V7 and V8 (`consensus.network`);
-- hidden updates are not judged: their sum is verified (`consensus.hidden_sum`), and the task takes it whole.
+  V7 and V8 (`consensus.vector.decision`);
+- hidden updates are not judged: their sum is verified (`consensus.secure.verification`), and the task takes
+  it whole.
 """
 
 from __future__ import annotations
@@ -16,15 +17,15 @@ from collections.abc import Sequence
 
 from ledgerfed.consensus import reputation as rule
 from ledgerfed.consensus.gates import pass_gates
-from ledgerfed.consensus.hidden_sum import verified_sum
 from ledgerfed.consensus.history import shown_openings
 from ledgerfed.consensus.round_input import (
     Decision,
     RoundInput,
 )
+from ledgerfed.consensus.scheme import task_of
 from ledgerfed.consensus.scores import scorers, validated, weigh_scorers
-from ledgerfed.consensus.sum_outcome import conclude
-from ledgerfed.consensus.task import task_of
+from ledgerfed.consensus.secure.outcome import conclude
+from ledgerfed.consensus.secure.verification import verified_sum
 from ledgerfed.errors import InvalidValueError, RoundAbortedError, VerificationError
 from ledgerfed.protocol.manifest import Outcome, Scorer
 from ledgerfed.protocol.quorum import honest_majority

@@ -6,7 +6,7 @@ Rules, in this order; the first that fails gives the reason:
 - V3 opened and available (the caller decides what that means: held here, or held by f + 1 validators);
 - V4 canonical bytes of bounded size, the federation's schema, and as base model the round's or one of the
   last `stale_rounds` before it;
-- V5 values that real rows can give, and V6 no copy: both are the task's (`consensus.task`).
+- V5 values that real rows can give, and V6 no copy: both are the task's (`consensus.scheme`).
 
 V7 (robust distance) and V8 (scores) need all updates that pass these gates and are in the task's decision.
 """
@@ -21,7 +21,6 @@ from ledgerfed.aggregation.information import ExactInformation
 from ledgerfed.aggregation.space import expand
 from ledgerfed.consensus.authenticate import effective_leaves, equivocators
 from ledgerfed.consensus.copies import Copied
-from ledgerfed.consensus.network_gates import with_square
 from ledgerfed.consensus.round_input import (
     MEASURE_MAX,
     Candidate,
@@ -31,7 +30,8 @@ from ledgerfed.consensus.round_input import (
     measured,
     order_key,
 )
-from ledgerfed.consensus.task import task_of
+from ledgerfed.consensus.scheme import task_of
+from ledgerfed.consensus.vector.gates import with_square
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.leaf import Opening

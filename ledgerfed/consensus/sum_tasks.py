@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from ledgerfed.consensus.noisy_risk import NOISY_RISK
-from ledgerfed.consensus.sum_forecast import FORECAST
-from ledgerfed.consensus.sum_risk import RISK
-from ledgerfed.consensus.sum_rules import Before, SumRules
-from ledgerfed.consensus.sum_totals import TOTALS, totals_are_due
+from ledgerfed.consensus.information.sums import FORECAST
+from ledgerfed.consensus.newton.noisy_sums import NOISY_RISK
+from ledgerfed.consensus.newton.sums import RISK
+from ledgerfed.consensus.newton.totals import TOTALS, totals_are_due
+from ledgerfed.consensus.secure.rules import Before, SumRules
 
 
 def sum_rules(before: Before) -> SumRules:

@@ -19,15 +19,15 @@ from typing import Any, Final
 import numpy as np
 
 from ledgerfed.exchange import model_to_theta
+from ledgerfed.forecasting.training.local import prepare, windows
 from ledgerfed.measures.metrics import log_loss
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.risk.imputation import completed
 from ledgerfed.risk.likelihood import risk_of
 from ledgerfed.risk.shared_model import in_floats
-from ledgerfed.simulation.risk_federation import RiskFederation
-from ledgerfed.simulation.rounds import Played
-from ledgerfed.training.local import prepare, windows
+from ledgerfed.tasks.forecast.simulation.rounds import Played
+from ledgerfed.tasks.risk.simulation.federation import RiskFederation
 
 SETTLED: Final = 0.01
 ROUNDS: Final = 5

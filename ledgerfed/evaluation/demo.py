@@ -32,17 +32,17 @@ from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.result import Forecast
 from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.forecasting.training.local import LocalModel
+from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Split, Window, split
 from ledgerfed.series.frequency import HOUR
-from ledgerfed.simulation.attacks import FreeRider, SignFlip
-from ledgerfed.simulation.backtest import MODELS, backtest
 from ledgerfed.simulation.federation import Member
-from ledgerfed.training.local import LocalModel
-from ledgerfed.training.update import UpdateMaker, honest_update
+from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
+from ledgerfed.tasks.forecast.simulation.backtest import MODELS, backtest
 
 NODES: Final = 8
 FAMILIES: Final = ("ar", "arx", "arma", "local_level")

@@ -25,7 +25,7 @@ from ledgerfed.evaluation.tables import RISK, Case, Table, find_cases
 from ledgerfed.forecasting.plugins import model_files
 from ledgerfed.forecasting.zero_shot import place
 from ledgerfed.series import Panel
-from ledgerfed.simulation.backtest import most_tested, places
+from ledgerfed.tasks.forecast.simulation.backtest import most_tested, places
 
 FEW: Final = 4
 """How many series a quick trial has."""
@@ -92,7 +92,7 @@ def _risk_trial() -> Piece:
 
 def do(trial: Trial) -> dict[str, Any]:
     """Return ledgerfed's errors for each series of a table, with its line, and how the rounds went."""
-    from ledgerfed.simulation.simulated import simulate
+    from ledgerfed.tasks.forecast.simulation.simulate import simulate
 
     table, h = _table(trial)
     lines = {panel.name: line for line, own in table.items() for panel in own}
@@ -117,7 +117,7 @@ def do_rivals(trial: Trial) -> dict[str, Any]:
 
 def do_risk(_: None) -> dict[str, Any]:
     """Return the four measures of the liver trial's clinics, cross-validated by patient."""
-    from ledgerfed.simulation.risk import simulate_risk
+    from ledgerfed.tasks.risk.simulation.simulate import simulate_risk
 
     federation = simulate_risk(*liver.load_liver(), "clinic")
     rounds = {"trial": RISK, **convergence.of_risks(federation.trained)}

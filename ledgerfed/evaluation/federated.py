@@ -19,8 +19,8 @@ from ledgerfed.measures.gain import Losses
 from ledgerfed.models.chronos import MEDIAN
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation.baselines import known_rows
-from ledgerfed.simulation.comparison import ALONE, NAIVE, PRETRAINED, TOGETHER
+from ledgerfed.tasks.forecast.simulation.baselines import known_rows
+from ledgerfed.tasks.forecast.simulation.comparison import ALONE, NAIVE, PRETRAINED, TOGETHER
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -41,7 +41,7 @@ def forecast_errors(
 
     A series with a value that was not forecast is left out, and `on_left_out` is told why.
     """
-    from ledgerfed.simulation.simulated import simulate
+    from ledgerfed.tasks.forecast.simulation.simulate import simulate
 
     federation = simulate(known_at(panels, cutoffs[0]), h)
     made = [federation.forecasts(df=known_at(panels, cutoff)) for cutoff in cutoffs]

@@ -21,9 +21,9 @@ from typing import Any, Final
 from ledgerfed.evaluation.convergence import SETTLED
 from ledgerfed.evaluation.ratios import by_line, markdown, over_trials, ratio_cell
 from ledgerfed.measures.gain import Gain
-from ledgerfed.simulation.comparison import ALONE, OWN, POOLED, TOGETHER
-from ledgerfed.simulation.risk_comparison import HeldOut
-from ledgerfed.simulation.risk_federation import CENTRALIZED, FEDERATED, LOCAL
+from ledgerfed.tasks.forecast.simulation.comparison import ALONE, OWN, POOLED, TOGETHER
+from ledgerfed.tasks.risk.simulation.comparison import HeldOut
+from ledgerfed.tasks.risk.simulation.federation import CENTRALIZED, FEDERATED, LOCAL
 
 HEAD: Final = (
     *("scenario", "rounds to converge", "bytes a member and round", "error / alone", "error / centralized"),

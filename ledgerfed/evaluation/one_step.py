@@ -15,13 +15,13 @@ import numpy as np
 
 from ledgerfed.exchange import Basis, model_to_theta
 from ledgerfed.forecasting.personalisation import personalise
+from ledgerfed.forecasting.training.local import LocalModel, fit_local, prepare
+from ledgerfed.forecasting.training.update import inform
 from ledgerfed.models import load_family
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Split, Window
 from ledgerfed.series.arrays import Floats
 from ledgerfed.simulation.federation import Member
-from ledgerfed.training.local import LocalModel, fit_local, prepare
-from ledgerfed.training.update import inform
 
 ONE_STEP_MODELS: Final = ("local", "global", "personal", "centralized")
 

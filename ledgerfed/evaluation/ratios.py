@@ -13,7 +13,7 @@ import numpy as np
 from matplotlib.figure import Figure
 
 from ledgerfed.measures.gain import Gain, gain_over_trials
-from ledgerfed.simulation.comparison import ALONE, NAIVE, OWN, POOLED, PRETRAINED, TOGETHER
+from ledgerfed.tasks.forecast.simulation.comparison import ALONE, NAIVE, OWN, POOLED, PRETRAINED, TOGETHER
 
 RIVALS: Final = {
     OWN: "best local model",

@@ -15,8 +15,8 @@ import pandas as pd
 
 from ledgerfed.datasets.liver import load_liver
 from ledgerfed.measures.gain import LOW
-from ledgerfed.simulation.risk import RiskSimulation, simulate_risk
-from ledgerfed.simulation.risk_federation import FEDERATED
+from ledgerfed.tasks.risk.simulation.federation import FEDERATED
+from ledgerfed.tasks.risk.simulation.simulate import RiskSimulation, simulate_risk
 
 CLINICS, PARTS = 6, 9
 WITHOUT_LABS, FLIPPER = "clinic-5", "clinic-6"

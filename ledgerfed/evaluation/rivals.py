@@ -1,4 +1,4 @@
-"""The rivals' errors on a table: the best local model and centralized LightGBM (`simulation.baselines`).
+"""The rivals' errors on a table: the best local model and centralized LightGBM.
 
 They get the rows as published and do not depend on ledgerfed's models, so their results are kept apart.
 """
@@ -15,8 +15,8 @@ import numpy as np
 from ledgerfed.evaluation.pieces import fingerprint
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation import baselines
-from ledgerfed.simulation.comparison import OWN, POOLED
+from ledgerfed.tasks.forecast.simulation import baselines
+from ledgerfed.tasks.forecast.simulation.comparison import OWN, POOLED
 
 LIBRARIES: Final = ("statsforecast", "coreforecast", "lightgbm", "statsmodels", "numpy", "scipy")
 

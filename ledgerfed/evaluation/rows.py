@@ -18,7 +18,7 @@ import numpy as np
 
 from ledgerfed.evaluation.ratios import NO_WORSE, RIVALS, by_line
 from ledgerfed.evaluation.tables import CASES
-from ledgerfed.simulation.comparison import ALONE, NAIVE, TOGETHER
+from ledgerfed.tasks.forecast.simulation.comparison import ALONE, NAIVE, TOGETHER
 
 COLUMNS: Final = (
     *("case", "seed", "horizon", "method", "ratio", "to_own"),

@@ -22,12 +22,12 @@ from ledgerfed.forecasting.damping import damped
 from ledgerfed.forecasting.multistep import observed_effect, paths, response
 from ledgerfed.forecasting.readings import readings_of
 from ledgerfed.forecasting.residuals import corrected
+from ledgerfed.forecasting.training.local import PreparedSeries, own_family
 from ledgerfed.models.least_squares import Linear, Staying, stay
 from ledgerfed.models.trends import ERROR_FADES, faded
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Booleans, Floats
 from ledgerfed.series.closed_days import still_closed
-from ledgerfed.training.local import PreparedSeries, own_family
 
 _NEGLIGIBLE: Final = 1e-3
 _HARMLESS: Final = 1e-4
@@ -168,7 +168,8 @@ def without_explosion(rows: Design, theta: Floats, trained: int) -> Floats:
 
     Fitted to a series that has just risen, an autoregression may expect each value to exceed the last, so
     that its forecasts grow without end. Its lags are contracted until that stops, as those of the shared
-    model are (`consensus.stability`), and its other columns explain what is left of the first `trained` rows.
+    model are (`consensus.information.stability`), and its other columns explain what is left of the first
+    `trained` rows.
     """
     lags = rows.basis.lags
     if _is_stable(theta[: len(lags)], lags, 1 - _HARMLESS / max(lags, default=1)):

@@ -20,13 +20,13 @@ from ledgerfed.exchange.design import Design
 from ledgerfed.exchange.features import lagged_columns
 from ledgerfed.forecasting.autoregression import Autoregression, Circumstances, FittedLinear
 from ledgerfed.forecasting.multistep import observed_effect
+from ledgerfed.forecasting.training.local import prepare_all
 from ledgerfed.forecasting.views import View
 from ledgerfed.models import Family
 from ledgerfed.models.ar import AR, ARX
 from ledgerfed.models.paths import described, noted_paths
 from ledgerfed.series import Window
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import prepare_all
 
 DIRECT: Final = "direct"
 """The name of the regression on the direct features of hours (`exchange.direct`)."""

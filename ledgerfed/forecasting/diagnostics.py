@@ -15,12 +15,12 @@ from ledgerfed.forecasting.level_shifts import LEAST
 from ledgerfed.forecasting.narrowing import MOST_LATE, lateness
 from ledgerfed.forecasting.restating import restated
 from ledgerfed.forecasting.result import Forecast
+from ledgerfed.forecasting.training.local import until
 from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Floats, Times
 from ledgerfed.series.bounds import bounds
 from ledgerfed.series.closed_days import ClosedDays, closed_days
 from ledgerfed.series.frequency import DAY, YEAR, Frequency, Rule
-from ledgerfed.training.local import until
 
 RARELY: Final = 0.02
 """Up to this share of values, a zero says that a day was unlike others."""

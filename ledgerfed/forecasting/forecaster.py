@@ -30,11 +30,11 @@ from ledgerfed.forecasting.own_models import Combined, own_forecast
 from ledgerfed.forecasting.restating import restated
 from ledgerfed.forecasting.result import Part
 from ledgerfed.forecasting.selection import AUTO, named_family, own_candidates
+from ledgerfed.forecasting.training.local import PreparedSeries, prepare_all
 from ledgerfed.forecasting.validation import unseen_errors
 from ledgerfed.forecasting.views import shared_view
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import PreparedSeries, prepare_all
 
 SEEN_SEASONS: Final = 1.25
 """By how much the federation's yearly profile is taken to flatter past errors at most."""

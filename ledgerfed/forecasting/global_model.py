@@ -25,13 +25,13 @@ from ledgerfed.forecasting.ensemble import GLOBAL, averaged
 from ledgerfed.forecasting.own_models import Combined, validation_error
 from ledgerfed.forecasting.personalisation import personalise
 from ledgerfed.forecasting.result import Part
+from ledgerfed.forecasting.training.local import PreparedSeries, fit_local, own_family, prepare, windows
 from ledgerfed.forecasting.validation import unseen_errors, weights
 from ledgerfed.forecasting.views import View
 from ledgerfed.models.paths import described, paths_of
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Window, align
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import PreparedSeries, fit_local, own_family, prepare, windows
 
 PRIOR: Final = 1 / 3
 """The weight of the global model before validation."""

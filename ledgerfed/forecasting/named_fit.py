@@ -8,9 +8,9 @@ from typing import Final
 
 from ledgerfed.errors import NotFoundError
 from ledgerfed.forecasting.selection import AUTO, cause_of, fit_chosen, named_family
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries
 from ledgerfed.models import Family
 from ledgerfed.models.family import family_names
-from ledgerfed.training.local import LocalModel, PreparedSeries
 
 UPDATE_BUDGET: Final = 10_000
 """The work that a member spends on selection for one update, about ten seconds (`Selectable.work`)."""

@@ -20,12 +20,12 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis, model_to_precision, model_to_theta
 from ledgerfed.exchange.observed import without
 from ledgerfed.exchange.screening import select
+from ledgerfed.forecasting.training.local import prepare, windows
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import prepare, windows
 
 MOST_LATE: Final = 3
 

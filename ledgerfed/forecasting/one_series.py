@@ -29,6 +29,7 @@ from ledgerfed.forecasting.network import Network, Shared
 from ledgerfed.forecasting.own_models import Combined
 from ledgerfed.forecasting.result import Bands, Forecast
 from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.forecasting.training.local import until
 from ledgerfed.forecasting.zero_shot import pretrained_forecast
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.models.chronos import Chronos
@@ -36,7 +37,6 @@ from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Booleans, Floats, Times
 from ledgerfed.series.closed_days import ClosedDays, closed_days
 from ledgerfed.series.frequency import HOUR
-from ledgerfed.training.local import until
 
 ALWAYS_THE_SAME: Final = "it has always had the same value, so that is its forecast"
 BY_OTHERS_YEARS: Final = "it has no earlier year of its own; the yearly season is the federation's"

@@ -24,10 +24,10 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import model_to_precision, model_to_theta
 from ledgerfed.exchange.information import Information
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries
+from ledgerfed.forecasting.training.update import inform
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series.arrays import Floats, read_only_floats
-from ledgerfed.training.local import LocalModel, PreparedSeries
-from ledgerfed.training.update import inform
 
 KAPPAS: Final = read_only_floats("kappas", np.concatenate([[1e-6], np.logspace(-2, 2, 13), [1e4]]), (15,))
 """The prior strengths: almost none, 0.01 to 100 contributors, and almost only the global model."""

@@ -28,12 +28,12 @@ import numpy as np
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.forecasting.network import Network
 from ledgerfed.forecasting.result import ModelForecast
+from ledgerfed.forecasting.training.local import until
 from ledgerfed.forecasting.zero_shot import place as pretrained_place
 from ledgerfed.forecasting.zero_shot import read_if_there
 from ledgerfed.models.chronos import Chronos
 from ledgerfed.series import Panel, align
 from ledgerfed.series.arrays import Times
-from ledgerfed.training.local import until
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -24,6 +24,7 @@ from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.autoregression import Autoregression
 from ledgerfed.forecasting.candidates import UNFIT, Candidate, Candidates
 from ledgerfed.forecasting.handover import Handover, fingerprint
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, fit_local, own_family, until
 from ledgerfed.forecasting.validation import first_validated, unseen_errors, weights
 from ledgerfed.forecasting.views import affordable, own_view
 from ledgerfed.models import Family, load_family
@@ -34,7 +35,6 @@ from ledgerfed.models.seasonality import season_modelled
 from ledgerfed.models.smoothing import ExponentialSmoothing
 from ledgerfed.series import Panel, Window
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, own_family, until
 
 AUTO: Final = "auto"
 BUDGET, FOR_A_ROW = 15.0, 0.1

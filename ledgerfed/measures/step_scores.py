@@ -10,7 +10,7 @@ discloses nothing about the validator's own, and honest validators agree. Rules:
 4. among MANY members, a calibration slope or intercept that is only unusual costs weight.
 
 All that is judged at the members' usual weights, under which nobody counts more than twice the median number
-of cases (`consensus.risk_sizes`). From rules 7 on, large and unlike sites keep more:
+of cases (`consensus.newton.sizes`). From rules 7 on, large and unlike sites keep more:
 5. in rule 4, a calibration is only as precise as those cases make it, and an intercept may lie further off;
 6. rule 2 leaves a pull alone that moves the log odds by less than HARMLESS;
 7. a large member keeps the same share of its full weight, as long as all weight beyond the usual moves the

@@ -3,7 +3,8 @@
 `configuration` derives it from the number of members and the basis, which `exchange.features` chooses.
 
 `init`, `simulate`, the demonstration and the attack tables all use it. The thresholds that depend on chance
-are derived in `membership.thresholds`; `python -m studies.gate_limits` prints how near honest members come.
+are derived in `tasks.forecast.thresholds`; `python -m studies.gate_limits` prints how near honest members
+come.
 """
 
 from __future__ import annotations
@@ -14,7 +15,8 @@ from math import ceil
 from typing import Final
 
 from ledgerfed.exchange import Basis
-from ledgerfed.membership.thresholds import derived
+from ledgerfed.forecasting.training.batches import rows_before, rows_between
+from ledgerfed.forecasting.training.public_start import public_start
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
 from ledgerfed.protocol.privacy import SecureSum
@@ -23,8 +25,7 @@ from ledgerfed.protocol.reputation import Evidence, Reputation
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series.frequency import WEEK
-from ledgerfed.training.batches import rows_before, rows_between
-from ledgerfed.training.public_start import public_start
+from ledgerfed.tasks.forecast.thresholds import derived
 
 MAX_COMMITTEE: Final = 13
 """Members that score and sign: 4 of them may be faulty, and every signature costs gas."""

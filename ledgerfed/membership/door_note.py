@@ -9,8 +9,8 @@ from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import write_whole
-from ledgerfed.membership.network_settings import AnyDecisions, decisions_class
 from ledgerfed.protocol.hashing import from_hex, to_hex
+from ledgerfed.tasks.network.settings import AnyDecisions, decisions_class
 
 FILE: Final = "door.json"
 

@@ -19,16 +19,16 @@ from dataclasses import replace
 from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.membership.defaults import MAX_COMMITTEE, fewest_updates, hostile_bound
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.membership.network_defaults import network_resized
-from ledgerfed.membership.noise_defaults import fewest_noisy
-from ledgerfed.membership.risk_defaults import fewest_steps
 from ledgerfed.membership.secure_defaults import HOLDERS
-from ledgerfed.membership.thresholds import derived
 from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.configuration import FederationConfig, Gates
 from ledgerfed.protocol.privacy import FEWEST_HOLDERS
 from ledgerfed.released import keep_released
+from ledgerfed.tasks.forecast.thresholds import derived
+from ledgerfed.tasks.network.defaults import network_resized
+from ledgerfed.tasks.risk.defaults import fewest_steps
+from ledgerfed.tasks.risk.noise_defaults import fewest_noisy
 
 
 def resized(config: FederationConfig, members: Sequence[bytes]) -> FederationConfig:

@@ -16,8 +16,6 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.files import write_whole
-from ledgerfed.membership.network_settings import product_of
-from ledgerfed.membership.risk_settings import FORECAST, RISK
 from ledgerfed.network import Peer
 from ledgerfed.network.peer import link_url
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical, rows
@@ -28,6 +26,8 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash, require_hash, require_range, to_hex
 from ledgerfed.protocol.versions import FEDERATION_FILE
 from ledgerfed.store import names
+from ledgerfed.tasks.network.settings import product_of
+from ledgerfed.tasks.risk.settings import FORECAST, RISK
 
 if TYPE_CHECKING:
     from ledgerfed.network.zenoh_transport import ZenohTransport

@@ -28,11 +28,11 @@ from ledgerfed.membership.join_server import (
     PATH,
     TOKEN_HEADER,
 )
-from ledgerfed.membership.network_settings import AnyDecisions, decisions_class
 from ledgerfed.network import MAX_MESSAGE_BYTES
 from ledgerfed.pins import session_for, split_pin
 from ledgerfed.protocol.canonical import fields
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.tasks.network.settings import AnyDecisions, decisions_class
 
 ANSWER_SECONDS: Final = 10.0
 

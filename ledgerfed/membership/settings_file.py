@@ -28,16 +28,7 @@ from ledgerfed.membership.modality_tables import (
     read_modalities,
     spelled,
 )
-from ledgerfed.membership.network_lines import client_text, network_text, own_client
-from ledgerfed.membership.network_settings import (
-    NO_SECURE_SUMS,
-    WINDOW_SECONDS,
-    AnyDecisions,
-    NetworkDecisions,
-    NetworkPlan,
-)
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.risk_settings import FORECAST, RISK, RiskDecisions, RiskPlan, require_task
 from ledgerfed.membership.secure_settings import AUTO, OF_RISK, SETTINGS, SecureSettings, mode_of
 from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.membership.table_options import OPTIONS, checked_source
@@ -48,6 +39,15 @@ from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.series.frequency import Frequency, Rule
 from ledgerfed.tables.member import Source
+from ledgerfed.tasks.network.lines import client_text, network_text, own_client
+from ledgerfed.tasks.network.settings import (
+    NO_SECURE_SUMS,
+    WINDOW_SECONDS,
+    AnyDecisions,
+    NetworkDecisions,
+    NetworkPlan,
+)
+from ledgerfed.tasks.risk.settings import FORECAST, RISK, RiskDecisions, RiskPlan, require_task
 
 NO_TABLE: Final = Source("")
 """The source of a member that trains a client of its own."""
@@ -159,8 +159,9 @@ class Founder:
 
     `public_rpc` and `public_anchor_chain` are what partners are told (`ledger.endpoint.for_partners`).
     `modalities` are the `[modalities.NAME]` tables; only a risk federation has a `plan`. `private` is None
-    where the file leaves it to the directory (`runtime.closing`). The founder of a network has a `client`;
-    if that is the built-in Transformer, `inputs` are the decisions of the task whose files it reads.
+    where the file leaves it to the directory (`runtime.storage.closing`). The founder of a network has a
+    `client`; if that is the built-in Transformer, `inputs` are the decisions of the task whose files it
+    reads.
     """
 
     decisions: AnyDecisions

@@ -19,12 +19,12 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.basis import ANY, ChannelTerm
 from ledgerfed.exchange.design import HELD_BOUND, calendar_column, channel_readings, standardised_target
+from ledgerfed.forecasting.training.local import until
 from ledgerfed.forecasting.validation import VALIDATED
 from ledgerfed.models.safetensors import Singles
 from ledgerfed.neural.forecast_plan import TARGET, TIME, ForecastPlan
 from ledgerfed.series import Panel, Standardisation, Window, align, standardisation
 from ledgerfed.series.arrays import Floats, Integers
-from ledgerfed.training.local import until
 
 HELD_OUT: Final = 4
 """One value in so many is held out."""

@@ -18,8 +18,8 @@ from typing import Final
 import numpy as np
 
 from ledgerfed.consensus import RoundInput, needed_shards, pass_gates, shard_limit
-from ledgerfed.consensus.network_gates import vector_of
 from ledgerfed.consensus.round_input import Candidate
+from ledgerfed.consensus.vector.gates import vector_of
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.neural.learner import Learner, ShardStore, Trained, Vector
 from ledgerfed.neural.scoring import scores_of_losses

@@ -1,13 +1,13 @@
 """The program of one member's node: training, validating, relaying, forecasting."""
 
+from ledgerfed.forecasting.training.local import Reading
+from ledgerfed.forecasting.training.update import TrainingContext, UpdateMaker, honest_update
 from ledgerfed.membership.federation_file import FederationFile, read_federation_file, write_federation_file
 from ledgerfed.node.agent import NodeAgent, run_rounds
 from ledgerfed.node.context import Ports
 from ledgerfed.node.reporting import Progress
 from ledgerfed.node.service import NodeService
 from ledgerfed.released import keep_released
-from ledgerfed.training.local import Reading
-from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update
 
 __all__ = [
     "FederationFile",

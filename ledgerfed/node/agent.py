@@ -18,23 +18,21 @@ from ledgerfed.errors import (
     WaitTimeoutError,
 )
 from ledgerfed.forecasting.personalisation import personalise
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, Reading
+from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.federation_file import Validators
 from ledgerfed.models import Family
 from ledgerfed.node.challenger import Challenger
 from ledgerfed.node.context import NodeContext, Ports
-from ledgerfed.node.forecast_sums import forecast_sums
-from ledgerfed.node.forecast_task import NodeForecasting
-from ledgerfed.node.local_data import OwnRows
 from ledgerfed.node.messages import Statement
-from ledgerfed.node.network_task import NodeNetwork
 from ledgerfed.node.recovery import Recovery
 from ledgerfed.node.relayer import Relayer
 from ledgerfed.node.reporting import Progress
 from ledgerfed.node.round_trigger import News
+from ledgerfed.node.secure.sums import NodeSums
 from ledgerfed.node.signing import SilentError
 from ledgerfed.node.statements import Statements
-from ledgerfed.node.sum_task import NodeSums
 from ledgerfed.node.task import NodeTask, TaskMaker
 from ledgerfed.node.trainer import Trainer
 from ledgerfed.node.validator import Validator
@@ -48,8 +46,10 @@ from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.rounds import CertifiedRound
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import LocalModel, PreparedSeries, Reading
-from ledgerfed.training.update import UpdateMaker, honest_update
+from ledgerfed.tasks.forecast.learner import NodeForecasting
+from ledgerfed.tasks.forecast.local_data import OwnRows
+from ledgerfed.tasks.forecast.sums import forecast_sums
+from ledgerfed.tasks.network.learner import NodeNetwork
 
 
 class NodeAgent:

@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 from typing import Final, TypeVar
 
 from ledgerfed.consensus.authenticate import score_root, seal_root
-from ledgerfed.consensus.hidden_roster import roster_of
+from ledgerfed.consensus.secure.roster import roster_of
 from ledgerfed.errors import VerificationError
 from ledgerfed.ledger.challenges import TwoStatements
 from ledgerfed.node.messages import Statement

@@ -29,7 +29,6 @@ from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.node.archive import Archive
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.inbox import Inbox
-from ledgerfed.node.local_data import SEEN
 from ledgerfed.node.messages import WORD, Statement
 from ledgerfed.node.publishing import Publisher
 from ledgerfed.node.relayer import acknowledged
@@ -42,6 +41,7 @@ from ledgerfed.node.witnesses import Witnesses
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.tasks.forecast.local_data import SEEN
 
 if TYPE_CHECKING:
     from ledgerfed.network import InProcessTransport

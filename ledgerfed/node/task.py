@@ -1,7 +1,7 @@
 """What the roles of a node ask of its task: updates, scores, and when a round is due.
 
-`node.forecast_task` and `node.risk_task` are the implementations for a member's own files, `node.sum_task`
-that for hidden updates, and `node.network_task` that for a network.
+`tasks.forecast.learner` and `tasks.risk.learner` are the implementations for a member's own files,
+`node.secure.sums` that for hidden updates, and `tasks.network.learner` that for a network.
 """
 
 from __future__ import annotations

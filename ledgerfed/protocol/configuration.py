@@ -110,10 +110,10 @@ class Gates(Record):
     - drift_share: the share of admitted updates that must report a drift for the federation to declare one.
     - misfit_limit: V7 and V8 refuse no update whose misfit, the base model's error on its rows over the
       error that it states, is at most this. V5 then measures `lag_spread` against the largest variance
-      (`consensus.claims`), and V6 keeps the senior member of a ring (`consensus.copies`). 0, which a document
-      leaves out, turns all three off.
+      (`consensus.information.claims`), and V6 keeps the senior member of a ring (`consensus.copies`). 0,
+      which a document leaves out, turns all three off.
 
-    A network federation reads only those that the modules `consensus.network*` name, and
+    A network federation reads only those that the modules `consensus.vector.decision*` name, and
     `max_payload_bytes`, `stale_rounds` and `copy_memory`.
     """
 

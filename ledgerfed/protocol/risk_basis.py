@@ -42,7 +42,7 @@ class Column(Record):
     With a `log_shift`, log(value + log_shift) stands in place of the value. Columns of one `group` share a
     ridge penalty. A `flag` is 0 or 1, such as a level of a category. The centre and scale of a `coarse`
     column are only a public range: the scale is right within a factor of two, and the centre within half a
-    scale. `consensus.sum_totals` refines them.
+    scale. `consensus.newton.totals` refines them.
     """
 
     modality: str

@@ -18,7 +18,7 @@ class ScoreInputs:
     `updates`, their `earned` weights (Q16) and whether their authors' reputations have risen since genesis
     (`trusted`) are in the order of `authors`. `ridge` and `design_effect` are their median votes, Q16.
     From rules 7 on, there are also the `full` weights, and the `caps` on the cases in the earned ones
-    (`consensus.risk_sizes`).
+    (`consensus.newton.sizes`).
     """
 
     basis: RiskBasis

@@ -1,4 +1,4 @@
-"""A member's side of the sums with differential privacy; `consensus.noisy_risk` is the exact side.
+"""A member's side of the sums with differential privacy; `consensus.newton.noisy_sums` is the exact side.
 
 Rules:
 - a keyed hash of its plain id puts a patient in one of SLICES slices, and a slice goes into one sum, ever.
@@ -20,8 +20,16 @@ from typing import Final
 import numpy as np
 from scipy.sparse import csr_array
 
-from ledgerfed.consensus.noisy_risk import FOLLOWED, UNIT, Estimate, Stage, stage_of, terms_of, weights_of
-from ledgerfed.consensus.sum_rules import Before
+from ledgerfed.consensus.newton.noisy_sums import (
+    FOLLOWED,
+    UNIT,
+    Estimate,
+    Stage,
+    stage_of,
+    terms_of,
+    weights_of,
+)
+from ledgerfed.consensus.secure.rules import Before
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.measures.metrics import expit
 from ledgerfed.modalities.durations import parse_duration

@@ -1,4 +1,4 @@
-"""The risk task on a member's side when only sums are opened; `consensus.sum_risk` is the exact side.
+"""The risk task on a member's side when only sums are opened; `consensus.newton.sums` is the exact side.
 
 Rules:
 - a patient or machine, with all its cases, enters one batch, ever, and nothing else enters that batch. All
@@ -21,9 +21,9 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.consensus.sum_risk import HEAVIEST, MOST_EVENTS, Plan, batches_in, plan_of
-from ledgerfed.consensus.sum_rules import Before
-from ledgerfed.consensus.sum_totals import refined, totals_are_due
+from ledgerfed.consensus.newton.sums import HEAVIEST, MOST_EVENTS, Plan, batches_in, plan_of
+from ledgerfed.consensus.newton.totals import refined, totals_are_due
+from ledgerfed.consensus.secure.rules import Before
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.encoder import Flags
 from ledgerfed.modalities.labels import counted

@@ -1,4 +1,4 @@
-"""A member's part in the totals that give the shared units; `consensus.sum_totals` is the exact side.
+"""A member's part in the totals that give the shared units; `consensus.newton.totals` is the exact side.
 
 Rules:
 - a member gives `min_cases` patients or machines, with one case each. They are chosen by its secret, whatever
@@ -19,7 +19,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.consensus.sum_totals import HALF_WIDTHS, MIDDLES, WEIGHTS, summed_columns
+from ledgerfed.consensus.newton.totals import HALF_WIDTHS, MIDDLES, WEIGHTS, summed_columns
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.labels import counted
 from ledgerfed.protocol.risk_basis import RiskBasis

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import lru_cache
 
 from ledgerfed.consensus import RoundInput
-from ledgerfed.consensus.risk_scoring import score_inputs
+from ledgerfed.consensus.newton.scoring import score_inputs
 from ledgerfed.measures.step_scores import (
     GRADIENT,
     INFORMATION,

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ledgerfed.forecasting.selection import named_family
+from ledgerfed.forecasting.training.local import Reading
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.federation_file import (
     FOUNDED,
@@ -17,11 +18,10 @@ from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.models import Family
 from ledgerfed.network import Links
 from ledgerfed.node.task import TaskMaker
-from ledgerfed.runtime.directory import Startup, own_signer
-from ledgerfed.runtime.member import MemberData
-from ledgerfed.runtime.own_table import OwnTable
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.training.local import Reading
+from ledgerfed.runtime.storage.directory import Startup, own_signer
+from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tasks.forecast.own_table import OwnTable
 
 
 @dataclass(frozen=True, slots=True)

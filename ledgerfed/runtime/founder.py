@@ -11,25 +11,25 @@ from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.fitness import require_fit
 from ledgerfed.ledger.rpc import JsonRpc, pausing_by
 from ledgerfed.membership.invitees import GuestBook
-from ledgerfed.membership.network_settings import AnyDecisions, NetworkDecisions, product_of, task_of
-from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.secure_settings import NEW_FEDERATION, hides_less, mode_of
 from ledgerfed.membership.settings_file import Founder, public_url, read_founder
-from ledgerfed.runtime.chain_access import ChainAccess, await_chain, block_seconds_in
+from ledgerfed.runtime.chain.access import ChainAccess, await_chain, block_seconds_in
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.directory import (
+from ledgerfed.runtime.equipment import Run
+from ledgerfed.runtime.founding import block_seconds, found, trial_payload
+from ledgerfed.runtime.members.door import await_partners, founders_door, require_only_founder
+from ledgerfed.runtime.node import run_node
+from ledgerfed.runtime.progress import Reporter, tell_privacy
+from ledgerfed.runtime.storage.directory import (
     BLOCK_SECONDS,
     NODE_PORT,
     founded,
     startup_of,
 )
-from ledgerfed.runtime.door import await_partners, founders_door, require_only_founder
-from ledgerfed.runtime.equipment import Run
-from ledgerfed.runtime.forecast_founding import told_founder
-from ledgerfed.runtime.founding import block_seconds, found, trial_payload
-from ledgerfed.runtime.inputs import require_table_spared
-from ledgerfed.runtime.node import run_node
-from ledgerfed.runtime.progress import Reporter, tell_privacy
+from ledgerfed.runtime.storage.inputs import require_table_spared
+from ledgerfed.tasks.forecast.founding import told_founder
+from ledgerfed.tasks.network.settings import AnyDecisions, NetworkDecisions, product_of, task_of
+from ledgerfed.tasks.risk.settings import RiskDecisions
 
 
 def run_founder(
@@ -104,13 +104,13 @@ def _checked(home: Path, founder: Founder, tell: Reporter) -> Founder:
             f'{file.config.name!r} was founded with privacy = "{mode}", so set that again; {NEW_FEDERATION}'
         )
     if isinstance(decisions, NetworkDecisions):
-        from ledgerfed.runtime.network_founding import settled
+        from ledgerfed.tasks.network.founding import settled
 
         return settled(home, founder, decisions, tell)
     if not isinstance(decisions, RiskDecisions):
         return told_founder(home, founder, decisions, tell)
-    from ledgerfed.runtime.cohort_files import told_files
-    from ledgerfed.runtime.risk_founding import settled_basis
+    from ledgerfed.tasks.risk.cohort_files import told_files
+    from ledgerfed.tasks.risk.founding import settled_basis
 
     basis = settled_basis(home, founder, tell)
     decisions, hidden = replace(decisions, basis=basis), decisions.privacy is not None

@@ -34,13 +34,13 @@ from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.reputation import reputation_tree
-from ledgerfed.runtime.chain_access import chain_host
+from ledgerfed.runtime.chain.access import chain_host
 from ledgerfed.runtime.control import Pause
-from ledgerfed.runtime.directory import (
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.storage.directory import (
     NODE_PORT,
     own_signer,
 )
-from ledgerfed.runtime.progress import Reporter
 
 PACE: Final = "block.seconds"
 LOOK_SECONDS: Final = 0.5

@@ -8,12 +8,12 @@ from pathlib import Path
 
 from ledgerfed.files import require_spared
 from ledgerfed.membership.modality_tables import Places
-from ledgerfed.membership.network_settings import NetworkPlan
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.risk_settings import FORECAST
 from ledgerfed.membership.settings_file import Founder, require_new
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.read import files_of
+from ledgerfed.tasks.network.settings import NetworkPlan
+from ledgerfed.tasks.risk.settings import FORECAST
 
 
 @dataclass(frozen=True, slots=True)

@@ -29,28 +29,28 @@ from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.node import NodeAgent, NodeService, Ports, Progress
 from ledgerfed.node.anchoring import Anchoring
 from ledgerfed.node.context import NodeContext
-from ledgerfed.node.local_data import WatchedRows
 from ledgerfed.node.looks import Looks, hurried_pause
-from ledgerfed.node.sum_task import NodeSums
+from ledgerfed.node.secure.sums import NodeSums
 from ledgerfed.node.task import NodeTask, TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import CONTRACT_1
-from ledgerfed.runtime.builtin import Keeper
-from ledgerfed.runtime.chain_access import ChainAccess
-from ledgerfed.runtime.condition import Condition
+from ledgerfed.runtime.chain.access import ChainAccess
 from ledgerfed.runtime.control import Announce, Control, Stopped
-from ledgerfed.runtime.directory import Startup
-from ledgerfed.runtime.door import door_duty
 from ledgerfed.runtime.equipment import Equipment, Run
-from ledgerfed.runtime.forecast_refresh import Renewing
-from ledgerfed.runtime.member import continued, signed_statement
+from ledgerfed.runtime.health.condition import Condition
+from ledgerfed.runtime.members.door import door_duty
+from ledgerfed.runtime.members.roster import Roster
 from ledgerfed.runtime.progress import Reporter, tell_privacy
-from ledgerfed.runtime.risk_record import RiskRecord
-from ledgerfed.runtime.roster import Roster
 from ledgerfed.runtime.running import Again, Duty, Look, Running
+from ledgerfed.runtime.storage.directory import Startup
 from ledgerfed.store import Store, open_store
 from ledgerfed.store.kept_history import KeptHistory
+from ledgerfed.tasks.forecast.local_data import WatchedRows
+from ledgerfed.tasks.forecast.member import continued, signed_statement
+from ledgerfed.tasks.forecast.refresh import Renewing
+from ledgerfed.tasks.risk.record import RiskRecord
+from ledgerfed.tasks.transformer.inputs import Keeper
 
 if TYPE_CHECKING:
     from ledgerfed.risk.cohort import Cohort
@@ -234,14 +234,14 @@ def _with_task(home: Path, own: Equipment, tell: Reporter, stack: ExitStack) -> 
     A network's workers end with the `stack`.
     """
     if own.file.config.network is not None and own.task is None:
-        from ledgerfed.runtime.network_node import network_task
+        from ledgerfed.tasks.network.node import network_task
 
         return replace(own, task=stack.enter_context(network_task(home, own, tell)))
     basis, privacy = own.file.config.risk, own.file.config.privacy
     if basis is None or own.data is None:
         return own
-    from ledgerfed.node.risk_task import NodeRisk
-    from ledgerfed.runtime.cohort_files import told_files
+    from ledgerfed.tasks.risk.cohort_files import told_files
+    from ledgerfed.tasks.risk.learner import NodeRisk
 
     files = told_files(home, own.data.source, own.data.modalities, basis, tell, hidden=privacy is not None)
     if privacy is None:
@@ -256,9 +256,9 @@ def _with_task(home: Path, own: Equipment, tell: Reporter, stack: ExitStack) -> 
 def _risk_sums(
     home: Path, config: FederationConfig, files: Callable[[], Cohort], node: NodeContext
 ) -> NodeSums:
-    from ledgerfed.node.kept_cohort import KeptCohort
     from ledgerfed.risk.sum_choice import sums_of, units_of
-    from ledgerfed.runtime.withdrawal_file import read_record
+    from ledgerfed.tasks.risk.kept_cohort import KeptCohort
+    from ledgerfed.tasks.risk.withdrawal.record import read_record
 
     def has_withdrawn(subjects: Sequence[str]) -> bool:
         return bool(read_record(home).withdrawn.among(units_of(config, subjects)).any())
@@ -305,7 +305,7 @@ def _keeper(
     if own.data is None:
         return None
     if own.file.config.network is not None:
-        from ledgerfed.runtime.network_record import NetworkRecord
+        from ledgerfed.tasks.network.record import NetworkRecord
 
         return NetworkRecord.of(home, own.file, replace(own.data, index=index), names, tell, say)
     if own.file.config.risk is None:

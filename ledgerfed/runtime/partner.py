@@ -11,6 +11,7 @@ from typing import Final
 from ledgerfed.errors import ConfigurationError, InvalidValueError, WaitTimeoutError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.named_fit import require_family
+from ledgerfed.forecasting.training.reading import read_rows, usable
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership import join_client
 from ledgerfed.membership.consent import TermsFile
@@ -20,9 +21,7 @@ from ledgerfed.membership.invitation import Invitation, fingerprint, node_docume
 from ledgerfed.membership.join_client import Welcome
 from ledgerfed.membership.join_server import APPROVED
 from ledgerfed.membership.modality_tables import Places, require_among, resolved_places
-from ledgerfed.membership.network_settings import AnyDecisions, NetworkDecisions, model_in_words
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.secure_settings import refusal_of_open, require_as_shown
 from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.membership.table_options import checked_source
@@ -33,7 +32,10 @@ from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.directory import (
+from ledgerfed.runtime.equipment import Run
+from ledgerfed.runtime.node import run_node
+from ledgerfed.runtime.progress import Reporter, tell_privacy, tell_table
+from ledgerfed.runtime.storage.directory import (
     BLOCK_SECONDS,
     JOINED,
     KEY,
@@ -47,16 +49,14 @@ from ledgerfed.runtime.directory import (
     require_key_kept,
     startup_of,
 )
-from ledgerfed.runtime.encoding_work import work_in
-from ledgerfed.runtime.equipment import Run
-from ledgerfed.runtime.inputs import require_table_spared
-from ledgerfed.runtime.member import MemberData
-from ledgerfed.runtime.node import run_node
-from ledgerfed.runtime.progress import Reporter, tell_privacy, tell_table
+from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.runtime.storage.inputs import require_table_spared
 from ledgerfed.store.privacy import keep_private
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import require_magnitude
-from ledgerfed.training.reading import read_rows, usable
+from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tasks.network.settings import AnyDecisions, NetworkDecisions, model_in_words
+from ledgerfed.tasks.risk.settings import RiskDecisions
 
 ASK_SECONDS: Final = 1.0
 
@@ -131,7 +131,7 @@ def with_client(home: Path, startup: Startup, changes: OwnClient, tell: Reporter
     if config.network is None:
         _require_table(config.name, startup.source, changes)
         return startup
-    from ledgerfed.runtime.own_learners import learners_of, require_suitable
+    from ledgerfed.tasks.network.own_learners import learners_of, require_suitable
 
     own = (startup.client or OwnClient()).changed(changes)
     data = MemberData(startup.source, horizon=startup.horizon, modalities=startup.modalities)
@@ -242,7 +242,7 @@ def _check_files(home: Path, partner: Partner, decisions: AnyDecisions, tell: Re
     if not isinstance(decisions, RiskDecisions):
         _check_table(home, partner, decisions, tell)
         return
-    from ledgerfed.runtime.cohort_files import told_files
+    from ledgerfed.tasks.risk.cohort_files import told_files
 
     if partner.family or partner.other_size or partner.source.keep_unusual:
         raise ConfigurationError(
@@ -256,7 +256,7 @@ def _check_files(home: Path, partner: Partner, decisions: AnyDecisions, tell: Re
 
 
 def _check_client(home: Path, partner: Partner, decisions: NetworkDecisions, tell: Reporter) -> None:
-    from ledgerfed.runtime.own_learners import learners_of
+    from ledgerfed.tasks.network.own_learners import learners_of
 
     basis, source = decisions.require_basis(), decisions.source_of(partner.source.resolved())
     tell("model", f"{decisions.name!r} trains {model_in_words(basis)}")

@@ -73,7 +73,7 @@ def tell_step(tell: Reporter, step: Progress) -> None:
 def tell_table(tell: Reporter, rows: MemberRows, min_series: int) -> None:
     """Say what of a member's table is used, and whether it has series enough to send anything."""
     from ledgerfed.modalities.same_ids import count_different
-    from ledgerfed.node.min_cohort import shortage
+    from ledgerfed.tasks.forecast.min_cohort import shortage
 
     for note in rows.notes:
         tell("table", note)

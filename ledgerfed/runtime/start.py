@@ -11,12 +11,14 @@ from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership.door_note import read_door_note
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.risk_settings import FORECAST, RISK
 from ledgerfed.membership.settings_file import Founder, read_founder
 from ledgerfed.network.peer import peer_url
-from ledgerfed.runtime.closing import settle_founders_privacy
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.directory import (
+from ledgerfed.runtime.equipment import Run
+from ledgerfed.runtime.node import run_node
+from ledgerfed.runtime.partner import with_client
+from ledgerfed.runtime.storage.closing import settle_founders_privacy
+from ledgerfed.runtime.storage.directory import (
     CHAIN_PORT,
     held,
     product_in,
@@ -24,12 +26,10 @@ from ledgerfed.runtime.directory import (
     remembered,
     require_key_kept,
 )
-from ledgerfed.runtime.equipment import Run
-from ledgerfed.runtime.inputs import require_table_spared
-from ledgerfed.runtime.node import run_node
-from ledgerfed.runtime.partner import with_client
+from ledgerfed.runtime.storage.inputs import require_table_spared
 from ledgerfed.store.chain_place import OWN_CHAIN, read_place, remembered_chain
 from ledgerfed.store.privacy import keep_private
+from ledgerfed.tasks.risk.settings import FORECAST, RISK
 
 
 def start_node(

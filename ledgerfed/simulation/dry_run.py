@@ -11,6 +11,9 @@ from dataclasses import replace
 from ledgerfed.consensus import PastUpdate, RoundInput, decide
 from ledgerfed.consensus.history import authors_of_copies, past_updates
 from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries
+from ledgerfed.forecasting.training.task import ForecastTask
+from ledgerfed.forecasting.training.update import TrainingContext, UpdateMaker, honest_update
 from ledgerfed.neural.learner import ShardStore
 from ledgerfed.protocol.commitment import Commitment, make_leaf
 from ledgerfed.protocol.configuration import FederationConfig
@@ -22,11 +25,8 @@ from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 from ledgerfed.protocol.vector import VectorUpdate, no_shards
-from ledgerfed.training.forecast_task import ForecastTask
-from ledgerfed.training.local import LocalModel, PreparedSeries
 from ledgerfed.training.self_check import NOWHERE, foreseen_refusals, unsigned_evidence
 from ledgerfed.training.task import RoundStart, SatOut, Task, is_honest
-from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update
 
 __all__ = ["NOWHERE", "DryRun", "MemoryShards", "TaskRun"]
 

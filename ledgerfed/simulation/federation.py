@@ -14,6 +14,8 @@ from typing import cast
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.selection import named_family
+from ledgerfed.forecasting.training.local import Reading, prepare
+from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.funding import grant
 from ledgerfed.ledger.gateway import LedgerGateway
@@ -30,19 +32,17 @@ from ledgerfed.neural.learner import Learner
 from ledgerfed.node import NodeAgent, Ports, Progress, run_rounds
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.kept_shards import KeptShards
-from ledgerfed.node.network_task import NodeNetwork
+from ledgerfed.node.secure.sums import NodeSums
 from ledgerfed.node.service import documents_of
-from ledgerfed.node.sum_task import NodeSums
 from ledgerfed.node.task import EveryRound, NodeTask
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.series import Panel, Split
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_place import remember_chain
-from ledgerfed.training.local import Reading, prepare
+from ledgerfed.tasks.network.learner import NodeNetwork
 from ledgerfed.training.sum_task import SumTask
 from ledgerfed.training.task import Task
-from ledgerfed.training.update import UpdateMaker, honest_update
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ledgerfed.consensus import RoundInput
-from ledgerfed.consensus.sum_outcome import VerifiedSum, conclude
-from ledgerfed.consensus.sum_rules import Before, Opened
+from ledgerfed.consensus.secure.outcome import VerifiedSum, conclude
+from ledgerfed.consensus.secure.rules import Before, Opened
 from ledgerfed.consensus.sum_tasks import sum_rules
 from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
 from ledgerfed.protocol.configuration import FederationConfig

@@ -6,7 +6,7 @@ Rules:
   holidays, the one column whose name means holidays in some language will do;
 - an indicator such as `promotion=tv` may come from a column of text (`tables.level_columns`);
 - a member may lack an observed covariate. Modalities with a source of their own are added by
-  `training.reading`;
+  `forecasting.training.reading`;
 - the public holidays of a basis are no column: they are those of the member's `country`;
 - a table that is finer than the federation's frequency is aggregated to it if `agg` says how;
 - channels that the basis uses at lag 0 are known ahead: their rows after the last value serve forecasts;

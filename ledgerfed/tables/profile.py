@@ -71,7 +71,7 @@ def survey(
 ) -> Survey:
     """Summarise a table for a new federation.
 
-    `with_modalities` adds further observed covariates to the panels (`training.reading`).
+    `with_modalities` adds further observed covariates to the panels (`forecasting.training.reading`).
     Raises:
         NotFoundError: there is no such table or column.
         InvalidValueError: the source is no table, or the role of a column is ambiguous.

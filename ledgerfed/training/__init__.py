@@ -1,1 +1,1 @@
-"""From a member's series to its update, and from other members' updates to their scores."""
+"""A member's side of a round, whatever the task: what it gives, and its check of its own update."""

@@ -1,4 +1,4 @@
-"""What a task gives a secure sum on a member's side; `consensus.sum_rules` is the exact side."""
+"""What a task gives a secure sum on a member's side; `consensus.secure.rules` is the exact side."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Protocol
 
-from ledgerfed.consensus.sum_rules import Before
+from ledgerfed.consensus.secure.rules import Before
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.entry import Block
 from ledgerfed.training.spent import Span, Spent

@@ -1,6 +1,6 @@
 """What a task gives a round on a member's side: its update, and its scores of the others' updates.
 
-Rounds, ledger, reputation and audit are the same for all tasks. `consensus.task` is the exact side: which
+Rounds, ledger, reputation and audit are the same for all tasks. `consensus.scheme` is the exact side: which
 gates judge an update, and how updates become the next model.
 """
 

@@ -17,7 +17,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.consensus.stability import is_stable, stabilise
+from ledgerfed.consensus.information.stability import is_stable, stabilise
 from ledgerfed.exchange import information
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.score import ONE

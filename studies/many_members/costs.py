@@ -12,6 +12,8 @@ from typing import Final
 
 from ledgerfed.consensus import PastUpdate, RoundInput, decide
 from ledgerfed.consensus.authenticate import authenticate, score_root, sealed_transcript
+from ledgerfed.forecasting.training.scoring import give_verdicts
+from ledgerfed.forecasting.training.update import make_update, notices_drift
 from ledgerfed.ledger.keys import Signer, demo_key
 from ledgerfed.network.envelope import (
     EVERYONE,
@@ -37,8 +39,6 @@ from ledgerfed.protocol.typed_data import (
     score_commitment_digest,
 )
 from ledgerfed.simulation.dry_run import NOWHERE
-from ledgerfed.training.scoring import give_verdicts
-from ledgerfed.training.update import make_update, notices_drift
 from studies.many_members.members import Members
 
 OPENED_AT: Final = keccak(b"many members")

@@ -13,6 +13,7 @@ from ledgerfed.evaluation.attacks.hostile import Hostile, dry_rounds
 from ledgerfed.evaluation.attacks.scores import Favouring
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.forecaster import trained
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, prepare_and_fit
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Outcome
@@ -20,8 +21,7 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import DAY
-from ledgerfed.simulation.attacks import FreeRider, SignFlip
-from ledgerfed.training.local import LocalModel, PreparedSeries, prepare_and_fit
+from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 from studies.honest_panels import WEEKDAYS, noise, panels
 
 KNOWN, TESTED = 60, 28

@@ -18,12 +18,12 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from ledgerfed.exchange.features import shared_columns
+from ledgerfed.forecasting.training.local import own_family, windows
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.network import InProcessTransport
-from ledgerfed.runtime.devnet import own_chain
+from ledgerfed.runtime.chain.devnet import own_chain
 from ledgerfed.series.frequency import DAY
 from ledgerfed.simulation.federation import Member, simulated_nodes
-from ledgerfed.training.local import own_family, windows
 from studies.many_members.members import KNOWN, TESTED, found
 
 CREDENTIALS, SIGNATURE = 147, 65

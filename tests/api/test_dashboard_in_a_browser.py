@@ -21,8 +21,8 @@ from support.simulated_federation import SimulatedFederation
 from support.waiting import PATIENCE, until
 
 from ledgerfed.network.web_server import web_server
-from ledgerfed.runtime.chain_watch import ChainSight
-from ledgerfed.runtime.standing import Standing
+from ledgerfed.runtime.chain.watch import ChainSight
+from ledgerfed.runtime.health.standing import Standing
 from ledgerfed.store import Store, open_store
 
 pytestmark = pytest.mark.slow

@@ -16,8 +16,8 @@ from support.node_processes import called
 
 from ledgerfed.forecasting.accuracy import newest_forecasts
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.runtime.member import Member, remembered
 from ledgerfed.store import open_store
+from ledgerfed.tasks.forecast.member import Member, remembered
 
 
 @pytest.fixture(scope="module")

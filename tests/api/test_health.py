@@ -16,10 +16,10 @@ from support.simulated_federation import write_names
 from ledgerfed.errors import ChainAwayError, ConflictError
 from ledgerfed.network.peers_note import FILE
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.runtime import concerns
-from ledgerfed.runtime.balances import Balances
-from ledgerfed.runtime.chain_watch import ChainWatch
-from ledgerfed.runtime.standing import Standing
+from ledgerfed.runtime.chain.watch import ChainWatch
+from ledgerfed.runtime.health import concerns
+from ledgerfed.runtime.health.balances import Balances
+from ledgerfed.runtime.health.standing import Standing
 from ledgerfed.store.privacy import keep_private
 
 

@@ -10,8 +10,8 @@ from fastapi.testclient import TestClient
 from support.simulated_federation import write_names
 
 from ledgerfed.network.peers_note import FILE
-from ledgerfed.runtime.standing import Abort, Attends, Standing, Turnout
-from ledgerfed.runtime.turnout import failed_rounds
+from ledgerfed.runtime.health.standing import Abort, Attends, Standing, Turnout
+from ledgerfed.runtime.health.turnout import failed_rounds
 from ledgerfed.store.privacy import keep_private
 
 NAMES = ("north", "<b>south", "east", "west")

@@ -15,7 +15,7 @@ from ledgerfed_api import Settings, create_app
 from support.risk_walk import index
 from support.sum_walk import SumWalk, eventful_sums
 
-from ledgerfed.consensus.sum_totals import basis_in_force
+from ledgerfed.consensus.newton.totals import basis_in_force
 from ledgerfed.store import open_store
 
 OF_OPEN_UPDATES = re.compile(

@@ -16,7 +16,7 @@ import pytest
 from support.second_verifier import SECOND, refusal, runtime_code, second_verifier
 
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.consensus.stability import stabilise
+from ledgerfed.consensus.information.stability import stabilise
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.score import ONE

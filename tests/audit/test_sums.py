@@ -24,7 +24,7 @@ from ledgerfed.audit.pdf import pdf_of
 from ledgerfed.audit.provenance import lineage, model_provenance
 from ledgerfed.audit.report import AuditReport, Status
 from ledgerfed.cli import audit as commands
-from ledgerfed.consensus.sum_totals import basis_in_force
+from ledgerfed.consensus.newton.totals import basis_in_force
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import SecureSum

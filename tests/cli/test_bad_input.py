@@ -22,7 +22,7 @@ from ledgerfed.network import Peer
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY
-from ledgerfed.runtime.directory import EARLIER
+from ledgerfed.runtime.storage.directory import EARLIER
 
 Demonstration = tuple[Path, dict[str, Any]]
 

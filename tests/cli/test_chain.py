@@ -14,7 +14,7 @@ from support.provider_proxy import BESU, HOSTED, provider
 from support.rewriting_proxy import rewritten
 
 from ledgerfed.membership.besu import Place, extra_data
-from ledgerfed.runtime.directory import own_signer
+from ledgerfed.runtime.storage.directory import own_signer
 
 NAMES = ("north", "south", "east", "west", "late")
 

@@ -14,8 +14,8 @@ from support.command_line import run_in_shell
 from chain_devnet.store import ChainStore, LogFilter
 from ledgerfed.ledger.events import certificate_topic
 from ledgerfed.replay.events import Disputed
-from ledgerfed.runtime.audit_export import read_directory
-from ledgerfed.runtime.directory import free_ports
+from ledgerfed.runtime.storage.audit_export import read_directory
+from ledgerfed.runtime.storage.directory import free_ports
 from ledgerfed.store.chain_place import FORMER_CHAIN, OWN_CHAIN, read_place
 
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"

@@ -21,7 +21,7 @@ from ledgerfed.audit.report import BY_HASHES
 from ledgerfed.cli.app import run
 from ledgerfed.evaluation.demo import demo_members
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.runtime.devnet import own_chain
+from ledgerfed.runtime.chain.devnet import own_chain
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_log import find_federation
 

@@ -15,7 +15,7 @@ from support.ports import reserved_port
 from chain_devnet import DevnetServer
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
-from ledgerfed.runtime.inputs import node_inputs
+from ledgerfed.runtime.storage.inputs import node_inputs
 
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
 FOUNDERS, PARTNERS = "k3yOfTheFounder", "k3yOfThePartners"

@@ -17,7 +17,7 @@ from support.ports import reserved_port
 from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.join_server import Host, reception
 from ledgerfed.membership.settings_file import Founder, write_founder
-from ledgerfed.runtime.directory import held, own_signer
+from ledgerfed.runtime.storage.directory import held, own_signer
 from ledgerfed.tables.member import Source
 
 pytestmark = pytest.mark.integration

@@ -20,7 +20,7 @@ from support.waiting import PATIENCE, until
 
 from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.runtime.directory import remember, remembered
+from ledgerfed.runtime.storage.directory import remember, remembered
 from ledgerfed.store.chain_place import remember_chain
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(900)]

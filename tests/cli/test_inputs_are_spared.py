@@ -23,7 +23,7 @@ from ledgerfed.cli.app import app
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import require_spared
 from ledgerfed.forecasting import zero_shot as pretrained
-from ledgerfed.runtime.inputs import node_inputs
+from ledgerfed.runtime.storage.inputs import node_inputs
 
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"
 READ = {

@@ -25,8 +25,8 @@ from ledgerfed.network import Links, Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.runtime.chain_recovery import SCRATCH, bring_back, catch_up
-from ledgerfed.runtime.chain_replica import BLOCKS, ChainCopy, Part, question
+from ledgerfed.runtime.chain.recovery import SCRATCH, bring_back, catch_up
+from ledgerfed.runtime.chain.replica import BLOCKS, ChainCopy, Part, question
 from ledgerfed.store.block_copy import BlockCopy
 from ledgerfed.store.chain_place import BEHIND, OWN_CHAIN
 

@@ -13,15 +13,15 @@ from support.node_processes import called, write_tables
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.door_note import DoorNote
 from ledgerfed.membership.epochs import resized
-from ledgerfed.membership.network_settings import NetworkDecisions, NetworkPlan, share_of
 from ledgerfed.membership.own_client import OwnClient, named_options
 from ledgerfed.membership.settings_file import NO_TABLE, read_founder
 from ledgerfed.network import Links
 from ledgerfed.protocol.score import ONE
-from ledgerfed.runtime.directory import Startup, remember, remembered
-from ledgerfed.runtime.member import MemberData
-from ledgerfed.runtime.own_learners import require_suitable
+from ledgerfed.runtime.storage.directory import Startup, remember, remembered
 from ledgerfed.tables.member import Source
+from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tasks.network.own_learners import require_suitable
+from ledgerfed.tasks.network.settings import NetworkDecisions, NetworkPlan, share_of
 
 FILE = Path("federation.toml")
 CLIENT = """

@@ -17,9 +17,9 @@ from support.ports import reserved_port
 
 import ledgerfed as lf
 from ledgerfed.models.safetensors import read_stored
-from ledgerfed.runtime.directory import require_founded
-from ledgerfed.runtime.network_member import open_network
+from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.store.chain_place import OWN_CHAIN
+from ledgerfed.tasks.network.member import open_network
 
 SECONDS = 300
 TESTS = Path(__file__).parents[1]

@@ -17,7 +17,7 @@ from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.runtime.directory import JOINED, KEY, PASSWORD, own_signer
+from ledgerfed.runtime.storage.directory import JOINED, KEY, PASSWORD, own_signer
 
 pytestmark = pytest.mark.integration
 

@@ -3,7 +3,7 @@
 from ledgerfed.cli.progress import Teller, step_teller
 from ledgerfed.node import Progress
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.runtime.roster import present_names
+from ledgerfed.runtime.members.roster import present_names
 
 
 def test_a_round_that_was_given_up_names_who_was_missing(capsys):

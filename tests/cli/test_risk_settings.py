@@ -9,11 +9,11 @@ import pytest
 from support.node_processes import called
 from support.risk_files import tables, write_site
 
-from ledgerfed.membership.network_settings import decisions_class
-from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.runtime.progress import CallbackReporter
-from ledgerfed.runtime.risk_founding import settled_basis
+from ledgerfed.tasks.network.settings import decisions_class
+from ledgerfed.tasks.risk.founding import settled_basis
+from ledgerfed.tasks.risk.settings import RiskDecisions
 
 INIT = "init outcomes.csv --task risk --modality labs=labs.csv --modality patients=patients.csv"
 BY_HAND = """\

@@ -17,16 +17,16 @@ from ledgerfed.membership.door_note import DoorNote, write_door_note
 from ledgerfed.membership.epochs import with_newcomer, without_place
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.invitation import Invitation
-from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.secure_settings import SecureSettings, hides_less
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.network import Links, Peer
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.runtime.directory import Startup, own_signer, remember
-from ledgerfed.runtime.owner import require_next_epoch
+from ledgerfed.runtime.members.owner import require_next_epoch
 from ledgerfed.runtime.progress import CallbackReporter
-from ledgerfed.runtime.risk_founding import shown_basis
+from ledgerfed.runtime.storage.directory import Startup, own_signer, remember
 from ledgerfed.tables.member import Source
+from ledgerfed.tasks.risk.founding import shown_basis
+from ledgerfed.tasks.risk.settings import RiskDecisions
 
 INIT = "init outcomes.csv --task risk --modality patients=patients.csv --publish-units"
 SECURE = f"{INIT} --privacy secure-sum"

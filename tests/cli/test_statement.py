@@ -17,8 +17,8 @@ from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.statement import MemberStatement
-from ledgerfed.runtime.directory import KEY, own_signer
-from ledgerfed.runtime.member import signed_statement
+from ledgerfed.runtime.storage.directory import KEY, own_signer
+from ledgerfed.tasks.forecast.member import signed_statement
 
 MEMBERS = ("North", "South", "East", "West")
 

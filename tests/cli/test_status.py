@@ -18,7 +18,7 @@ from support.waiting import PATIENCE, until
 
 from chain_devnet import DevnetServer
 from ledgerfed.network.peers_note import FILE
-from ledgerfed.runtime.standing import Standing
+from ledgerfed.runtime.health.standing import Standing
 from ledgerfed.store.chain_place import remember_chain
 from ledgerfed.store.last_backup import note_backup
 from ledgerfed.store.privacy import keep_private

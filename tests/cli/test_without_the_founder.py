@@ -17,7 +17,7 @@ from support.ports import reserved_port
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.runtime.directory import own_signer
+from ledgerfed.runtime.storage.directory import own_signer
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(900)]
 

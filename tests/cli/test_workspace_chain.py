@@ -10,8 +10,8 @@ from support.node_processes import federation
 
 from ledgerfed.errors import ChainUnreachableError
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file, write_federation_file
-from ledgerfed.runtime.devnet import own_chain
-from ledgerfed.runtime.workspace import chain_of, connect
+from ledgerfed.runtime.chain.devnet import own_chain
+from ledgerfed.runtime.storage.workspace import chain_of, connect
 from ledgerfed.store.chain_place import OWN_CHAIN, remember_chain
 
 pytestmark = pytest.mark.integration

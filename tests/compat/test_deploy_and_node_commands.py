@@ -18,13 +18,13 @@ from ledgerfed.compat.node_start import claimed_directory, own_place
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.evaluation.demo import demo_config
+from ledgerfed.forecasting.training.local import Reading
 from ledgerfed.ledger.keys import demo_key, write_keystore
 from ledgerfed.membership.federation_file import read_federation_file, write_federation_file
 from ledgerfed.models import load_family
 from ledgerfed.network import Peer
 from ledgerfed.runtime import node as todays_node
 from ledgerfed.store.lock import locked
-from ledgerfed.training.local import Reading
 
 pytestmark = pytest.mark.integration
 STRANGER = {"LEDGERFED_PRIVATE_KEY": "0x" + "11" * 32}

@@ -9,7 +9,7 @@ from support.shards import Shelf
 
 from ledgerfed.compat.node_rows import read_rows
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.membership.network_defaults import network_config
+from ledgerfed.tasks.network.defaults import network_config
 
 
 def test_a_network_federation_is_sent_to_up(tmp_path):

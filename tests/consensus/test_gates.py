@@ -9,7 +9,7 @@ import pytest
 from support.sampling import sweep
 
 from ledgerfed.consensus import PastUpdate, decide, gates, pass_gates
-from ledgerfed.consensus.stability import is_stable
+from ledgerfed.consensus.information.stability import is_stable
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import dequantise
 from ledgerfed.protocol.hashing import keccak

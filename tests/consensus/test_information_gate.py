@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from ledgerfed.aggregation.information import ExactInformation
-from ledgerfed.consensus.claims import Claims, are_consistent, claims_of
+from ledgerfed.consensus.information.claims import Claims, are_consistent, claims_of
 from ledgerfed.exchange import Information, dequantise, quantise
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.manifest import Reason

@@ -20,10 +20,9 @@ from support.networks import (
 from ledgerfed.aggregation.differences import decode_difference, encode_difference
 from ledgerfed.aggregation.shards import decode_shard
 from ledgerfed.consensus import needed_shards, shard_limit
-from ledgerfed.consensus.network_direction import BAD_NAME
 from ledgerfed.consensus.reputation import influence
+from ledgerfed.consensus.vector.direction import BAD_NAME
 from ledgerfed.errors import InvalidValueError, NotFoundError, RoundAbortedError
-from ledgerfed.membership.network_defaults import network_config, network_resized
 from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.commitment import make_leaf
 from ledgerfed.protocol.configuration import FederationConfig
@@ -33,6 +32,7 @@ from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.rule import NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.simulation.dry_run import NOWHERE
+from ledgerfed.tasks.network.defaults import network_config, network_resized
 
 ADMITTED = [Reason.ADMITTED] * 3
 

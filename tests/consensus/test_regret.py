@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ledgerfed.consensus.regret import PATIENCE, quality, regret, share, usual_score
+from ledgerfed.consensus.information.regret import PATIENCE, quality, regret, share, usual_score
 from ledgerfed.consensus.reputation import influence
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.protocol.manifest import Reason

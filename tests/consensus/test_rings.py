@@ -58,7 +58,7 @@ def test_honest_nodes_never_agree_so(scene, scene_of):
 
 
 def test_noise_of_ones_own_hides_a_ring_from_this_gate(scene, disguised):
-    """What it cannot do: `consensus.regret` is what is left against it."""
+    """What it cannot do: `consensus.information.regret` is what is left against it."""
     assert not refused(ring_of(alert(scene), disguised, noise=1.0).outcome())
 
 

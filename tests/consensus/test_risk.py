@@ -9,13 +9,13 @@ from support.risk_sites import cohorts, sites
 
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.exchange import dequantise, model_to_theta, quantise
-from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.protocol.manifest import Conduct, Manifest, Reason
 from ledgerfed.protocol.newton import MAX_RIDGE, NewtonUpdate
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.shared_model import Step, total
 from ledgerfed.risk.task import RiskTask
 from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.tasks.risk.defaults import risk_configuration
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ledgerfed.consensus.stability import is_stable, stabilise
+from ledgerfed.consensus.information.stability import is_stable, stabilise
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.score import ONE

@@ -19,11 +19,11 @@ from ledgerfed.evaluation.demo import (
     find_scenario,
     without,
 )
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, fit_local, prepare
 from ledgerfed.models import load_family
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.series import align
-from ledgerfed.simulation.attacks import FreeRider, SignFlip
-from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
+from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 
 PAIRS = list(permutations(range(NODES), 2))
 WILD = {Reason.OUTLIER, Reason.UNSTABLE, Reason.INCONSISTENT_INFORMATION}

@@ -8,14 +8,14 @@ import numpy as np
 import pytest
 from support.dry_runs import dry_rounds
 
-from ledgerfed.consensus.regret import share
+from ledgerfed.consensus.information.regret import share
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.evaluation.demo import TRANSIT, demo_config
 from ledgerfed.exchange import model_to_theta
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, fit_local, prepare
 from ledgerfed.models import load_family
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.score import ONE
-from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
 
 NODES = 5
 LATE = 2

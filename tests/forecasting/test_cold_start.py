@@ -11,12 +11,12 @@ from ledgerfed.exchange.basis import ANY, ChannelTerm
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.cold_start import BY_SHARED, shared_paths
 from ledgerfed.forecasting.predict import forecast_all
+from ledgerfed.forecasting.training.local import until
 from ledgerfed.forecasting.views import shared_view
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
-from ledgerfed.simulation.rounds import play
 from ledgerfed.tables.dataframe import KNOWN, read_series
-from ledgerfed.training.local import until
+from ledgerfed.tasks.forecast.simulation.rounds import play
 
 DAYS = 200
 BASIS = shared_columns("y", "", DAY, DAYS)

@@ -6,10 +6,10 @@ import pytest
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.forecasting.predict import forecast_all
+from ledgerfed.forecasting.training.local import until
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series import Panel
-from ledgerfed.simulation.rounds import play
-from ledgerfed.training.local import until
+from ledgerfed.tasks.forecast.simulation.rounds import play
 
 KNOWN, AHEAD = 14 * 24, 24
 BASIS = shared_columns("load", "MW", 3600, KNOWN)

@@ -8,10 +8,10 @@ from support.daily_series import daily
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.autoregression import without_explosion
 from ledgerfed.forecasting.forecaster import trained
+from ledgerfed.forecasting.training.local import until
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.training.local import until
 
 DAYS, AHEAD = 200, 28
 BASIS = shared_columns("y", "", DAY, DAYS)

@@ -15,10 +15,10 @@ from ledgerfed.exchange.design import calendar_column
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.one_series import BY_OTHERS_YEARS
 from ledgerfed.forecasting.own_year import own_profile
+from ledgerfed.forecasting.training.local import fit_local, prepare, windows
 from ledgerfed.models.arima import ARMA
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.training.local import fit_local, prepare, windows
 
 MONTH = Frequency(1, Rule.MONTHS)
 

@@ -14,7 +14,7 @@ from ledgerfed.network import Peer
 from ledgerfed.network.envelope import EVERYONE, Envelope, Kind, write_credentials
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.runtime.relay_members import RelayMembers
+from ledgerfed.runtime.members.relay_members import RelayMembers
 
 KEYS = [demo_key(3, index) for index in range(6)]
 PEERS = tuple(Peer(KEYS[i].address, name=name) for i, name in enumerate(("alm", "brook", "cairn", "dell")))

@@ -19,7 +19,7 @@ from ledgerfed.membership.settings_file import Founder, read_founder, write_foun
 from ledgerfed.network import Links
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.runtime.directory import JOINED, remember, remembered, startup_of
+from ledgerfed.runtime.storage.directory import JOINED, remember, remembered, startup_of
 from ledgerfed.tables.member import Source, read_member
 from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY
 

@@ -5,11 +5,11 @@ import pytest
 from support.dry_runs import dry_rounds
 
 from ledgerfed.exchange.features import FARTHEST, shared_columns
+from ledgerfed.forecasting.training.local import prepare_and_fit
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import DAY, WEEK
-from ledgerfed.training.local import prepare_and_fit
 
 
 @pytest.mark.parametrize("members", [4, 7, 40, 1000])

@@ -15,10 +15,10 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.forecasting.predict import forecast
 from ledgerfed.membership.defaults import configuration
-from ledgerfed.membership.log_transform import suits_logarithm
 from ledgerfed.series.frequency import DAY
-from ledgerfed.simulation.rounds import play
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.log_transform import suits_logarithm
+from ledgerfed.tasks.forecast.simulation.rounds import play
 
 DAYS = 300
 LEVELS = (80, 95)

@@ -8,7 +8,7 @@ import pytest
 from ledgerfed.evaluation.demo import SCENARIOS, demo_config
 from ledgerfed.exchange.own_error import MOST_FOR_NOISE
 from ledgerfed.membership.defaults import GATES, configuration
-from ledgerfed.membership.thresholds import derived, twin_distance
+from ledgerfed.tasks.forecast.thresholds import derived, twin_distance
 
 
 @pytest.mark.parametrize("width", [3, 4, 5])

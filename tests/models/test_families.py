@@ -166,7 +166,7 @@ from ledgerfed.datasets.transit import TRANSIT_BASIS
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange import family_tag, information, quantise
 from ledgerfed.models import load_family
-from ledgerfed.training.local import fit_local, prepare
+from ledgerfed.forecasting.training.local import fit_local, prepare
 from ledgerfed.protocol.payload import encode_update
 from ledgerfed.series import split
 panels = {panel.name: panel for panel in load_transit()}

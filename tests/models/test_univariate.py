@@ -9,12 +9,12 @@ import pytest
 
 from ledgerfed.datasets.transit import TRANSIT_BASIS
 from ledgerfed.errors import FitError
+from ledgerfed.forecasting.training.local import fit_local, prepare
 from ledgerfed.models import load_family
 from ledgerfed.models.family import Forecasting, Selectable
 from ledgerfed.models.univariate import MOST_ORIGINS
 from ledgerfed.series import Panel, Split
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
-from ledgerfed.training.local import fit_local, prepare
 from tests.models.generated import design_of, forecast
 
 pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")

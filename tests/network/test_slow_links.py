@@ -17,7 +17,7 @@ from support.waiting import PATIENCE, until
 from ledgerfed.network import stalls, wire
 from ledgerfed.network.web_server import listen
 from ledgerfed.network.wire import Plan, Wire
-from ledgerfed.runtime.directory import bound, listening
+from ledgerfed.runtime.storage.directory import bound, listening
 
 pytestmark = pytest.mark.integration
 ROOT = "ledgerfed/1/aa"

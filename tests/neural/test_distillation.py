@@ -11,7 +11,6 @@ import pytest
 from support.networks import CLASSES, FEATURES, generated
 
 from ledgerfed.errors import ConfigurationError, FitError, NotFoundError
-from ledgerfed.membership.network_defaults import network_config
 from ledgerfed.models.safetensors import read_stored
 from ledgerfed.neural.distillation import DistillingLearner, found_distillation
 from ledgerfed.neural.export import write_arrays
@@ -19,6 +18,7 @@ from ledgerfed.neural.public_set import read_public
 from ledgerfed.neural.task import NetworkTask
 from ledgerfed.neural.worker import WorkerClient
 from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
+from ledgerfed.tasks.network.defaults import network_config
 
 X = generated(100, 90)[0]
 PUBLIC = read_public(X)

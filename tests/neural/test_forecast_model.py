@@ -21,10 +21,10 @@ from ledgerfed.forecasting.result import Forecast
 from ledgerfed.forecasting.tried import weight_of
 from ledgerfed.neural.export import write_arrays, write_safetensors
 from ledgerfed.neural.forecast_model import load_transformer
-from ledgerfed.runtime.member import open_node
 from ledgerfed.series import Panel
 from ledgerfed.store import BlobStore
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.member import open_node
 
 WHOLE = read_series(cyclic(207), 0).panels[0]
 PANEL, TO_COME = WHOLE.head(200), WHOLE.target[200:]

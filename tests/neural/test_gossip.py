@@ -14,8 +14,8 @@ from ledgerfed.network.links import Links
 from ledgerfed.neural.gossip import gossip, pull
 from ledgerfed.neural.learner import Trained
 from ledgerfed.neural.vectors import Compressor
-from ledgerfed.node import gossip as on_nodes
 from ledgerfed.protocol.network_basis import Training
+from ledgerfed.tasks.network import gossip as on_nodes
 
 BASIS = tiny_federation()[0].network
 ZERO = np.zeros(BASIS.size, np.float32)

@@ -16,6 +16,8 @@ from support.lossy_network import Fault, LossyTransport, deliver
 
 from chain_devnet import DevnetServer
 from ledgerfed.exchange import Basis
+from ledgerfed.forecasting.training.local import PreparedSeries, Reading, prepare
+from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
 from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.gateway import LedgerGateway
@@ -37,8 +39,6 @@ from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 from ledgerfed.replay import FederationState
 from ledgerfed.series import Panel, split
 from ledgerfed.store import Store, open_store
-from ledgerfed.training.local import PreparedSeries, Reading, prepare
-from ledgerfed.training.update import UpdateMaker, honest_update
 
 NODES = 4
 MOST_NODES = 7

@@ -14,12 +14,12 @@ from typing import Any
 import pytest
 
 from ledgerfed.errors import FitError, NotFoundError
+from ledgerfed.forecasting.training.update import TrainingContext, honest_update
 from ledgerfed.network import Message
 from ledgerfed.node.messages import PROPOSAL, SIGNATURE, Statement
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store import open_store
-from ledgerfed.training.update import TrainingContext, honest_update
 
 
 class Port:

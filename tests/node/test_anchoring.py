@@ -20,7 +20,7 @@ from ledgerfed.node.anchoring import PATIENCE, Anchoring
 from ledgerfed.protocol.anchor import Anchor
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.typed_data import certificate_digest
-from ledgerfed.runtime.audit_export import read_history
+from ledgerfed.runtime.storage.audit_export import read_history
 
 
 @pytest.fixture(scope="module")

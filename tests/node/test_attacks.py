@@ -9,6 +9,9 @@ import pytest
 from support.roles import replace_validator
 
 from ledgerfed.exchange import model_to_theta
+from ledgerfed.forecasting.training.local import fit_local
+from ledgerfed.forecasting.training.scoring import _improvement
+from ledgerfed.forecasting.training.update import TrainingContext, honest_update, make_update
 from ledgerfed.models import load_family
 from ledgerfed.node import relayer
 from ledgerfed.node.relayer import Relayer
@@ -18,9 +21,6 @@ from ledgerfed.protocol.evidence import SignedScoreCommitment
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.typed_data import score_commitment_digest
-from ledgerfed.training.local import fit_local
-from ledgerfed.training.scoring import _improvement
-from ledgerfed.training.update import TrainingContext, honest_update, make_update
 
 
 class TwoFaced(Trainer):

@@ -14,14 +14,14 @@ from support.networks import tiny_clients
 from support.secure_world import Numbers, secure
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.forecasting.training.local import Reading
 from ledgerfed.node.messages import ATTENDANCE, SIGNATURE
 from ledgerfed.protocol.versions import CONTRACT_2
 from ledgerfed.replay.words import namer
-from ledgerfed.runtime.attendance import Attendance
-from ledgerfed.runtime.concerns import concerns
-from ledgerfed.runtime.standing import Attends, NodeSight, Standing, Turnout
-from ledgerfed.runtime.turnout import PATIENCE_SECONDS
-from ledgerfed.training.local import Reading
+from ledgerfed.runtime.health.attendance import Attendance
+from ledgerfed.runtime.health.concerns import concerns
+from ledgerfed.runtime.health.standing import Attends, NodeSight, Standing, Turnout
+from ledgerfed.runtime.health.turnout import PATIENCE_SECONDS
 from ledgerfed.training.sum_task import Awaited
 
 NAME = namer(("north", "south", "east", "west"))

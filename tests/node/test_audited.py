@@ -13,7 +13,7 @@ from ledgerfed.node.messages import EVIDENCE
 from ledgerfed.protocol.evidence import SignedLeaf
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.typed_data import leaf_digest
-from ledgerfed.runtime.audit_export import gas_by_round, read_history
+from ledgerfed.runtime.storage.audit_export import gas_by_round, read_history
 
 OWNER, JOINER = demo_key(11, 5), demo_key(11, 4)
 

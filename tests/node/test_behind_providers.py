@@ -33,7 +33,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.events import Certified, OwnershipTransferred
-from ledgerfed.runtime.audit_export import read_history
+from ledgerfed.runtime.storage.audit_export import read_history
 from ledgerfed.store.chain_log import block_of
 from ledgerfed.store.kept_history import KeptHistory
 

@@ -13,7 +13,7 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.reputation import NEWCOMER
-from ledgerfed.runtime.audit_export import read_history
+from ledgerfed.runtime.storage.audit_export import read_history
 
 NODES = 4
 OWNER, JOINER, NEW_KEY = (demo_key(11, index) for index in (NODES + 1, NODES, NODES + 2))

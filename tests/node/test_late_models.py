@@ -11,14 +11,14 @@ from support.second_verifier import verify_bundle
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.consensus.history import held_openings
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.network import Message
 from ledgerfed.node import Ports
 from ledgerfed.protocol.manifest import Drift
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.versions import CONTRACT_2
-from ledgerfed.runtime.audit_export import read_history
-from ledgerfed.training.update import honest_update
+from ledgerfed.runtime.storage.audit_export import read_history
 
 LATE = 3
 SEATS = {"committee": (0, 1, 2, 3)}

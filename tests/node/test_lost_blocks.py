@@ -10,7 +10,7 @@ from support.founding_settings import DECISIONS
 
 from ledgerfed.errors import InvalidValueError, WaitTimeoutError
 from ledgerfed.protocol.hashing import EMPTY, keccak
-from ledgerfed.runtime.chain_replica import PATIENCE_SECONDS, Part, best_history, still_missing
+from ledgerfed.runtime.chain.replica import PATIENCE_SECONDS, Part, best_history, still_missing
 
 CONFIG = DECISIONS.configuration(4, 1.0)
 BACKUP = ["genesis", "round 1 certified", "a"]

@@ -12,14 +12,14 @@ from node.conftest import BASIS, NODES, panel
 
 from ledgerfed.exchange import dequantise
 from ledgerfed.exchange.basis import MICRO
-from ledgerfed.node.min_cohort import BLUR, blurred, sendable
+from ledgerfed.forecasting.training.local import PreparedSeries, Reading, prepare
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.payload import decode_update
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.series import split
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import PreparedSeries, Reading, prepare
+from ledgerfed.tasks.forecast.min_cohort import BLUR, blurred, sendable
 
 PUBLIC_UNITS = replace(BASIS, scale=3 * MICRO, centre=20 * MICRO)
 """The level of a series is in its rows: its own mean is not taken off."""

@@ -28,13 +28,14 @@ from ledgerfed.network import Peer
 from ledgerfed.node.messages import BALLOT
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.versions import CONTRACT_1, CONTRACT_2, NEWEST_CONTRACT
-from ledgerfed.runtime import admission, governance, owner, repeating
-from ledgerfed.runtime.directory import KEY, PASSWORD
+from ledgerfed.runtime import repeating
 from ledgerfed.runtime.equipment import Run
+from ledgerfed.runtime.health.standing import Standing
+from ledgerfed.runtime.health.weak_points import Layout, weak_points
+from ledgerfed.runtime.members import admission, governance, owner
+from ledgerfed.runtime.members.roster import Roster
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent
-from ledgerfed.runtime.roster import Roster
-from ledgerfed.runtime.standing import Standing
-from ledgerfed.runtime.weak_points import Layout, weak_points
+from ledgerfed.runtime.storage.directory import KEY, PASSWORD
 
 from .conftest import WINDOWS, World, key
 

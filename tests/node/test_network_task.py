@@ -12,13 +12,13 @@ from support.networks import TinyClient, tiny_clients, tiny_federation
 
 from ledgerfed.node.kept_shards import KeptShards
 from ledgerfed.node.messages import BLOB
-from ledgerfed.node.network_task import NodeNetwork
 from ledgerfed.node.work import AtOnce
 from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.vector import decode_vector
+from ledgerfed.tasks.network.learner import NodeNetwork
 
 WINDOWS = Windows(commit=24, force=1, score=48, certify=12, challenge=0)
 

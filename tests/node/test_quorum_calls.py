@@ -12,7 +12,7 @@ from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.errors import TransactionRevertedError
 from ledgerfed.protocol.change import Change
 from ledgerfed.replay.events import QuorumSigned
-from ledgerfed.runtime.audit_export import read_history
+from ledgerfed.runtime.storage.audit_export import read_history
 
 
 def test_a_quorum_opens_an_epoch_and_replaces_the_owner(new_world, tmp_path) -> None:

@@ -9,10 +9,10 @@ import numpy as np
 import pytest
 from node.test_risk import WINDOWS, basis, cohort, rest, said
 
-from ledgerfed.membership.risk_defaults import risk_configuration
-from ledgerfed.node import refit_calls
 from ledgerfed.node.messages import REFIT
-from ledgerfed.node.risk_task import NodeRisk
+from ledgerfed.tasks.risk import refit_calls
+from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.learner import NodeRisk
 
 
 @cache

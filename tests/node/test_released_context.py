@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.node.challenger import Challenger
-from ledgerfed.node.local_data import OwnRows
-from ledgerfed.node.min_cohort import SeriesBehind
 from ledgerfed.node.recovery import Recovery
 from ledgerfed.node.relayer import Relayer
 from ledgerfed.node.round_trigger import News
@@ -14,7 +13,8 @@ from ledgerfed.node.statements import Statements
 from ledgerfed.node.trainer import Trainer
 from ledgerfed.node.validator import Validator
 from ledgerfed.node.witnesses import Witnesses
-from ledgerfed.training.update import honest_update
+from ledgerfed.tasks.forecast.local_data import OwnRows
+from ledgerfed.tasks.forecast.min_cohort import SeriesBehind
 
 RELEASED = """actions_taken archive ask ask_validators config fetch find_sealed_set follow has has_payload
 head index is_due is_validator last_notebook listen max_evidence_bytes may_propose may_relay note notebook

@@ -28,8 +28,8 @@ from ledgerfed.membership.tally import Tally
 from ledgerfed.network import Message, Peer
 from ledgerfed.node.evidence_pool import Notebook
 from ledgerfed.node.messages import EVIDENCE, PART, SETTLED, SIGNATURE, VOTE, Statement
-from ledgerfed.node.opener import Opener
 from ledgerfed.node.relayer import Relayer
+from ledgerfed.node.secure.opener import Opener
 from ledgerfed.protocol.anchor import Anchor
 from ledgerfed.protocol.evidence import SignedLeaf, SignedScoreCommitment
 from ledgerfed.protocol.hashing import keccak
@@ -46,9 +46,9 @@ from ledgerfed.protocol.typed_data import (
 )
 from ledgerfed.replay.certificates import is_signed, signers_of
 from ledgerfed.replay.events import Certified
-from ledgerfed.runtime.chain_votes import Note, newest_place, vote_digest
-from ledgerfed.runtime.chain_votes import Vote as MoveVote
-from ledgerfed.runtime.handovers import Handovers
+from ledgerfed.runtime.chain.votes import Note, newest_place, vote_digest
+from ledgerfed.runtime.chain.votes import Vote as MoveVote
+from ledgerfed.runtime.members.handovers import Handovers
 from ledgerfed.secagg import add_shares
 from ledgerfed.store.chain_place import ChainPlace
 

@@ -21,9 +21,9 @@ from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.node.messages import SETTLED
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
-from ledgerfed.runtime.chain_move import TOPIC, ChainNotes
-from ledgerfed.runtime.chain_votes import Note
-from ledgerfed.runtime.embedded_chain import EMBEDDED_ID, first_place
+from ledgerfed.runtime.chain.embedded import EMBEDDED_ID, first_place
+from ledgerfed.runtime.chain.move import TOPIC, ChainNotes
+from ledgerfed.runtime.chain.votes import Note
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.store.chain_place import ChainPlace
 

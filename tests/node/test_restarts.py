@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 from support.lossy_network import LossyTransport
 
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.network import Message
 from ledgerfed.node.messages import PROPOSAL, SIGNATURE, Statement
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.training.update import honest_update
 
 LASTING = ("record", "put", "seal", "force", "scores", "certify", "abort")
 

@@ -11,13 +11,13 @@ from typing import Any
 import pytest
 from support.lossy_network import LossyTransport
 
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.network import Message
 from ledgerfed.node.messages import EVIDENCE, PROPOSAL, SIGNATURE, Statement
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.score import NOT_HELD
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store import open_store
-from ledgerfed.training.update import honest_update
 
 LOSER = 2
 

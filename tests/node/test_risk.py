@@ -9,9 +9,6 @@ import pytest
 from support.risk_files import MODALITIES, tables
 
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.membership.risk_defaults import risk_configuration
-from ledgerfed.node import risk_rounds
-from ledgerfed.node.risk_task import NodeRisk
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import Windows
 from ledgerfed.protocol.score import ONE
@@ -19,6 +16,9 @@ from ledgerfed.risk.cohort import read_cohort
 from ledgerfed.risk.data import RiskData
 from ledgerfed.risk.founding import propose_basis
 from ledgerfed.risk.options import RiskOptions
+from ledgerfed.tasks.risk import due as risk_rounds
+from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.learner import NodeRisk
 
 OWNER, JOINER = demo_key(11, 5), demo_key(11, 4)
 WINDOWS = Windows(commit=12, force=3, score=12, certify=12, challenge=0)

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 from node.conftest import BASIS, NODES, OWNER, panel
 
+from ledgerfed.forecasting.training.local import Reading, prepare
 from ledgerfed.protocol.versions import CONTRACT_2, CONTRACT_3
 from ledgerfed.series import split
-from ledgerfed.training.local import Reading, prepare
 
 IDLE = 50
 """Blocks over which a federation without new rows sends nothing."""

@@ -10,6 +10,8 @@ from node.conftest import BASIS, panel
 
 from ledgerfed.errors import ConfigurationError, FitError, VerificationError
 from ledgerfed.exchange import dequantise, model_to_precision, model_to_theta
+from ledgerfed.forecasting.training.local import Reading, prepare
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Drift
@@ -18,8 +20,6 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.versions import CONTRACT_2
 from ledgerfed.series import split
-from ledgerfed.training.local import Reading, prepare
-from ledgerfed.training.update import honest_update
 
 
 def test_honest_nodes_share_one_history_and_nobody_waits_for_a_deadline(world) -> None:

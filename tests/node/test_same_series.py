@@ -8,11 +8,11 @@ import pytest
 from support.secure_world import Numbers, secure
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.node.min_cohort import sendable
+from ledgerfed.forecasting.training.batches import next_batch
+from ledgerfed.forecasting.training.local import Reading, prepare
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.series import split
-from ledgerfed.training.batches import next_batch
-from ledgerfed.training.local import Reading, prepare
+from ledgerfed.tasks.forecast.min_cohort import sendable
 from ledgerfed.training.spent import Span, Spent
 
 from .conftest import BASIS, NODES, panel, same

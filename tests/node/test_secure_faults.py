@@ -16,8 +16,8 @@ from support.sum_recorder import MEMBERS_STEPS, STEPS, Watched
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.secure_defaults import with_privacy
-from ledgerfed.node.opener import Opener
-from ledgerfed.node.sum_task import NodeSums
+from ledgerfed.node.secure.opener import Opener
+from ledgerfed.node.secure.sums import NodeSums
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.protocol.privacy import SecureSum

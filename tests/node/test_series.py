@@ -11,13 +11,13 @@ from node.conftest import BASIS, NODES, configuration, panel, same
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.exchange import dequantise
 from ledgerfed.exchange.random_effects import add_up
+from ledgerfed.forecasting.training.local import PreparedSeries, Reading, fit_local, prepare
+from ledgerfed.forecasting.training.scoring import held_out
+from ledgerfed.forecasting.training.update import make_update
 from ledgerfed.models import load_family
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.payload import Update
 from ledgerfed.series import Panel, split
-from ledgerfed.training.local import PreparedSeries, Reading, fit_local, prepare
-from ledgerfed.training.scoring import held_out
-from ledgerfed.training.update import make_update
 
 
 def prepared(number: int, length: int = 160, rows: Panel | None = None) -> PreparedSeries:

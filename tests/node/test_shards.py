@@ -16,10 +16,10 @@ from ledgerfed.errors import NotFoundError, WaitTimeoutError
 from ledgerfed.network import InProcessTransport
 from ledgerfed.node.messages import ANYBODY, BLOB
 from ledgerfed.node.shards import Shards
-from ledgerfed.node.shared_learner import DismissedError, SharedLearner, Use
 from ledgerfed.node.work import AtOnce, Threads
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.store import BlobStore
+from ledgerfed.tasks.network.shared_learner import DismissedError, SharedLearner, Use
 
 PIECES = {keccak(data): data for data in (b"shard %d" % number for number in range(6))}
 DIGESTS = tuple(PIECES)

@@ -12,10 +12,10 @@ from node.test_round_trigger import IDLE, Growing, pass_blocks, run_to_certifica
 from support.spoiled_series import STRICT, exploding
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.risk_defaults import risk_configuration
-from ledgerfed.node import forecast_task
-from ledgerfed.node.risk_task import NodeRisk
-from ledgerfed.training.local import Reading
+from ledgerfed.forecasting.training.local import Reading
+from ledgerfed.tasks.forecast import learner as forecast_task
+from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.learner import NodeRisk
 
 
 def test_a_copy_of_an_earlier_round_is_not_sent_and_costs_no_reputation(world, series) -> None:

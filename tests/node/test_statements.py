@@ -11,7 +11,7 @@ from ledgerfed.audit.page import report_page
 from ledgerfed.audit.statements import statements_in
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.statement import ANSWERS, MemberStatement, digest_of
-from ledgerfed.runtime.audit_export import read_history
+from ledgerfed.runtime.storage.audit_export import read_history
 
 
 def says(world, index: int, purpose: str) -> MemberStatement:

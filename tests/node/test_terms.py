@@ -13,11 +13,11 @@ from support.secure_world import secure
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.membership.consent import TermsFile, open_offers
-from ledgerfed.node.gossip import Gossiping
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.network_basis import Training
 from ledgerfed.protocol.versions import CONTRACT_2
-from ledgerfed.runtime import moving
+from ledgerfed.runtime.storage import moving
+from ledgerfed.tasks.network.gossip import Gossiping
 
 pytestmark = pytest.mark.integration
 

@@ -14,12 +14,12 @@ import pytest
 from support.ports import reserved_port
 from support.waiting import until
 
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.models import load_family
 from ledgerfed.network import Links, Message, Peer
 from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.node import NodeAgent, Ports, Progress
 from ledgerfed.store import open_store
-from ledgerfed.training.update import honest_update
 
 pytestmark = pytest.mark.integration
 

@@ -8,7 +8,7 @@ import pytest
 from support.secure_world import CASES, Numbers, opened_sums, total_of
 
 from ledgerfed.membership.secure_defaults import with_privacy
-from ledgerfed.node.sum_task import NodeSums
+from ledgerfed.node.secure.sums import NodeSums
 from ledgerfed.protocol.privacy import SecureSum
 
 

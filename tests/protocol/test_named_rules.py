@@ -8,9 +8,9 @@ import pytest
 from support.risk_walk import risk_basis
 
 from ledgerfed.errors import InvalidValueError, NewerVersionError
-from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.versions import RULES_7, rules_of
+from ledgerfed.tasks.risk.defaults import risk_configuration
 
 VECTORS = Path(__file__).parents[1] / "vectors"
 

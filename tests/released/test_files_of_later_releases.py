@@ -16,7 +16,7 @@ import ledgerfed as lf
 from chain_devnet.store import STORE_VERSION, ChainStore
 from ledgerfed.errors import InvalidValueError, NewerVersionError, StoreError
 from ledgerfed.protocol.versions import BACKUP, DIRECTORY
-from ledgerfed.runtime.backup import unpack_backup
+from ledgerfed.runtime.storage.backup import unpack_backup
 from ledgerfed.store import block_copy, directory_version, open_store
 from ledgerfed.store.directory_version import MARKER, require_known
 

@@ -8,7 +8,7 @@ from released.stored_clinics import unpack
 from support.ports import reserved_port
 
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
-from ledgerfed.runtime.chain_access import endpoints_for_partners
+from ledgerfed.runtime.chain.access import endpoints_for_partners
 from ledgerfed.store.privacy import keep_private
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(1800)]

@@ -28,7 +28,7 @@ from support.second_verifier import refusal
 
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
-from ledgerfed.node.spending import SPENT, Spending
+from ledgerfed.node.secure.spending import SPENT, Spending
 from ledgerfed.store import open_store
 
 pytestmark = pytest.mark.integration

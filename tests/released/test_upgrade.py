@@ -21,7 +21,7 @@ from ledgerfed.membership.federation_file import read_federation_file
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.reputation import NEWCOMER
 from ledgerfed.protocol.versions import NEWEST_CONTRACT
-from ledgerfed.runtime import moving
+from ledgerfed.runtime.storage import moving
 
 pytestmark = pytest.mark.integration
 FILE = Path("federation.json")

@@ -14,12 +14,10 @@ from hypothesis import strategies as st
 from support.noisy_sites import configuration, finished, hospitals, start_of, task_of, tasks_of, terms
 from support.risk_sites import sites
 
-from ledgerfed.consensus.noisy_risk import NOISY_RISK
-from ledgerfed.consensus.sum_rules import Opened
+from ledgerfed.consensus.newton.noisy_sums import NOISY_RISK
+from ledgerfed.consensus.secure.rules import Opened
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.measures.metrics import auroc, expit, log_loss
-from ledgerfed.membership.noise_defaults import with_noise
-from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.modalities.encoder import Work
 from ledgerfed.protocol.noise import CLIP, SENSITIVITY
 from ledgerfed.protocol.noise_budget import budget_of
@@ -31,6 +29,8 @@ from ledgerfed.risk.likelihood import risk_of
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.shared_model import in_floats
 from ledgerfed.simulation.sum_run import SumRun
+from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.noise_defaults import with_noise
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import checked
 

@@ -7,7 +7,6 @@ import pandas as pd
 import pytest
 from support.trial_tables import BASELINE, trial
 
-from ledgerfed.membership.risk_defaults import risk_configuration, risk_privacy
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.risk.cohort import read_cohort
 from ledgerfed.risk.data import RiskData
@@ -18,6 +17,7 @@ from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.row_identity import with_corrections
 from ledgerfed.risk.sum_task import RiskSums
 from ledgerfed.simulation.sum_run import SumRun
+from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.training.spent import Span, Spent
 
 TABLE, LATER = trial(150, "A"), trial(120, "A", seed=1)

@@ -15,8 +15,7 @@ import pytest
 from support.noisy_sites import finished, hospitals, start_of, task_of
 from support.risk_sites import sites
 
-from ledgerfed.consensus.sum_rules import Before
-from ledgerfed.membership.risk_defaults import risk_configuration
+from ledgerfed.consensus.secure.rules import Before
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.protocol.noise import SENSITIVITY
 from ledgerfed.protocol.privacy import SecureSum
@@ -25,6 +24,7 @@ from ledgerfed.risk.data import RiskData
 from ledgerfed.risk.disclosure import Behind, sendable, shortage
 from ledgerfed.risk.sum_task import RiskSums
 from ledgerfed.risk.totals import totals_lacks, totals_summand
+from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.training.spent import Span, Spent
 from ledgerfed.training.sum_task import checked
 

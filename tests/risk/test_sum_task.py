@@ -6,11 +6,10 @@ import numpy as np
 import pytest
 from support.risk_sites import cohorts, sites
 
-from ledgerfed.consensus.sum_risk import RISK, plan_of
-from ledgerfed.consensus.sum_rules import Before, Opened
+from ledgerfed.consensus.newton.sums import RISK, plan_of
+from ledgerfed.consensus.secure.rules import Before, Opened
 from ledgerfed.exchange import model_to_precision, model_to_theta
 from ledgerfed.measures.metrics import expit, log_loss
-from ledgerfed.membership.risk_defaults import risk_configuration, risk_privacy
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.protocol.hashing import MAX_NUMBER
 from ledgerfed.protocol.score import ONE
@@ -19,6 +18,7 @@ from ledgerfed.risk.likelihood import RiskRows
 from ledgerfed.risk.sum_task import RiskSums
 from ledgerfed.risk.units import Design
 from ledgerfed.simulation.sum_run import SumRun
+from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import SumStart
 

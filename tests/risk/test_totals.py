@@ -7,10 +7,9 @@ import numpy as np
 import pytest
 from support.risk_sites import sites
 
-from ledgerfed.consensus.sum_rules import Before, Opened
-from ledgerfed.consensus.sum_totals import BLOCK, TOTALS, refined, summed_columns, totals_are_due
+from ledgerfed.consensus.newton.totals import BLOCK, TOTALS, refined, summed_columns, totals_are_due
+from ledgerfed.consensus.secure.rules import Before, Opened
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.modalities.encoder import Work
 from ledgerfed.protocol.privacy import SecureSum
@@ -24,6 +23,7 @@ from ledgerfed.risk.founding import basis_of, propose_basis, survey
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.totals import in_units, totals_lacks, totals_summand
 from ledgerfed.risk.units import as_range, design_of
+from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.training.spent import Span, Spent
 from ledgerfed.training.sum_task import SumStart, checked
 

@@ -2,7 +2,7 @@
 
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.network import Peer
-from ledgerfed.runtime import admission
+from ledgerfed.runtime.members import admission
 
 
 def test_an_invitee_that_asks_between_two_looks_is_found(tmp_path, monkeypatch):

@@ -13,8 +13,8 @@ from chain_devnet.block import encode_block
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.protocol.hashing import EMPTY
-from ledgerfed.runtime import chain_replica as chain_copy
-from ledgerfed.runtime.chain_replica import ChainCopy, Part, question
+from ledgerfed.runtime.chain import replica as chain_copy
+from ledgerfed.runtime.chain.replica import ChainCopy, Part, question
 from ledgerfed.store.block_copy import BlockCopy
 
 pytestmark = pytest.mark.integration

@@ -13,10 +13,11 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.network import InProcessTransport, Peer
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.runtime import chain_move
-from ledgerfed.runtime.chain_access import chain_host, endpoints_for_partners
-from ledgerfed.runtime.chain_move import TOPIC, ChainNotes, vote_for_host
-from ledgerfed.runtime.chain_votes import (
+from ledgerfed.runtime.chain import move as chain_move
+from ledgerfed.runtime.chain.access import chain_host, endpoints_for_partners
+from ledgerfed.runtime.chain.embedded import EMBEDDED_ID, first_place
+from ledgerfed.runtime.chain.move import TOPIC, ChainNotes, vote_for_host
+from ledgerfed.runtime.chain.votes import (
     LONGEST_STEP,
     Note,
     Vote,
@@ -24,7 +25,6 @@ from ledgerfed.runtime.chain_votes import (
     number_to_follow,
     vote_digest,
 )
-from ledgerfed.runtime.embedded_chain import EMBEDDED_ID, first_place
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.store.chain_place import BALLOT, PLACE, ChainPlace, keep, read_ballot, read_place
 

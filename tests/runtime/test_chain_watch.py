@@ -8,8 +8,8 @@ import pytest
 from support.waiting import until
 
 from ledgerfed.errors import ChainAwayError
-from ledgerfed.runtime import chain_watch
-from ledgerfed.runtime.chain_watch import ChainWatch
+from ledgerfed.runtime.chain import watch as chain_watch
+from ledgerfed.runtime.chain.watch import ChainWatch
 
 
 class Clock:

@@ -9,8 +9,8 @@ from ledgerfed.errors import LedgerFedError
 from ledgerfed.modalities.encoder import Work
 from ledgerfed.risk.founding import propose_basis
 from ledgerfed.risk.options import RiskOptions
-from ledgerfed.runtime.cohort_files import SETTLED_SECONDS, CohortFiles, risk_data
 from ledgerfed.tables.member import Source
+from ledgerfed.tasks.risk.cohort_files import SETTLED_SECONDS, CohortFiles, risk_data
 
 
 def test_files_are_read_again_once_they_have_changed_and_settled(tmp_path) -> None:

@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 
 from ledgerfed.replay.words import namer
-from ledgerfed.runtime.chain_watch import ChainSight
-from ledgerfed.runtime.concerns import concerns
-from ledgerfed.runtime.standing import NodeSight, Standing
-from ledgerfed.runtime.weak_points import Layout, weak_points
+from ledgerfed.runtime.chain.watch import ChainSight
+from ledgerfed.runtime.health.concerns import concerns
+from ledgerfed.runtime.health.standing import NodeSight, Standing
+from ledgerfed.runtime.health.weak_points import Layout, weak_points
 
 NAME = namer(("north", "south", "east", "west", "isle"))
 STANDING = Standing(3, True, 0, 4, "open", 3, (0, 1, 2, 3, 4), (0, 1, 2, 3), 3, 3, "0x" + "11" * 20, False)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from ledgerfed.cli.process import private_files
-from ledgerfed.runtime.directory import JOINED, KEY, PASSWORD, held, own_signer
+from ledgerfed.runtime.storage.directory import JOINED, KEY, PASSWORD, held, own_signer
 from ledgerfed.store import open_store
 from ledgerfed.store.workspace import DATABASE_FILE
 

@@ -26,10 +26,7 @@ from ledgerfed.network import Peer
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, to_hex
-from ledgerfed.runtime.chain_hosting import Hosting
-from ledgerfed.runtime.chain_recovery import clear_for_founding, replay, set_aside
-from ledgerfed.runtime.chain_replica import ChainCopy
-from ledgerfed.runtime.embedded_chain import (
+from ledgerfed.runtime.chain.embedded import (
     EARLIER_ID,
     EMBEDDED_ID,
     first_place,
@@ -37,7 +34,10 @@ from ledgerfed.runtime.embedded_chain import (
     known_place,
     move_at,
 )
-from ledgerfed.runtime.workspace import chain_of, connect
+from ledgerfed.runtime.chain.hosting import Hosting
+from ledgerfed.runtime.chain.recovery import clear_for_founding, replay, set_aside
+from ledgerfed.runtime.chain.replica import ChainCopy
+from ledgerfed.runtime.storage.workspace import chain_of, connect
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import OWN_CHAIN, keep, remember_chain
 from ledgerfed.store.privacy import keep_private

@@ -16,9 +16,9 @@ from support.waiting import PATIENCE, until
 import ledgerfed as lf
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.network import Links
-from ledgerfed.runtime.directory import JOINED, MODELS, Startup, remember, remembered
-from ledgerfed.runtime.kept_models import is_outdated, keep_models, kept_models
+from ledgerfed.runtime.storage.directory import JOINED, MODELS, Startup, remember, remembered
 from ledgerfed.tables.member import Source
+from ledgerfed.tasks.forecast.kept_models import is_outdated, keep_models, kept_models
 
 TABLES = Path(__file__).parents[2] / "docs" / "tutorial"
 STARTUP = Startup("http://127.0.0.1:8545", None, Source("south.csv"), 1, 7, Links())

@@ -17,7 +17,7 @@ from ledgerfed.membership.door_note import read_door_note
 from ledgerfed.membership.door_notices import read_notices
 from ledgerfed.membership.invitation import Invitation
 from ledgerfed.membership.invitees import GuestBook
-from ledgerfed.runtime.directory import founded, free_ports, own_signer
+from ledgerfed.runtime.storage.directory import founded, free_ports, own_signer
 from ledgerfed.store.privacy import is_private
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow, pytest.mark.timeout(900)]

@@ -18,6 +18,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.exchange.observed import Observed
 from ledgerfed.forecasting.accuracy import newest_forecasts
+from ledgerfed.forecasting.training.local import fit_local
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership import join_client
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
@@ -27,16 +28,15 @@ from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.models import load_family
 from ledgerfed.network import Links, Peer
 from ledgerfed.protocol.model import encode_model
-from ledgerfed.runtime import forecast_refresh
-from ledgerfed.runtime.directory import own_signer, remember, startup_of
 from ledgerfed.runtime.equipment import Equipment
-from ledgerfed.runtime.forecast_founding import told_founder, with_encodings
-from ledgerfed.runtime.member import continued
 from ledgerfed.runtime.progress import CallbackReporter
+from ledgerfed.runtime.storage.directory import own_signer, remember, startup_of
 from ledgerfed.simulation.dry_run import NOWHERE, DryRun
 from ledgerfed.store import BlobStore
 from ledgerfed.tables.member import Source
-from ledgerfed.training.local import fit_local
+from ledgerfed.tasks.forecast import refresh as forecast_refresh
+from ledgerfed.tasks.forecast.founding import told_founder, with_encodings
+from ledgerfed.tasks.forecast.member import continued
 
 pytestmark = pytest.mark.integration  # `init` looks for free ports
 FILE = Path("federation.toml")

@@ -14,7 +14,7 @@ from support.node_processes import called
 from support.risk_files import tables, write_site
 
 import ledgerfed as lf
-from ledgerfed.runtime.risk_member import is_risk
+from ledgerfed.tasks.risk.member import is_risk
 
 pytestmark = [pytest.mark.integration, pytest.mark.slow]
 NAMES = ("north", "south", "east", "west")

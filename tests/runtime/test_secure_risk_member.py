@@ -13,10 +13,9 @@ from support.node_processes import called
 from support.risk_files import tables, write_site
 
 import ledgerfed as lf
-from ledgerfed.consensus.sum_totals import basis_in_force
+from ledgerfed.consensus.newton.totals import basis_in_force
 from ledgerfed.errors import NotFoundError
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.membership.risk_defaults import risk_configuration, risk_privacy
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.modalities.encoder import Work
@@ -24,14 +23,15 @@ from ledgerfed.network.peer import Peer
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.risk.sum_task import RiskSums
-from ledgerfed.runtime.cohort_files import own_cohort
-from ledgerfed.runtime.member import MemberData
 from ledgerfed.runtime.progress import CallbackReporter
-from ledgerfed.runtime.risk_founding import ranges_in_words, settled_basis
-from ledgerfed.runtime.risk_record import RiskRecord
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.store import BlobStore
 from ledgerfed.tables.member import Source
+from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tasks.risk.cohort_files import own_cohort
+from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
+from ledgerfed.tasks.risk.founding import ranges_in_words, settled_basis
+from ledgerfed.tasks.risk.record import RiskRecord
 
 NAMES = ("north", "south", "east", "west", "small")
 SETTINGS = """\

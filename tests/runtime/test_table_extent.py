@@ -6,10 +6,10 @@ import pandas as pd
 import pytest
 
 from ledgerfed.exchange.features import shared_columns
-from ledgerfed.runtime.directory import EXTENT
 from ledgerfed.runtime.progress import CallbackReporter
-from ledgerfed.runtime.table_extent import shrunk_note, watch_table
+from ledgerfed.runtime.storage.directory import EXTENT
 from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tasks.forecast.table_extent import shrunk_note, watch_table
 
 BASIS = shared_columns("y", "", 86_400, 100)
 DAYS = pd.DataFrame({"ds": pd.date_range("2025-01-01", periods=60), "y": range(100, 160)})

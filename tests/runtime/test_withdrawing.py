@@ -19,14 +19,12 @@ from support.simulated_federation import configuration
 import ledgerfed as lf
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.membership.network_defaults import network_config
-from ledgerfed.membership.risk_defaults import risk_configuration, risk_privacy
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.modalities.encoder import Work
 from ledgerfed.network.peer import Peer
 from ledgerfed.neural.risk_ensemble import Ensemble
 from ledgerfed.neural.risk_inputs import RiskNetwork
-from ledgerfed.node.spending import Spending
+from ledgerfed.node.secure.spending import Spending
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.network_basis import NetworkBasis, Tensor
@@ -35,15 +33,17 @@ from ledgerfed.risk.founding import propose_basis
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.sum_choice import sums_of
 from ledgerfed.risk.task import RiskTask
-from ledgerfed.runtime.cohort_files import CohortFiles, own_cohort, risk_data
-from ledgerfed.runtime.encoding_work import work_in
-from ledgerfed.runtime.member import MemberData
-from ledgerfed.runtime.risk_record import RiskRecord
-from ledgerfed.runtime.transformer_risk_member import Blended
+from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.simulation.dry_run import TaskRun
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.store import open_store
 from ledgerfed.tables.member import Source
+from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tasks.network.defaults import network_config
+from ledgerfed.tasks.risk.cohort_files import CohortFiles, own_cohort, risk_data
+from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
+from ledgerfed.tasks.risk.record import RiskRecord
+from ledgerfed.tasks.transformer.risk_member import Blended
 
 FEDERATION = Federation(1, b"c" * 20)
 LAST = {"labs": {"statistics": ["last"]}}

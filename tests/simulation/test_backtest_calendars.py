@@ -6,7 +6,7 @@ import pytest
 
 import ledgerfed as lf
 from ledgerfed.series.frequency import Frequency, Rule
-from ledgerfed.simulation.baselines import AGAIN, LIGHTGBM, Rows, own_models
+from ledgerfed.tasks.forecast.simulation.baselines import AGAIN, LIGHTGBM, Rows, own_models
 
 CALENDARS = {
     "month ends": (pd.date_range("2018", periods=72, freq="ME"), 12, {}),

@@ -13,9 +13,9 @@ from ledgerfed.cli.simulate import compare
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.measures.gain import Losses
 from ledgerfed.series.frequency import DAY
-from ledgerfed.simulation import baselines as rivals
-from ledgerfed.simulation.baselines import Rows, choose, own_models
-from ledgerfed.simulation.comparison import (
+from ledgerfed.tasks.forecast.simulation import baselines as rivals
+from ledgerfed.tasks.forecast.simulation.baselines import Rows, choose, own_models
+from ledgerfed.tasks.forecast.simulation.comparison import (
     ALONE,
     NAIVE,
     OWN,

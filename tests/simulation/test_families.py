@@ -13,10 +13,10 @@ from support.daily_series import NAMES, daily
 import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.forecasting.tried import COLUMNS
-from ledgerfed.simulation import rounds
-from ledgerfed.simulation.choices import families_of
-from ledgerfed.simulation.frames import Frames
 from ledgerfed.tables.timing import Timing
+from ledgerfed.tasks.forecast.simulation import rounds
+from ledgerfed.tasks.forecast.simulation.choices import families_of
+from ledgerfed.tasks.forecast.simulation.frames import Frames
 
 FOUR = NAMES[:4]
 
@@ -53,7 +53,7 @@ def test_the_family_of_one_member_changes_the_shared_model():
     ],
 )
 def test_an_unknown_family_or_member_is_refused_before_the_series_are_read(monkeypatch, family, error, said):
-    monkeypatch.delattr("ledgerfed.simulation.simulated.read_series")
+    monkeypatch.delattr("ledgerfed.tasks.forecast.simulation.simulate.read_series")
     with pytest.raises(error, match=said):
         lf.simulate(daily(40, FOUR), 2, family=family)
 

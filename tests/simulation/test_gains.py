@@ -12,9 +12,9 @@ from support.daily_series import NAMES, daily
 import ledgerfed as lf
 from ledgerfed.measures.gain import Losses
 from ledgerfed.series.frequency import DAY, Frequency
-from ledgerfed.simulation import backtest
-from ledgerfed.simulation.backtest import Backtest
-from ledgerfed.simulation.gains import refusals, worth_joining
+from ledgerfed.tasks.forecast.simulation import backtest
+from ledgerfed.tasks.forecast.simulation.backtest import Backtest
+from ledgerfed.tasks.forecast.simulation.gains import refusals, worth_joining
 from ledgerfed.training.task import SatOut
 
 

@@ -15,8 +15,8 @@ from ledgerfed.exchange import model_to_precision
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting import named_fit, selection
 from ledgerfed.series.frequency import DAY
-from ledgerfed.simulation.rounds import play
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.simulation.rounds import play
 
 FIRMS = ("alm", "birch", "cedar", "dale", "elm")
 

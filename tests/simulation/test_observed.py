@@ -9,9 +9,9 @@ import ledgerfed as lf
 from ledgerfed.errors import NotFoundError
 from ledgerfed.forecasting.predict import forecast
 from ledgerfed.models.chronos import QUANTILES
-from ledgerfed.simulation.covariates import chosen_basis
-from ledgerfed.simulation.rounds import play
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
+from ledgerfed.tasks.forecast.simulation.rounds import play
 
 
 @pytest.mark.parametrize("rho", [0.0, pytest.param(0.95, marks=pytest.mark.slow)])

@@ -12,7 +12,7 @@ from ledgerfed.forecasting.result import Forecast
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import DAY, HOUR, Frequency, Rule
 from ledgerfed.series.zones import Zone
-from ledgerfed.simulation.plots import draw
+from ledgerfed.tasks.forecast.simulation.plots import draw
 
 pytestmark = pytest.mark.filterwarnings("error::UserWarning")
 DAILY = Frequency(DAY)

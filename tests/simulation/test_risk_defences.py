@@ -16,15 +16,15 @@ from ledgerfed.errors import NotFoundError
 from ledgerfed.measures.defence_notes import notes_on
 from ledgerfed.measures.defences import Defences
 from ledgerfed.measures.metrics import expit
-from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.newton import Summary, read_summary
 from ledgerfed.risk.column_marks import column_marks
 from ledgerfed.risk.masking import masked
 from ledgerfed.risk.own_defences import notes_on_own
 from ledgerfed.risk.rare_cases import without_rare
-from ledgerfed.simulation import risk_rounds
 from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.simulation import rounds as risk_rounds
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 EACH, MEMBERS = 120, 4

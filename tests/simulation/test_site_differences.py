@@ -15,8 +15,8 @@ from ledgerfed.risk.data import RiskData
 from ledgerfed.risk.founding import propose_basis, survey
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import Predictor
-from ledgerfed.runtime.cohort_files import CohortFiles, own_cohort
 from ledgerfed.tables.member import Source
+from ledgerfed.tasks.risk.cohort_files import CohortFiles, own_cohort
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 RNG = np.random.default_rng(5)

@@ -10,10 +10,10 @@ from scipy.special import expit
 from support.risk_walk import risk_basis
 
 import ledgerfed as lf
-from ledgerfed.consensus.sum_risk import usual_size
+from ledgerfed.consensus.newton.sums import usual_size
 from ledgerfed.measures.metrics import auroc
-from ledgerfed.membership.risk_settings import RiskDecisions
 from ledgerfed.membership.secure_settings import SecureSettings
+from ledgerfed.tasks.risk.settings import RiskDecisions
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*secure sums")
 

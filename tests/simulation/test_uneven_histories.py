@@ -11,7 +11,7 @@ import ledgerfed as lf
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import DAY
-from ledgerfed.simulation.rounds import play
+from ledgerfed.tasks.forecast.simulation.rounds import play
 
 ROWS = (120, 120, 200, 200, 200, 1460, 1460, 1460)
 

@@ -12,10 +12,10 @@ from ledgerfed.evaluation.attacks.hostile import dry_rounds
 from ledgerfed.evaluation.demo import FAMILIES, SCENARIOS, DemoScenario, demo_config
 from ledgerfed.exchange import model_to_precision, model_to_theta
 from ledgerfed.exchange.random_effects import claimed
+from ledgerfed.forecasting.training.local import fit_local, prepare
+from ledgerfed.forecasting.training.update import inform, make_update, notices_drift
 from ledgerfed.models import load_family
 from ledgerfed.protocol.score import ONE
-from ledgerfed.training.local import fit_local, prepare
-from ledgerfed.training.update import inform, make_update, notices_drift
 from studies.personal.fusing import combine, fuse_exactly
 
 

@@ -7,11 +7,11 @@ import pandas as pd
 import pytest
 
 from ledgerfed.exchange.features import shared_columns
+from ledgerfed.forecasting.training.local import fit_local, prepare_and_fit
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.models import load_family
-from ledgerfed.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.simulation.dry_run import DryRun
-from ledgerfed.training.local import fit_local, prepare_and_fit
+from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 from studies.honest_admission import main
 from studies.honest_panels import KINDS
 

@@ -10,7 +10,6 @@ import pandas as pd
 
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.membership.network_defaults import network_config
 from ledgerfed.network.peer import Peer
 from ledgerfed.neural.forecast_model import ForecastTransformer
 from ledgerfed.neural.forecast_plan import ForecastPlan
@@ -19,10 +18,11 @@ from ledgerfed.neural.vectors import model_shards
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.network_basis import SCALE, SHARD_SIZE, NetworkBasis, Tensor
-from ledgerfed.runtime.member import MemberData
 from ledgerfed.series.frequency import DAY
 from ledgerfed.store import BlobStore
 from ledgerfed.tables.member import Source
+from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.training.self_check import NOWHERE
 
 CYCLE: Final = 37

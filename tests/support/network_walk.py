@@ -15,7 +15,6 @@ from ledgerfed.aggregation.differences import encode_difference
 from ledgerfed.aggregation.shards import encode_shard
 from ledgerfed.audit.round_checks import available_shards
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.membership.network_defaults import network_config
 from ledgerfed.network.peer import Peer
 from ledgerfed.observer import Finality, observe
 from ledgerfed.protocol.configuration import Windows
@@ -23,6 +22,7 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.network_basis import NetworkBasis, Tensor
 from ledgerfed.protocol.score import NOT_HELD, ONE
 from ledgerfed.protocol.vector import VectorUpdate
+from ledgerfed.tasks.network.defaults import network_config
 from support.audited_federation import Walk
 from support.simulated_federation import FIRST_BLOCK
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import numpy as np
 
-from ledgerfed.membership.network_defaults import network_config
 from ledgerfed.neural.clients import ClientLearner, found
 from ledgerfed.neural.task import NetworkTask
 from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
+from ledgerfed.tasks.network.defaults import network_config
 
 FEATURES, CLASSES = 8, 3
 SHARD_SIZE = 16

@@ -20,16 +20,16 @@ from ledgerfed.cli.app import run
 from ledgerfed.cli.progress import Teller
 from ledgerfed.membership.door_note import DoorNote, write_door_note
 from ledgerfed.membership.federation_file import FOUNDED
-from ledgerfed.membership.first_settings import decide
 from ledgerfed.membership.settings_file import Founder, write_founder
 from ledgerfed.network import Links, Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.runtime.control import Pause
-from ledgerfed.runtime.directory import NODE_PORT, Startup, own_signer, remember
 from ledgerfed.runtime.founding import found
+from ledgerfed.runtime.storage.directory import NODE_PORT, Startup, own_signer, remember
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import survey
+from ledgerfed.tasks.forecast.first_settings import decide
 from support.command_line import PROGRAM, Ended
 from support.daily_series import NAMES, daily
 from support.ports import reserved_port

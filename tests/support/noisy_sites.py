@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from functools import cache
 
-from ledgerfed.consensus.sum_rules import Before
+from ledgerfed.consensus.secure.rules import Before
 from ledgerfed.consensus.sum_tasks import sum_rules
-from ledgerfed.membership.noise_defaults import with_noise
-from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.risk.noise import noise_terms
 from ledgerfed.risk.noise_task import NoisySums
 from ledgerfed.simulation.sum_run import SumRun
+from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.noise_defaults import with_noise
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import SumStart
 from support.risk_sites import cohorts, sites

@@ -44,7 +44,7 @@ def _note(kind: str, *record: object) -> None:
 def _record() -> None:
     """Wrap the two methods through which all gossip, requests and answers leave, and the dealer."""
     from ledgerfed.network.zenoh_transport import ZenohTransport
-    from ledgerfed.node import dealer
+    from ledgerfed.node.secure import dealer
 
     seal, reply, deal = ZenohTransport._seal, ZenohTransport._reply, dealer.deal
 

@@ -17,7 +17,6 @@ import pandas as pd
 from ledgerfed.exchange import Information, family_tag, quantise
 from ledgerfed.measures.metrics import auroc, expit, log_loss
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
-from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.modalities.encode import settle
 from ledgerfed.modalities.read import read_modality
 from ledgerfed.network.peer import Peer
@@ -28,9 +27,10 @@ from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.newton import NewtonUpdate, RiskBin, Summary, Validation
 from ledgerfed.protocol.risk_basis import Column, RiskBasis
 from ledgerfed.protocol.score import NOT_HELD, ONE, ScoreVector
-from ledgerfed.runtime.member import MemberData
 from ledgerfed.store import Store
 from ledgerfed.tables.member import Source
+from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tasks.risk.defaults import risk_configuration
 from support.audited_federation import Walk
 from support.simulated_federation import FIRST_BLOCK
 

@@ -8,7 +8,7 @@ from math import isqrt
 import numpy as np
 
 from ledgerfed.membership.secure_defaults import with_privacy
-from ledgerfed.node.sum_task import NodeSums
+from ledgerfed.node.secure.sums import NodeSums
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.training.spent import Span
 from ledgerfed.training.sum_task import Summand

@@ -7,9 +7,9 @@ from dataclasses import replace
 import numpy as np
 from node.conftest import BASIS, configuration, panel
 
+from ledgerfed.forecasting.training.local import PreparedSeries, prepare
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel, split
-from ledgerfed.training.local import PreparedSeries, prepare
 
 STRICT = replace(configuration().gates, root_bound=3 * ONE // 2, lag_spread=ONE, copy_alignment_bits=20)
 

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 from ledgerfed.errors import WaitTimeoutError
 from ledgerfed.network import Message
-from ledgerfed.node import dealer, opener
 from ledgerfed.node.messages import EVIDENCE, PART, PAYLOAD, SHARE, SIGNATURE, VOTE
+from ledgerfed.node.secure import dealer, opener
 from ledgerfed.protocol.entry import Entry, encode_entry
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak

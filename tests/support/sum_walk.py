@@ -12,11 +12,10 @@ from math import isqrt
 from random import Random
 
 from ledgerfed.consensus import RoundInput
-from ledgerfed.consensus.hidden_entries import batch_terms
-from ledgerfed.consensus.sum_outcome import VerifiedSum, conclude
-from ledgerfed.consensus.sum_rules import Opened
+from ledgerfed.consensus.secure.entries import batch_terms
+from ledgerfed.consensus.secure.outcome import VerifiedSum, conclude
+from ledgerfed.consensus.secure.rules import Opened
 from ledgerfed.exchange import Basis
-from ledgerfed.membership.risk_defaults import risk_configuration
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig, Windows
@@ -28,6 +27,7 @@ from ledgerfed.protocol.opened_sum import OpenedSum, Part, RosterVote, part_dige
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector
 from ledgerfed.secagg import Dealing, Terms, add_shares, deal, open_sum
+from ledgerfed.tasks.risk.defaults import risk_configuration
 from support.audited_federation import Walk, make_config
 from support.risk_walk import NAMES, risk_basis
 

@@ -11,9 +11,9 @@ from support.written_tables import BASIS, DAYS, HOLIDAYS, VALUES, daily_rows, wr
 from ledgerfed.datasets.transit import TRANSIT_BASIS, load_transit
 from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.exchange.basis import ANY, Basis, ChannelTerm
+from ledgerfed.forecasting.training.local import prepare
 from ledgerfed.series import split
 from ledgerfed.tables.member import Source, read_member
-from ledgerfed.training.local import prepare
 
 
 def read(tmp_path, rows, basis=BASIS, **options):

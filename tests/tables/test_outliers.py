@@ -15,12 +15,12 @@ from ledgerfed.datasets.health import load_health_patients, load_health_wards
 from ledgerfed.datasets.industry import TAGS, load_industry
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange.features import shared_columns
+from ledgerfed.forecasting.training.reading import read_table
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import read_series
 from ledgerfed.tables.member import Source, read_member
 from ledgerfed.tables.outliers import unusual
 from ledgerfed.tables.profile import survey
-from ledgerfed.training.reading import read_table
 
 SLIP = "uni, 2026-12-19: "
 CONFIRM = "is that right? It is left out until you correct it, or confirm it with --keep-unusual"

@@ -8,10 +8,10 @@ import polars as pl
 import pytest
 
 import ledgerfed as lf
-from ledgerfed.membership.first_settings import decide
 from ledgerfed.tables.dataframe import read_series
 from ledgerfed.tables.member import Source, read_member
 from ledgerfed.tables.profile import survey
+from ledgerfed.tasks.forecast.first_settings import decide
 
 SALES = {"regular": 100, "flyer": 150, "tv": 250}
 AHEAD = ["regular", "tv", "flyer"]

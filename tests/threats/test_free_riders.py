@@ -12,7 +12,7 @@ from ledgerfed.exchange import Information, dequantise, model_to_theta
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.score import ONE
-from ledgerfed.simulation.attacks import as_honest
+from ledgerfed.tasks.forecast.simulation.attacks import as_honest
 
 THETA = (0.4, 0.1, 0.05)
 """A base model that a few rounds have led to, near the truth of the scene but not at it."""

@@ -10,14 +10,14 @@ from consensus.conftest import as_update, fitted, rows
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from ledgerfed.consensus.stability import is_stable
+from ledgerfed.consensus.information.stability import is_stable
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Information, dequantise, model_to_theta, quantise
 from ledgerfed.protocol.fixedpoint import round_significant
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import decode_update, encode_update
 from ledgerfed.protocol.score import ONE
-from ledgerfed.simulation.attacks import as_honest
+from ledgerfed.tasks.forecast.simulation.attacks import as_honest
 
 NODES = 10
 HOSTILE = ((3,), (2, 5, 8), (1, 3, 5, 8))

@@ -7,12 +7,12 @@ import pytest
 from support.observed import lacking, sensed
 
 from ledgerfed.exchange import dequantise
+from ledgerfed.forecasting.training.local import prepare_and_fit
 from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.manifest import Outcome
-from ledgerfed.simulation.covariates import chosen_basis
 from ledgerfed.simulation.dry_run import DryRun
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.training.local import prepare_and_fit
+from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
 
 
 def run_of(rows: int, rho: float, effect: float, without: str) -> DryRun:

@@ -11,12 +11,18 @@ from node.conftest import BASIS, configuration, panel
 from support.dry_runs import dry_rounds
 
 from ledgerfed.evaluation.demo import TRANSIT, demo_config, demo_members
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, fit_local, prepare
+from ledgerfed.forecasting.training.update import (
+    FORGET,
+    inform,
+    make_update,
+    notices_drift,
+    training_contexts,
+)
 from ledgerfed.models import load_family
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel, split
-from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
-from ledgerfed.training.update import FORGET, inform, make_update, notices_drift, training_contexts
 
 pytestmark = pytest.mark.integration
 

@@ -5,15 +5,17 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from ledgerfed.consensus.stability import is_stable
-from ledgerfed.consensus.sum_forecast import FORECAST, plan_of
-from ledgerfed.consensus.sum_rules import Before, Opened
+from ledgerfed.consensus.information.stability import is_stable
+from ledgerfed.consensus.information.sums import FORECAST, plan_of
+from ledgerfed.consensus.secure.rules import Before, Opened
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import model_to_precision, model_to_theta
 from ledgerfed.exchange.basis import HELD, PAST, ChannelTerm
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.observed import Observed, with_readings
 from ledgerfed.forecasting.shared_year import _mean_variation
+from ledgerfed.forecasting.training.batches import next_batch
+from ledgerfed.forecasting.training.sums import ForecastSums
 from ledgerfed.membership.defaults import configuration, forecast_privacy
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.protocol.encoding import Encoding
@@ -22,10 +24,8 @@ from ledgerfed.protocol.sums import Sums
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.series.panel import Modality
-from ledgerfed.simulation.secure_rounds import all_sums, sum_tasks
 from ledgerfed.simulation.sum_run import SumRun
-from ledgerfed.training.batches import next_batch
-from ledgerfed.training.forecast_sums import ForecastSums
+from ledgerfed.tasks.forecast.simulation.secure_rounds import all_sums, sum_tasks
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import SumStart
 

@@ -4,10 +4,10 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from ledgerfed.forecasting.training.modalities import read_tables, settle_all, with_modalities
 from ledgerfed.modalities.encoder import Work
-from ledgerfed.simulation.frames import Frames
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.training.modalities import read_tables, settle_all, with_modalities
+from ledgerfed.tasks.forecast.simulation.frames import Frames
 
 
 def windows(rows, sensor, id_col="unique_id"):

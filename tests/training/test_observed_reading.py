@@ -9,11 +9,11 @@ from ledgerfed.exchange import Basis
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.observed import Observed
 from ledgerfed.forecasting.narrowing import narrowed
-from ledgerfed.simulation.rounds import play
+from ledgerfed.forecasting.training.reading import read_rows, read_table, survey_with
 from ledgerfed.tables.dataframe import read_series
 from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import survey
-from ledgerfed.training.reading import read_rows, read_table, survey_with
+from ledgerfed.tasks.forecast.simulation.rounds import play
 
 DAY = 86_400
 DF = sensed(members="a", lag=2, useless=2).drop(columns="unique_id").rename(columns={"ds": "day"})

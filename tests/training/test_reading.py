@@ -10,8 +10,8 @@ import pytest
 from support.written_tables import BASIS, DAYS, written
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.forecasting.training.reading import read_table
 from ledgerfed.tables.member import Source
-from ledgerfed.training.reading import read_table
 
 
 def write(path: Path, days: int, sites: dict[str, int]) -> None:

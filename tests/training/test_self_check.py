@@ -12,16 +12,16 @@ from support.risk_sites import cohorts, sites
 from support.spoiled_series import STRICT, exploding, prepared
 
 from ledgerfed.errors import FitError, InvalidValueError
-from ledgerfed.membership.risk_defaults import risk_configuration
+from ledgerfed.forecasting.training.local import fit_local
+from ledgerfed.forecasting.training.task import ForecastTask
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.models import load_family
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.risk.task import RiskTask
 from ledgerfed.simulation.dry_run import TaskRun
-from ledgerfed.training.forecast_task import ForecastTask
-from ledgerfed.training.local import fit_local
+from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.training.self_check import unless_refused
 from ledgerfed.training.task import RoundStart, SatOut
-from ledgerfed.training.update import honest_update
 
 CONFIG = configuration(gates=STRICT)
 START = RoundStart(CONFIG, 1, 3, CONFIG.genesis_model())

@@ -13,8 +13,6 @@ from ledgerfed.audit.sums import GIVEN_UP, RELIABILITY, VERIFIED
 from ledgerfed.errors import LedgerFedError, NewerVersionError
 from ledgerfed.ledger.transactions import ObservedTransaction
 from ledgerfed.measures.figures import NO_DEVICE, RiskRound
-from ledgerfed.membership.network_settings import product_of
-from ledgerfed.membership.risk_settings import FORECAST
 from ledgerfed.network.peers_note import awaits_batch, read_note, sitting_out
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -25,7 +23,7 @@ from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay.words import told
-from ledgerfed.runtime.standing import STOPPED_SECONDS
+from ledgerfed.runtime.health.standing import STOPPED_SECONDS
 from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.reading import (
     last_reputation_round,
@@ -36,6 +34,8 @@ from ledgerfed.store.reading import (
     read_trail,
 )
 from ledgerfed.store.records import RoundRecord
+from ledgerfed.tasks.network.settings import product_of
+from ledgerfed.tasks.risk.settings import FORECAST
 from ledgerfed_api.event_names import EventPlace, event_name
 from ledgerfed_api.networks import design_of, has_weights
 from ledgerfed_api.pages.history import MOST, history, reputation_chart

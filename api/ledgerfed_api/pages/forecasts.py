@@ -48,7 +48,7 @@ def newest(directory: Path) -> dict[str, Any]:
         over_all_series,
     )
     from ledgerfed.forecasting.frame import SERIES
-    from ledgerfed.runtime.member import open_node
+    from ledgerfed.tasks.forecast.member import open_node
 
     member = open_node(directory)
     found, rows = newest_forecasts(directory), member.rows()
@@ -79,7 +79,7 @@ def newest(directory: Path) -> dict[str, Any]:
 def shown_models(directory: Path) -> dict[str, Any]:
     """Return for the page the models behind the newest forecasts, or why they are `missing`."""
     from ledgerfed.forecasting.tried import in_words, over_all, parameters_in_words
-    from ledgerfed.runtime.kept_models import kept_models
+    from ledgerfed.tasks.forecast.kept_models import kept_models
 
     try:
         kept, missing = kept_models(directory), "The node lists the models with its next forecasts."

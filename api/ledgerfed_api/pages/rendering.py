@@ -19,7 +19,7 @@ from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescap
 
 from ledgerfed.display.text import on_page
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError, StoreError
-from ledgerfed.runtime.concerns import Concern
+from ledgerfed.runtime.health.concerns import Concern
 from ledgerfed_api.access import is_at_home
 from ledgerfed_api.condition import concerns_of
 from ledgerfed_api.pages.contexts import Page

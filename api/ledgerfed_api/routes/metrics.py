@@ -18,9 +18,9 @@ from ledgerfed.network.peers_note import read_note, silence
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.runtime.concerns import MEMBERS_SIT_OUT, ROUNDS_ABORT, TITLES, Concern
-from ledgerfed.runtime.standing import Standing
-from ledgerfed.runtime.turnout import failed_rounds
+from ledgerfed.runtime.health.concerns import MEMBERS_SIT_OUT, ROUNDS_ABORT, TITLES, Concern
+from ledgerfed.runtime.health.standing import Standing
+from ledgerfed.runtime.health.turnout import failed_rounds
 from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.names import read_names
 from ledgerfed.store.reading import count_rounds, read_rounds

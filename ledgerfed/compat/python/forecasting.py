@@ -15,12 +15,12 @@ from ledgerfed.exchange.features import lagged_columns
 from ledgerfed.exchange.imputation import bridged_design
 from ledgerfed.forecasting.autoregression import coefficients
 from ledgerfed.forecasting.forecaster import Forecaster, trained
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, windows
 from ledgerfed.models import Fitted
 from ledgerfed.models.least_squares import Linear
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Standardisation
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import LocalModel, PreparedSeries, windows
 
 UNITS: Final = 2
 CLEARLY: Final = 1.5

@@ -12,6 +12,8 @@ from ledgerfed.compat.python.calls import amends, besides
 from ledgerfed.compat.python.node_context import keep_context
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.exchange import Design
+from ledgerfed.forecasting.training.local import PreparedSeries, Reading
+from ledgerfed.forecasting.training.update import TrainingContext, UpdateMaker, honest_update
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.models import Family
 from ledgerfed.node.agent import NodeAgent
@@ -21,8 +23,6 @@ from ledgerfed.node.reporting import Progress
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.replay import FederationState
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import PreparedSeries, Reading
-from ledgerfed.training.update import TrainingContext, UpdateMaker, honest_update
 
 
 def forecast(design_rows: Design, theta: Floats) -> Floats:

@@ -9,11 +9,9 @@ from operator import attrgetter
 from typing import Any, Final
 
 from ledgerfed.compat.notes import warn
+from ledgerfed.forecasting.training.update import UpdateMaker
 from ledgerfed.node.challenger import Challenger
 from ledgerfed.node.context import NodeContext
-from ledgerfed.node.forecast_task import NodeForecasting
-from ledgerfed.node.local_data import OwnRows
-from ledgerfed.node.min_cohort import SeriesBehind
 from ledgerfed.node.recovery import Recovery
 from ledgerfed.node.relayer import Relayer
 from ledgerfed.node.round_trigger import News
@@ -21,7 +19,9 @@ from ledgerfed.node.statements import Statements
 from ledgerfed.node.trainer import Trainer
 from ledgerfed.node.validator import Validator
 from ledgerfed.node.witnesses import Witnesses
-from ledgerfed.training.update import UpdateMaker
+from ledgerfed.tasks.forecast.learner import NodeForecasting
+from ledgerfed.tasks.forecast.local_data import OwnRows
+from ledgerfed.tasks.forecast.min_cohort import SeriesBehind
 
 MEMBERS: Final = {
     "chain": "config view head obstacle is_validator rank",

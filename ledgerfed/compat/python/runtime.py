@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ledgerfed.cli.process import private_files, run_in_terminal
 from ledgerfed.cli.progress import Teller
-from ledgerfed.runtime import directory
+from ledgerfed.runtime.storage import directory
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway

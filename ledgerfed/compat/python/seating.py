@@ -1,4 +1,4 @@
-"""How released founders registered approved guests; nodes now carry motions (`runtime.voting`)."""
+"""How released founders registered approved guests; nodes now carry motions (`runtime.members.voting`)."""
 
 from __future__ import annotations
 

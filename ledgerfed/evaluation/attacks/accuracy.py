@@ -16,7 +16,7 @@ from ledgerfed.evaluation.attacks.scenarios import Members
 from ledgerfed.forecasting.forecaster import Forecaster, trained
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation.backtest import backtest
+from ledgerfed.tasks.forecast.simulation.backtest import backtest
 
 DIVERGED: Final = 1e6
 """The largest ratio of errors that is reported; it also stands for one that is not finite."""

@@ -9,9 +9,9 @@ import numpy as np
 from ledgerfed.evaluation.attacks.coefficients import draws
 from ledgerfed.evaluation.attacks.hostile import Attack, AttackContext
 from ledgerfed.exchange import dequantise, model_to_theta
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.protocol.payload import Update
-from ledgerfed.simulation.attacks import as_honest
-from ledgerfed.training.update import honest_update
+from ledgerfed.tasks.forecast.simulation.attacks import as_honest
 
 
 @dataclass(frozen=True, slots=True)

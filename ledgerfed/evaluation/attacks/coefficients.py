@@ -15,10 +15,10 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.evaluation.attacks.hostile import AttackContext
 from ledgerfed.exchange import Information, dequantise
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.protocol.payload import Update
 from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation.attacks import as_honest
-from ledgerfed.training.update import honest_update
+from ledgerfed.tasks.forecast.simulation.attacks import as_honest
 
 Lie = Callable[[Floats, Floats, np.random.Generator], Floats]
 """From the node's own coefficients, float64 [d], and the honest ones, float64 [nodes, d], to what it says."""

@@ -15,6 +15,8 @@ from typing import Final
 
 from ledgerfed.consensus import PastUpdate, RoundInput
 from ledgerfed.errors import RoundAbortedError
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries
+from ledgerfed.forecasting.training.update import TrainingContext, honest_update
 from ledgerfed.protocol.commitment import Commitment
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
@@ -25,8 +27,6 @@ from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.transition import Force
 from ledgerfed.simulation.dry_run import DryRun
-from ledgerfed.training.local import LocalModel, PreparedSeries
-from ledgerfed.training.update import TrainingContext, honest_update
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -6,10 +6,10 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 
 from ledgerfed.evaluation.attacks.hostile import AttackContext
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, fit_local
+from ledgerfed.forecasting.training.update import make_update
 from ledgerfed.protocol.payload import Update
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local
-from ledgerfed.training.update import make_update
 
 
 @dataclass(frozen=True, slots=True)

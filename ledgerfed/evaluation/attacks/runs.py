@@ -10,10 +10,10 @@ from functools import lru_cache
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.evaluation.attacks.hostile import Hostile, HostileRun
 from ledgerfed.evaluation.attacks.scenarios import Members
+from ledgerfed.forecasting.training.update import TrainingContext
 from ledgerfed.protocol.manifest import Outcome, Verdict
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
-from ledgerfed.training.update import TrainingContext
 
 
 @dataclass(frozen=True, slots=True, eq=False)

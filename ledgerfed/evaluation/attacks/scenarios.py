@@ -23,14 +23,14 @@ from ledgerfed.errors import NotFoundError
 from ledgerfed.evaluation.attacks.catalogue import Setting
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.selection import fit_chosen
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, prepare, windows
 from ledgerfed.membership.defaults import configuration
-from ledgerfed.membership.log_transform import suits_logarithm
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.series import Panel
-from ledgerfed.simulation.covariates import chosen_basis
-from ledgerfed.simulation.rounds import NAME
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.training.local import LocalModel, PreparedSeries, prepare, windows
+from ledgerfed.tasks.forecast.log_transform import suits_logarithm
+from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
+from ledgerfed.tasks.forecast.simulation.rounds import NAME
 
 YEAR: Final = 365
 MEMBERS: Final = 12

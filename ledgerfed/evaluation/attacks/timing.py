@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.evaluation.attacks.hostile import Attack, AttackContext
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.protocol.payload import Update
-from ledgerfed.training.update import honest_update
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,9 +23,9 @@ from ledgerfed.evaluation.attacks.runs import Run, honest_run, reasons, run
 from ledgerfed.evaluation.attacks.scenarios import SEEDS, Members, find_scenarios, members_of
 from ledgerfed.exchange import dequantise, model_to_theta
 from ledgerfed.forecasting.parallel import one_thread
+from ledgerfed.forecasting.training.update import inform
 from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.update import inform
 
 NOBODY: Final = "no attack"
 _DIGITS: Final = 6

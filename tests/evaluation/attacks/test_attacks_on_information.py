@@ -27,13 +27,13 @@ from ledgerfed.evaluation.attacks.scores import Colluding, Constant, Favouring, 
 from ledgerfed.evaluation.attacks.timing import OnOff, Sleeper
 from ledgerfed.evaluation.demo import TRANSIT, demo_config
 from ledgerfed.exchange import dequantise, model_to_theta
+from ledgerfed.forecasting.training.local import fit_local, prepare
+from ledgerfed.forecasting.training.update import honest_update, make_update
 from ledgerfed.models import load_family
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.series.arrays import Floats
-from ledgerfed.training.local import fit_local, prepare
-from ledgerfed.training.update import honest_update, make_update
 
 NODES = 5
 RING = (1, 4)

@@ -17,12 +17,12 @@ from ledgerfed.evaluation.attacks.hostile import (
 )
 from ledgerfed.evaluation.attacks.scores import Constant, Silent
 from ledgerfed.evaluation.demo import TRANSIT, demo_config
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, fit_local, prepare
+from ledgerfed.forecasting.training.update import honest_update
 from ledgerfed.models import load_family
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ONE
-from ledgerfed.training.local import LocalModel, PreparedSeries, fit_local, prepare
-from ledgerfed.training.update import honest_update
 
 pytestmark = pytest.mark.slow
 

@@ -1,0 +1,1 @@
+"""What `init`, `invite`, `join`, `approve` and `up` do, for the command line and for Python alike."""

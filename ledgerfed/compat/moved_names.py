@@ -1,0 +1,64 @@
+"""The names that have left a module since a release; `compat.python.keep` gives them back to it."""
+
+from __future__ import annotations
+
+from typing import Final
+
+NAMES: Final[dict[str, dict[str, str]]] = {
+    "audit": {
+        "audit.bundle": "write_bundle",
+        "audit.history": "ChainHead",
+        "audit.report": "Status StepResult EpochSummary RoundSummary",
+        "audit.trust": "TrustInputs",
+        "compat.python.audit": (
+            "AuditReport Certificate DisputeSummary FederationHistory read_bundle verify_bundle"
+        ),
+    },
+    "cli.audit": {"runtime.storage.audit_export": "read_directory"},
+    "cli.config": {"runtime.members.owner": "owned"},
+    "cli.init": {
+        "series.frequency": "DAY WEEK",
+        "tasks.forecast.first_settings": "COMMON FEWEST_PEOPLE PEOPLE decide horizon",
+    },
+    "cli.join": {"runtime.partner": "ASK_SECONDS"},
+    "datasets": {
+        "compat.python.datasets": "TRANSIT_EVENTS_BASIS load_transit",
+        "datasets.health": "load_health_patients load_health_wards",
+        "datasets.industry": "load_industry",
+        "datasets.transit": "TRANSIT_BASIS",
+    },
+    "exchange": {
+        "exchange.basis": "AGE ANY HELD OBSERVED STANDARD ChannelTerm fourier masked",
+        "exchange.information": "RIDGE",
+    },
+    "ledger": {
+        "compat.python.deployment": "deploy",
+        "compat.python.gateway": "LedgerGateway Terms",
+        "ledger.artifact": "Artifact round_ledger",
+        "ledger.calls": "TransactionKind",
+        "ledger.challenges": "BrokenReceipt Challenge DoubledIndex TwoCertificates TwoStatements WrongMedian",
+        "ledger.deployment": "Deployment",
+        "ledger.keys": "DEMO_CHAIN_IDS DemoSigner LocalSigner Signer demo_key read_keystore write_keystore",
+        "ledger.outbox": "Outbox",
+        "ledger.transactions": "MinedTransaction",
+        "ledger.views": "NOBODY LedgerState Notice RegisteredNode",
+        "outbox": "OutboxEntry OutboxRow=OutboxEntry OutboxState OutboxStore",
+        "replay.events": "BlockHeader",
+    },
+    "membership.epochs": {"compat.python.seating": "Seating with_members"},
+    "membership.owner_limits": {"compat.python.membership": "imposed"},
+    "models": {"models.family": "Iterated family_names"},
+    "network": {"compat.python.network": "Fault deliver"},
+    "node.context": {
+        "node.fetching": "MAX_FETCHED_BYTES",
+        "node.reporting": "EVER",
+        "node.signing": "SilentError",
+    },
+    "node.trainer": {"forecasting.training.update": "TrainingContext UpdateMaker honest_update"},
+    "observer": {"observer.finality": "parse_finality=Finality.from_text"},
+    "series": {
+        "series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",
+        "series.standardise": "TARGET channel_column",
+    },
+}
+"""For each module, where its released names are today; `old=new` where a name has changed."""

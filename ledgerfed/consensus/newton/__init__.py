@@ -1,0 +1,1 @@
+"""The scheme `newton`: updates are Newton steps of a ridge logistic regression."""

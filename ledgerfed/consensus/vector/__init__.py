@@ -1,0 +1,1 @@
+"""The scheme `vector`: updates are differences of one long vector, in shards."""

@@ -1,0 +1,1 @@
+"""From a member's series to its update, and from other members' updates to their scores."""

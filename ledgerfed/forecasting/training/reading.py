@@ -1,0 +1,131 @@
+"""Turns a member's table and modalities into the series that its node trains on and forecasts."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from types import MappingProxyType
+from typing import Any, Final
+
+import numpy as np
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
+from ledgerfed.exchange import Basis
+from ledgerfed.exchange.observed import observed_in
+from ledgerfed.forecasting.training.local import Reading, prepare, until, windows
+from ledgerfed.forecasting.training.modalities import (
+    Chosen,
+    read_tables,
+    settle_all,
+    static_notes,
+    unhelpful,
+    with_modalities,
+)
+from ledgerfed.modalities.encoder import Work
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.series import Panel
+from ledgerfed.tables.dataframe import Columns
+from ledgerfed.tables.member import MemberRows, Source, read_member, values_to_train
+from ledgerfed.tables.profile import Survey, survey
+from ledgerfed.tables.schema import Layout
+from ledgerfed.tables.table import JOIN
+
+_NONE: Final[Mapping[str, Any]] = MappingProxyType({})
+_NO_WORK: Final = Work()
+
+
+def read_rows(
+    source: Source, basis: Basis, places: Mapping[str, str] = _NONE, work: Work = _NO_WORK
+) -> MemberRows:
+    """Return a member's present rows with the features of its modalities, whose `places` are given by name.
+
+    A member may lack a modality of the basis. It raises what `read_member` and `with_modalities` raise.
+    """
+    found = read_member(source, basis)
+    if not basis.encodings and not places:
+        return found
+    used = [encoding.name for encoding in basis.encodings]
+    tables = read_tables(
+        {name: places[name] for name in used if name in places}, _names(found.series, found.time)
+    )
+    added = with_modalities(found.panels, basis.encodings, tables, work, source.timezone)
+    observed = [str(covariate) for covariate in observed_in(basis) if covariate.modality in tables]
+    notes = (
+        *([f"observed: {', '.join(observed)}"] if observed else []),
+        *(
+            f"no file of the modality {name!r} is given; your forecasts do without it"
+            for name in used
+            if name not in places
+        ),
+        *(
+            f"not used: the modality {name!r}, which the federation does not have"
+            for name in places
+            if name not in used
+        ),
+    )
+    return replace(found, panels=added.panels, notes=(*found.notes, *notes, *added.notes))
+
+
+def survey_with(
+    source: Source, places: Mapping[str, str], chosen: Chosen = _NONE, work: Work = _NO_WORK
+) -> tuple[Survey, tuple[Encoding, ...]]:
+    """Return the `survey` of a founder's table and modalities, and the encodings of those with times.
+
+    `Survey.observed` includes the features that improve the founder's forecasts.
+    """
+    encodings: list[Encoding] = []
+    notes: list[str] = []
+
+    def add(panels: Sequence[Panel], layout: Layout) -> Sequence[Panel]:
+        tables = read_tables(places, _names(layout.series, layout.time))
+        encodings.extend(settle_all(tables, chosen, panels[0].frequency))
+        added = with_modalities(panels, encodings, tables, work, source.timezone)
+        notes.extend([*static_notes(tables, layout.time), *added.notes])
+        return added.panels
+
+    found = survey(source, add)
+    return replace(found, notes=(*found.notes, *notes, *unhelpful(encodings, found.observed))), tuple(
+        encodings
+    )
+
+
+def _names(series: str | None, time: str | None) -> Columns:
+    keys = tuple(series.split(JOIN)) if series and JOIN in series else ()
+    return Columns(series or Columns().series, time or Columns().time, keys=keys)
+
+
+def read_table(
+    source: Source, basis: Basis, places: Mapping[str, str] = _NONE, work: Work = _NO_WORK
+) -> Reading:
+    """Return the present rows of a member's table for a federation with this basis.
+
+    A series that is too short is forecast, but not trained on. InvalidValueError: none of the others has a
+    complete row.
+    """
+    return usable(read_rows(source, basis, places, work), basis)
+
+
+def usable(found: MemberRows, basis: Basis) -> Reading:
+    """Return what a member can train on; it raises what `read_table` raises about its rows."""
+    series, short, refused = [], [], []
+    needed = values_to_train(basis)
+    for panel in found.panels:
+        values = int((~np.isnan(panel.target)).sum())
+        if values < needed:
+            short.append(
+                f"{panel.name!r} has {values} of the {needed} values that training takes; "
+                "it is forecast all the same"
+            )
+            continue
+        try:
+            asked = until(panel, 1)
+            series.append(prepare(asked, windows(asked, basis, 1), basis))
+        except NotFoundError as error:
+            raise ConfigurationError(f"{panel.name} does not fit the federation's basis: {error}") from error
+        except InvalidValueError as error:
+            refused.append(f"{panel.name!r} is left out: {error}")
+            if len(found.panels) == 1:
+                raise
+    if refused and not series and not short:
+        raise InvalidValueError(f"no series can take part; {refused[0]}")
+    return Reading(tuple(series), (*short, *refused, *found.doubts), found.notes)

@@ -1,0 +1,1 @@
+"""A node's roles in secure sums: dealer, holder and opener. Open federations never import them."""

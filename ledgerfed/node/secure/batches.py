@@ -1,0 +1,68 @@
+"""The batch that the present round carries, as a node reads it from the ledger and its archive."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from ledgerfed.consensus.secure.entries import batch_terms
+from ledgerfed.consensus.secure.rules import Before
+from ledgerfed.node.archive import Archive
+from ledgerfed.node.chain_view import ChainView
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.secagg import Terms
+from ledgerfed.training.spent import Spent
+from ledgerfed.training.sum_task import SumStart
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Batch:
+    """A batch's `number` and `terms`, their hash as its `name`, and the `holders`' addresses by index."""
+
+    number: int
+    before: Before
+    terms: Terms
+    name: bytes
+    holders: dict[int, bytes]
+
+    def seat(self, index: int) -> int:
+        """Return the seat of a holder."""
+        return self.before.config.committee.index(index)
+
+
+class Batches:
+    """Reads batches; every method raises NotFoundError while a document has not arrived."""
+
+    def __init__(self, chain: ChainView, archive: Archive) -> None:
+        self._chain, self._archive = chain, archive
+        self._current: tuple[bytes, Batch] | None = None
+
+    def current(self) -> Batch:
+        """Return the batch of the present round."""
+        config, view = self._chain.config, self._chain.view
+        if self._current is None or self._current[0] != view.opened_at:
+            number, holders = view.batch_of(view.round), view.epoch.holders
+            base, last = self._archive.base_model(view), self._archive.last(view)
+            terms = batch_terms(config, view.federation, number, holders, base, last)
+            by_index = dict(zip(config.committee, holders, strict=True))
+            self._current = (
+                view.opened_at,
+                Batch(number, Before.of(config, base, last), terms, terms.hash(), by_index),
+            )
+        return self._current[1]
+
+    def start(self, spent: Spent) -> SumStart:
+        """Return what the member's task makes the present batch from."""
+        batch = self.current()
+        return SumStart(batch.before, batch.terms.blocks, self._chain.index, spent, self._earlier)
+
+    def _earlier(self) -> list[tuple[Before, tuple[int, ...], int]]:
+        """Return each certified sum as `training.sum_task.Earlier` describes it."""
+        archive, found = self._archive, []
+        last: Manifest | None = None
+        for done in self._chain.view.certified:
+            manifest, opened = archive.manifest(done.manifest), archive.evidence(done.manifest).opened
+            if opened is not None:
+                before = Before.of(archive.config(done.config_hash), archive.model(manifest.base_model), last)
+                found.append((before, opened.total, len(opened.roster)))
+            last = manifest
+        return found

@@ -1,0 +1,153 @@
+"""The dealer of a node: it hides the member's update in shares, and gives each holder its own.
+
+Rules:
+- a batch has one dealing, which is on disk before its leaf is signed: a retry sends the same bytes;
+- nothing is dealt to holders that the member has not accepted (`node.consenting`);
+- no share leaves before other members confirm the seal, nor before its values count as spent;
+- a share is encrypted to a key that its holder has signed for this batch. It is never published or stored as
+  a blob, and the dealing is erased when the batch is over.
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.node.context import NodeContext
+from ledgerfed.node.messages import SHARE, ShareRequest
+from ledgerfed.node.secure.batches import Batch, Batches
+from ledgerfed.node.secure.spending import Spending, Spendings
+from ledgerfed.protocol.document import Document
+from ledgerfed.protocol.entry import Entry, encode_entry
+from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.opened_sum import key_digest
+from ledgerfed.protocol.signature import require_signer
+from ledgerfed.protocol.sums import Signed
+from ledgerfed.secagg import deal
+from ledgerfed.secagg.hpke import seal
+from ledgerfed.store.shares import ShareStore
+from ledgerfed.training.sum_task import SumTask, checked
+
+DEALING: Final = "dealing"
+
+
+@dataclass(frozen=True, slots=True)
+class _Declared(Document):
+    """The first line of a dealing on disk; its public part and the shares follow."""
+
+    cases: int
+    votes: tuple[Signed, ...]
+    spending: Spending
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _Dealt:
+    batch: Batch
+    entry: Entry
+    spending: Spending
+    shares: tuple[bytes, ...]
+
+    @classmethod
+    def from_bytes(cls, batch: Batch, data: bytes) -> _Dealt:
+        line, _, rest = data.partition(b"\n")
+        said, public, size = _Declared.from_bytes(line), batch.terms.public_bytes, batch.terms.share_bytes
+        entry = Entry(batch.before.base.hash(), said.cases, batch.name, said.votes, rest[:public])
+        return cls(
+            batch, entry, said.spending, tuple(rest[k : k + size] for k in range(public, len(rest), size))
+        )
+
+
+class Dealer:
+    """Makes the member's entries from its task, and answers the holders' requests.
+
+    The shares of an entry never begin to leave once it `has_withdrawn` subjects. A later round gets another.
+    """
+
+    def __init__(
+        self,
+        node: NodeContext,
+        shares: ShareStore,
+        batches: Batches,
+        spendings: Spendings,
+        task: SumTask,
+        has_withdrawn: Callable[[Sequence[str]], bool] = lambda _subjects: False,
+    ) -> None:
+        self._has_withdrawn = has_withdrawn
+        self._node, self._chain = node, node.chain
+        self._shares = shares
+        self._batches, self._spendings, self._task = batches, spendings, task
+        self._dealt: _Dealt | None = None
+        self._shown: _Dealt | None = None
+        node.ports.transport.serve(node.index, SHARE, self.answer)
+
+    def lacks(self) -> str | None:
+        """Return why the member has no entry for the present batch; None if it has or can make one."""
+        view, dealt = self._chain.view, self._recalled()
+        if not self._node.consenting.is_given:
+            return "this epoch discloses more than the member has accepted; see `ledgerfed terms`"
+        until = self._node.archive.reputations(self._chain.config, view)[self._chain.index].quarantined_until
+        if until >= view.round or self._chain.index in view.faulted:
+            return "this member is left out after a proven fault; its values wait until it may send again"
+        if dealt is None:
+            return self._task.lacks(self._batches.start(self._spendings.spent()))
+        if not self._spendings.allows(dealt.spending):
+            return "the values of this batch may have been in a sum; this member goes on with the next batch"
+        return None
+
+    def entry(self) -> Entry:
+        """Return the entry for the present batch; FitError or InvalidValueError: there is none, and why."""
+        if why := self.lacks():
+            raise InvalidValueError(why)
+        batch = self._batches.current()
+        if (dealt := self._recalled()) is None:
+            data = self._deal(batch)
+            self._shares.put(DEALING, batch.number, batch.name, data)
+            dealt = _Dealt.from_bytes(batch, data)
+        return dealt.entry
+
+    def show(self) -> None:
+        """Spend the values of the sealed entry, and from now on answer requests for its shares."""
+        dealt = self._recalled()
+        if dealt is not None and dealt is not self._shown and self._spendings.allows(dealt.spending):
+            self._spendings.add(dealt.spending)
+            self._shown = dealt
+
+    def forget(self, before: int) -> None:
+        """Erase the dealings of the batches before this one."""
+        self._dealt = self._shown = None
+        self._shares.erase(DEALING, before)
+
+    def answer(self, _sender: int, data: bytes) -> bytes:
+        """Return a holder's share under its key, or nothing; runs in the network's threads."""
+        dealt, asked, own = self._shown, ShareRequest.from_bytes(data), self._chain.index
+        if dealt is None or asked.terms != dealt.batch.name or own not in asked.wanted:
+            return b""
+        batch = dealt.batch
+        if asked.index not in batch.holders:
+            return b""
+        digest = key_digest(self._chain.view.federation, asked.terms, asked.key)
+        require_signer(digest, asked.signature, batch.holders[asked.index], "a request for a share")
+        seat = batch.seat(asked.index)
+        return seal(batch.terms, own, seat, asked.key, dealt.shares[seat])
+
+    def _recalled(self) -> _Dealt | None:
+        batch = self._batches.current()
+        if self._dealt is None or self._dealt.batch.name != batch.name:
+            data = self._shares.get(DEALING, batch.number, batch.name)
+            self._dealt = None if data is None else _Dealt.from_bytes(batch, data)
+        spending = self._dealt and self._dealt.spending
+        if spending and not self._spendings.has(spending) and self._has_withdrawn(spending.subjects):
+            self._dealt = None
+        return self._dealt
+
+    def _deal(self, batch: Batch) -> bytes:
+        start = self._batches.start(self._spendings.spent())
+        summand = checked(start, self._task.summand(start))
+        dealing = deal(batch.terms, start.index, summand.values, secrets.token_bytes(32))
+        entry = Entry(batch.before.base.hash(), summand.cases, batch.name, summand.votes, dealing.public)
+        spending = Spending.of(batch.number, keccak(encode_entry(entry)), summand.spends)
+        line = _Declared(summand.cases, summand.votes, spending).to_bytes()
+        return b"".join((line, b"\n", dealing.public, *dealing.shares))

@@ -1,0 +1,1 @@
+"""How a node reaches its chain, and hosts, copies, moves or recovers the embedded one."""

@@ -1,0 +1,342 @@
+"""How a node reaches its chain: it runs the embedded one, or waits for an endpoint and keeps a copy.
+
+Rules for the embedded chain, whose host a quorum can replace (`runtime.chain.votes`):
+- a node that learns of a move leaves the former host's chain for good. Only then does it hand its copy to the
+  new host, so no round that it signs later can be missing there;
+- a former host stops its chain, keeps it aside, and goes on with a copy like any member;
+- the new host makes no block before it has the best history of the members' copies (`runtime.chain.replica`).
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Final, Self
+
+from ledgerfed.errors import ChainAwayError, shown_url
+from ledgerfed.ledger.chain import connected_chain_id
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.federation_file import own_index
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.network import Links
+from ledgerfed.network.zenoh_transport import ZenohTransport
+from ledgerfed.runtime.chain.embedded import (
+    ANSWER_SECONDS,
+    BLOCK_SECONDS,
+    EARLIER_ID,
+    EMBEDDED_ID,
+    first_place,
+    is_current,
+    known_place,
+    move_at,
+)
+from ledgerfed.runtime.chain.move import ChainNotes, chain_address, name_of
+from ledgerfed.runtime.chain.replica import BLOCKS, Blocks, ChainCopy, after_move, hand_out
+from ledgerfed.runtime.control import Control, Pause
+from ledgerfed.runtime.equipment import Equipment
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.running import Again, Look, Running
+from ledgerfed.runtime.storage.directory import CHAIN_PORT, NODE_PORT, founded, own_signer, require_founded
+from ledgerfed.store.block_copy import FOLDER, BlockCopy
+from ledgerfed.store.chain_place import (
+    OWN_CHAIN,
+    ChainPlace,
+    keep,
+    read_ballot,
+    read_place,
+    remember_chain,
+)
+
+if TYPE_CHECKING:
+    from ledgerfed.runtime.chain.hosting import Hosting
+
+LOOK_SECONDS: Final = 0.5
+
+
+class ChainAccess:
+    """The chain of the node in the directory `home`; leaving the `with` block ends one that runs here."""
+
+    def __init__(self, home: Path, control: Control) -> None:
+        self._home, self._control = home, control
+        self._hosting: Hosting | None = None
+        self._copy: BlockCopy | None = None
+        self._place: ChainPlace | None = None
+        self._notes: ChainNotes | None = None
+        self._url_tried = ""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stop_hosting()
+
+    def host(self, founder: Founder, public: str | None = None) -> tuple[str, str]:
+        """Run the founder's chain; return its URL for this node, and for partners, who are told `public`.
+
+        If it has lost blocks, the members give them back before it makes a new one. After a move nothing is
+        started here: `reached` finds the chain.
+        """
+        from ledgerfed.runtime.chain.hosting import Hosting
+        from ledgerfed.runtime.chain.recovery import bring_back, clear_for_founding
+
+        home, control, signer = self._home, self._control, own_signer(self._home)
+        place, file = read_place(home), founded(home)
+        hosting = Hosting(home, founder.at(CHAIN_PORT), 0, file, signer)
+        if place is not None and place.number:
+            return place.url or hosting.own_url, place.url or hosting.url
+        hosting.require_port("change `address` in the founders' file")
+        if file is None:
+            clear_for_founding(home)
+        bring_back(home, founder.at(NODE_PORT), founder.links, signer, control.tell, control.pause)
+        hosting.start()
+        self._hosting = hosting
+        keep(home, ChainPlace(0, signer.address, public or hosting.url, built=True))
+        return hosting.own_url, hosting.url
+
+    @contextmanager
+    def reached(self, own: Equipment) -> Iterator[str]:
+        """Yield the chain's endpoints once one of them answers."""
+        self._place = self._embedded(own)
+        if self._place is None:
+            yield own.rpc
+            return
+        if read_place(self._home) is None:
+            keep(self._home, self._place)
+        try:
+            yield self._await_host(own, self._place)
+        except ChainAwayError:  # its host stopped while this node connected, such as for a move
+            self._control.pause(LOOK_SECONDS)
+            raise Again from None
+        finally:
+            self._close_copy()
+
+    @contextmanager
+    def duty(self, running: Running) -> Iterator[Look]:
+        """Keep the copy of the embedded chain up and hand it out, or tend the chain; and follow its moves."""
+        own, agent, place, hosting = running.own, running.agent, self._place, self._hosting
+        remember_chain(self._home, own.rpc)
+        if place is None:
+            yield lambda: None
+            return
+        copy = None if hosting is not None else ChainCopy(JsonRpc(own.rpc), self._opened_copy())
+        _hand_out(running.transport, agent.index, self._opened_copy() if hosting is None else hosting, place)
+        self._notes = ChainNotes(self._home, own.signer, running.transport, agent.index, self._control.tell)
+
+        def look() -> None:
+            if copy is not None:
+                self._align(copy)
+                copy.follow(agent.view.block)
+            if hosting is not None:
+                hosting.look(agent)
+            self._follow_moves(away=False)
+
+        try:
+            yield look
+        finally:
+            self._notes = None
+
+    def while_away(self) -> None:
+        """Is called in the node's own thread after each step in which the chain did not answer."""
+        self._follow_moves(away=True)
+
+    def _follow_moves(self, *, away: bool) -> None:
+        """Raise Again if the chain has moved, or is away and has another URL now."""
+        if self._notes is None or self._place is None:
+            return
+        before, self._place = self._place, self._notes.look(self._place, away=away)
+        if self._place.number != before.number:
+            self._stop_hosting()
+            raise Again
+        if away and self._place.url != self._url_tried:
+            raise Again
+
+    def _embedded(self, own: Equipment) -> ChainPlace | None:
+        """Return where the embedded chain is; on any other chain None, once it answers."""
+        place = known_place(self._home, own.file, own.rpc)
+        is_founders = (self._home / OWN_CHAIN).exists() and (place is None or not place.number)
+        if place is not None and (self._hosting is not None or not is_founders):
+            return place
+        await_chain(own.rpc, self._control.tell, pause=self._control.pause)
+        if is_founders or own.file.federation.chain_id != EARLIER_ID or move_at(own.rpc) is None:
+            return None  # a founder that is given a URL hosts nothing
+        return first_place(own.file, own.rpc)
+
+    def _await_host(self, own: Equipment, place: ChainPlace) -> str:
+        """Return the URL of the present host's chain once it answers; that host may be this node.
+
+        Meanwhile the node hears the others and hands out its copy: the host may be waiting for just that.
+        """
+        with ExitStack() as network:
+            meeting: _Meeting | None = None
+            while not (place.host == own.signer.address and place.built and self._may_host(place)):
+                self._retire(place)
+                if url := _answering(place, own):
+                    self._place, self._url_tried = place, place.url
+                    return url
+                if meeting is None:
+                    self._tell_waiting(own, place)
+                    meeting = _Meeting(self._home, own, self._control, network)
+                place = meeting.step(place, self._opened_copy())
+        self._close_copy()
+        return self._serve(own, place)
+
+    def _may_host(self, place: ChainPlace) -> bool:
+        return self._hosting is not None or place.number > 0
+
+    def _serve(self, own: Equipment, place: ChainPlace) -> str:
+        """Run the chain that a move has brought here, unless it runs; return its URL for this node."""
+        if self._hosting is None:
+            from ledgerfed.runtime.chain.hosting import Hosting
+            from ledgerfed.runtime.chain.recovery import bring_back
+
+            home, tell, ballot = self._home, self._control.tell, read_ballot(self._home)
+            address = chain_address(home, own.url, "" if ballot is None else ballot.listen)
+            hosting = Hosting(home, address, place.number, own.file, own.signer)
+            name = name_of(own.file, place.host)
+            hosting.require_port(f"name another with `ledgerfed chain move {name} --listen HOST:PORT`")
+            bring_back(home, own.url, own.links or Links(), own.signer, tell, self._control.pause)
+            hosting.start()
+            self._hosting, place = hosting, replace(place, url=hosting.url)
+            keep(home, place)
+            tell("moved", f"this node runs the chain, at {address}", host=name, move=place.number)
+        self._place, self._url_tried = place, place.url
+        return self._hosting.own_url
+
+    def _retire(self, place: ChainPlace) -> None:
+        """Turn a chain that this node ran before a move into its copy, and keep it aside."""
+        if (self._home / OWN_CHAIN).exists():
+            from ledgerfed.runtime.chain.recovery import set_aside
+
+            aside = set_aside(self._home, place.number, self._opened_copy())
+            self._control.tell("moving", f"this node's chain has stopped, and is kept in {aside}")
+
+    def _align(self, copy: ChainCopy) -> None:
+        """After a move, give up the copied blocks that the new host's chain lacks."""
+        place, tell = self._place, self._control.tell
+        if place is None or place.built:
+            return
+        aside = self._home / FOLDER / f"dropped-in-move-{place.number}.rlp"
+        if dropped := copy.align(aside):
+            tell("moved", f"the new chain lacks {dropped} blocks with transactions; they are kept in {aside}")
+        self._place = replace(place, built=True)
+        keep(self._home, self._place)
+        host = name_of(require_founded(self._home), place.host)
+        tell("moved", f"following the chain of {host}", host=host, move=place.number)
+
+    def _tell_waiting(self, own: Equipment, place: ChainPlace) -> None:
+        if place.url or not place.number:
+            where = f"the chain of {name_of(own.file, place.host)} does not answer at"
+            remedy = "if it is lost, a quorum moves it with `ledgerfed chain move NAME`"
+            said = f"{where} {shown_url(place.url or own.rpc)}. Trying again until it answers; {remedy}"
+            self._control.tell("waiting", said)
+        elif place.host != own.signer.address:
+            self._control.tell("waiting", f"waiting until {name_of(own.file, place.host)} runs the chain")
+
+    def _opened_copy(self) -> BlockCopy:
+        if self._copy is None:
+            self._copy = BlockCopy(self._home / FOLDER)
+        return self._copy
+
+    def _close_copy(self) -> None:
+        copy, self._copy = self._copy, None
+        if copy is not None:
+            copy.close()
+
+    def _stop_hosting(self) -> None:
+        hosting, self._hosting = self._hosting, None
+        if hosting is not None:
+            hosting.stop()
+
+
+class _Meeting:
+    """A node among the others while there is no chain; its links last as long as `network`."""
+
+    def __init__(self, home: Path, own: Equipment, control: Control, network: ExitStack) -> None:
+        file, signer = own.file, own.signer
+        self._home, self._own, self._control = home, own, control
+        self._index = own_index([peer.address for peer in file.members], file, signer.address)
+        who = file.federation, self._index, signer, file.members, os.urandom(32), own.url
+        self._transport = network.enter_context(ZenohTransport(*who, bind=own.bind, links=own.links))
+        self._notes = ChainNotes(home, signer, self._transport, self._index, control.tell)
+
+    def step(self, place: ChainPlace, copy: BlockCopy) -> ChainPlace:
+        """Exchange notes once, or take the chain over if it is this node's; return where it is then."""
+        self._transport.require_sound()
+        _hand_out(self._transport, self._index, copy, place)
+        if place.host != self._own.signer.address or place.built:
+            self._control.pause(LOOK_SECONDS)
+            return self._notes.look(place, away=True)
+        from ledgerfed.runtime.chain.recovery import take_over
+
+        def pause(seconds: float) -> None:
+            self._control.pause(seconds)
+            if self._notes.look(place, away=True).number != place.number:
+                raise Again
+
+        who = self._own.file, self._index, self._transport
+        take_over(self._home, place.number, copy, *who, self._control.tell, pause)
+        built = replace(place, built=True)
+        keep(self._home, built)
+        return built
+
+
+def endpoints_for_partners(home: Path) -> str:
+    """Return where the embedded chain is now, for newcomers; empty on other chains, and during a move."""
+    place = read_place(home)
+    return "" if place is None else place.url
+
+
+def chain_host(home: Path) -> bytes | None:
+    """Return the address of the member that runs the embedded chain; None on other chains."""
+    place = read_place(home)
+    return None if place is None else place.host
+
+
+def block_seconds_in(home: Path) -> float:
+    """Return the time between blocks of the embedded chain that a founder's directory has, or would get."""
+    file = founded(home)
+    return BLOCK_SECONDS[EMBEDDED_ID if file is None else file.federation.chain_id]
+
+
+def await_chain(
+    url: str,
+    tell: Reporter,
+    meanwhile: Callable[[], AbstractContextManager[None]] = nullcontext,
+    pause: Pause = time.sleep,
+) -> None:
+    """Return once the chain answers, and say once that it does not.
+
+    It may run on a machine that starts later, such as the founder's. Then `meanwhile` is entered.
+    """
+    chain = JsonRpc(url, attempts=3, timeout=ANSWER_SECONDS)
+    try:
+        connected_chain_id(chain, None)
+        return
+    except ChainAwayError as error:
+        tell("waiting", f"{error} Trying again until it answers")
+    with meanwhile():
+        while True:
+            pause(LOOK_SECONDS)
+            with suppress(ChainAwayError):
+                connected_chain_id(chain, None)
+                return
+
+
+def _answering(place: ChainPlace, own: Equipment) -> str | None:
+    """Return an endpoint of the present host that answers: the member's own, or the one that was told."""
+    if place.host == own.signer.address and place.number:
+        return None
+    urls = (place.url, own.rpc) if place.number else (own.rpc, place.url)
+    if place.number and not place.url:  # the former host may be lost, and keep each call waiting
+        return None
+    return next((url for url in dict.fromkeys(urls) if url and is_current(url, place)), None)
+
+
+def _hand_out(transport: ZenohTransport, index: int, blocks: Blocks, place: ChainPlace) -> None:
+    for protocol in (BLOCKS, after_move(place.number)):
+        transport.serve(index, protocol, partial(hand_out, blocks))

@@ -1,0 +1,103 @@
+"""Runs a federation's embedded chain inside a member's node."""
+
+from __future__ import annotations
+
+import time
+from pathlib import Path
+from typing import Final
+
+from chain_devnet import DevnetServer
+from ledgerfed.ledger.keys import Signer
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.network.tls import TlsKey
+from ledgerfed.network.web_server import listen
+from ledgerfed.node import NodeAgent
+from ledgerfed.node.round_trigger import LONGEST_PAUSE
+from ledgerfed.protocol.quorum import at_least
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS, EMBEDDED_ID, label
+from ledgerfed.runtime.storage.directory import bound
+from ledgerfed.store.chain_place import OWN_CHAIN
+from ledgerfed.store.privacy import is_private
+
+IDLE_SECONDS: Final = 15.0
+"""Between two blocks of a chain that rests."""
+AWAKE_BLOCKS: Final = 320
+"""After a transaction, before a chain of the new kind rests: two windows of the default length."""
+
+
+class Hosting:
+    """The chain of the directory `home` after the move `number`, served at `address` (HOST:PORT).
+
+    `file` is None before the founding. `own_url` is for this node and `url` for the others; both pin the
+    node's TLS key in a private directory. Its length and `read` are those of a `BlockCopy`.
+    """
+
+    def __init__(
+        self, home: Path, address: str, number: int, file: FederationFile | None, signer: Signer
+    ) -> None:
+        host, _, port = address.rpartition(":")
+        local, chain_id = bound(host.strip("[]")), EMBEDDED_ID if file is None else file.federation.chain_id
+        key = TlsKey(signer) if is_private(home) else None
+        is_closed = key is not None or chain_id == EMBEDDED_ID
+        self._own = signer.address
+        self._senders = {self._own, *(peer.address for peer in (file.members if file else ()))}
+        self._waiting: tuple[object, int] = None, 0
+        self._server = DevnetServer(
+            home / OWN_CHAIN,
+            local,
+            int(port),
+            chain_id,
+            block_time=BLOCK_SECONDS[chain_id],
+            idle_time=IDLE_SECONDS,
+            clock=lambda: int(time.time()),
+            guarded=True,
+            durable=True,
+            closed=is_closed,
+            free=is_closed,
+            admits=(lambda sender: sender in self._senders) if is_closed else None,
+            idle_blocks=AWAKE_BLOCKS if chain_id == EMBEDDED_ID else None,
+            tls=None if key is None else key.server_context(),
+            label=label(number),
+        )
+        scheme, pin = ("http", "") if key is None else ("https", key.pin)
+        near = "127.0.0.1" if local in ("0.0.0.0", "::") else local
+        self.own_url = f"{scheme}://{f'[{near}]' if ':' in near else near}:{port}{pin}"
+        self.url = f"{scheme}://{address}{pin}"
+        self._place = local, int(port)
+
+    def require_port(self, remedy: str) -> None:
+        """Raise ConfigurationError, which ends with the `remedy`, if the chain could not listen."""
+        listen(*self._place, remedy).close()
+
+    def start(self) -> None:
+        """Make blocks and answer."""
+        self._server.start()
+
+    def stop(self) -> None:
+        """Make no more blocks, and release port and directory."""
+        self._server.stop()
+
+    def __len__(self) -> int:
+        return self._server.chain.head.header.number + 1
+
+    def read(self, first: int, count: int) -> list[bytes]:
+        """Return up to `count` blocks from number `first` on."""
+        return [*map(self._server.chain.raw_block, range(first, min(first + count, len(self))))]
+
+    def look(self, agent: NodeAgent) -> None:
+        """Let the present members send, and keep the chain awake while some of them count blocks.
+
+        They do during a round and before an epoch. After a first leaf they do for a window; after more than f
+        leaves for as long as they may pause between two attempts.
+        """
+        view, leaves = agent.view, frozenset(agent.node.inbox.notebook.leaves)
+        coming = () if view.next_epoch is None else view.next_epoch.addresses
+        self._senders = {self._own, *view.members, *coming, view.owner, view.successor}
+        if (state := (view.transcript, view.next_epoch, leaves)) != self._waiting[0]:
+            self._waiting = state, view.block
+        is_busy = view.phase is not Phase.OPEN or view.next_epoch is not None
+        is_called_for = at_least(agent.node.chain.config.faults + 1, view.epoch.present).is_met(leaves)
+        windows = LONGEST_PAUSE + 1 if is_busy or is_called_for else 1
+        if (is_busy or leaves) and view.block < self._waiting[1] + windows * view.window:
+            self._server.stay_awake(view.window)

@@ -1,0 +1,303 @@
+"""Makes the embedded chain from copies: when it comes from a backup or is gone, after a move, and to read it.
+
+The members' nodes have copies, and `runtime.chain.replica` decides which of them holds. The chain is
+replaced in one step, once all blocks are there.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import time
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack, closing, suppress
+from functools import partial
+from itertools import count
+from math import inf
+from pathlib import Path
+from typing import Final
+
+from chain_devnet import CHAIN_ID, ChainConfig, open_chain
+from chain_devnet.importing import decode_block
+from chain_devnet.pyevm import PyEvmBackend
+from chain_devnet.store import FILE_NAME, ChainStore, LogFilter
+from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError, WaitTimeoutError
+from ledgerfed.files import sync_directory
+from ledgerfed.ledger.events import certificate_topic
+from ledgerfed.ledger.keys import Signer
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.network import Links
+from ledgerfed.network.peer import peer_url
+from ledgerfed.network.zenoh_transport import ZenohTransport
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS, EMBEDDED_ID
+from ledgerfed.runtime.chain.replica import (
+    BLOCKS,
+    PART_BLOCKS,
+    PATIENCE_SECONDS,
+    Ask,
+    Part,
+    after_move,
+    best_history,
+    hand_out,
+    question,
+    shared_blocks,
+    still_missing,
+)
+from ledgerfed.runtime.control import Pause
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.storage.directory import founded, listening
+from ledgerfed.store.block_copy import BlockCopy
+from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
+
+LOOK_SECONDS: Final = 1.0
+TELL_SECONDS: Final = 5.0
+"""A founder that waits longer for members says so."""
+ATTEMPTS: Final = 20
+"""How often a member is asked for the same blocks: it may be the only one that has them."""
+NO_BLOCK: Final = (1 << 63) - 1
+WAITING: Final = (
+    "waiting for {missing} other nodes, which may know certified rounds that this chain lacks; without them "
+    "there could be no round anyway. To go on and give such rounds up, delete {mark}"
+)
+SCRATCH: Final = ".histories"
+"""Beside the chain, while members' blocks are tried."""
+ARRIVING: Final = ".arriving"
+"""The chain of a new host, until it has all blocks."""
+MOVE_PATIENCE_SECONDS: Final = 10.0
+"""How long a new host waits for the last f validators; the voters' nodes are known to run."""
+CLOCKS_DIFFER_SECONDS: Final = 600
+"""How far the clock of the former host may have been ahead of the new one's."""
+PROGRESS_SECONDS: Final = 2.0
+
+
+class History:
+    """The chain in a directory, as `runtime.chain.replica` tries it.
+
+    It takes no block that is later than both the clock and the Unix time `until`.
+    """
+
+    def __init__(self, directory: Path, contract: bytes, chain_id: int = CHAIN_ID, until: int = 0) -> None:
+        self.directory, self._contract = directory, contract
+        config = ChainConfig(chain_id, free=chain_id == EMBEDDED_ID)
+        self._chain = open_chain(directory, config, PyEvmBackend(), lambda: max(until, int(time.time())))
+        self.knows, self.extend, self.close = self._chain.knows, self._chain.extend, self._chain.close
+
+    def __len__(self) -> int:
+        return self._chain.head.header.number + 1
+
+    def certificates(self) -> list[int]:
+        """Return the numbers of the blocks in which rounds were certified."""
+        wanted = LogFilter(0, len(self), (self._contract,), ((certificate_topic(),),))
+        return [log.block_number for log in self._chain.store.logs(wanted)]
+
+    def cut(self, count: int) -> None:
+        """Forget all but the first `count` blocks."""
+        self._chain.cut(count - 1)
+
+
+def bring_back(
+    home: Path, address: str | None, links: Links, signer: Signer, tell: Reporter, pause: Pause = time.sleep
+) -> None:
+    """Give the chain in a host's directory the blocks that it lacks, if it may lack any.
+
+    `address` is where its node listens, as HOST:PORT or a URL; None if it only dials.
+    """
+    file, mark = founded(home), home / BEHIND
+    if file is None:  # nobody has a copy yet
+        mark.unlink(missing_ok=True)
+        return
+    own = next((index for index, peer in enumerate(file.members) if peer.address == signer.address), None)
+    is_whole = (home / OWN_CHAIN / FILE_NAME).exists() and not mark.exists()
+    if is_whole or own is None or file.federation.chain_id not in BLOCK_SECONDS:
+        return
+    mark.touch()
+    tell("catching up", "this chain may lack its newest blocks; asking the members for them")
+    who = file.federation, own, signer, file.members, os.urandom(32), address and peer_url(address)
+    with ZenohTransport(*who, bind=address and listening(address.split("://")[-1]), links=links) as network:
+
+        def waits(missing: int) -> None:
+            tell.once("waiting", WAITING.format(missing=missing, mark=mark))
+
+        copies = _copies(network, own, file.config, BLOCKS, PATIENCE_SECONDS, mark.exists, waits, pause)
+        network.require_sound()
+        ask = _telling(partial(_ask, network, own, pause), partial(tell, "catching up"), pause)
+        blocks, rounds = catch_up(home / OWN_CHAIN, file, copies, ask)
+    mark.unlink(missing_ok=True)
+    tell("caught up", f"blocks that the members gave back: {blocks:,}; certified rounds in them: {rounds}")
+
+
+def take_over(
+    home: Path,
+    number: int,
+    copy: BlockCopy,
+    file: FederationFile,
+    own: int,
+    network: ZenohTransport,
+    tell: Reporter,
+    pause: Pause,
+) -> None:
+    """Make the chain of the move `number` in its new host's directory, from its `copy` and the members'.
+
+    NotFoundError: the copies end before the founding.
+    """
+
+    def waits(missing: int) -> None:
+        tell.once("waiting", f"waiting for the copies of {missing} more committee members; start their nodes")
+
+    def ask(member: int, first: int) -> Part:
+        if member == own:
+            return Part.from_bytes(hand_out(copy, own, question(first)))
+        return _ask(network, own, pause, member, first)
+
+    tell("catching up", "asking the members for their copies of the chain")
+    asked = after_move(number)
+    copies = _copies(network, own, file.config, asked, MOVE_PATIENCE_SECONDS, lambda: True, waits, pause)
+    arriving, until = home / ARRIVING, max(_newest_time(copy), int(time.time()) + CLOCKS_DIFFER_SECONDS)
+    shutil.rmtree(arriving, ignore_errors=True)  # of a process that was killed
+    told = _telling(ask, partial(tell, "catching up"), pause)
+    blocks, rounds = catch_up(arriving, file, {own: ask(own, NO_BLOCK), **copies}, told, until)
+    if blocks < file.deployed_in:
+        raise NotFoundError(
+            f"the members' copies agree on {blocks:,} blocks, and the federation was founded in block "
+            f"{file.deployed_in:,}; start this node again when more members' nodes run"
+        )
+    arriving.replace(home / OWN_CHAIN)
+    sync_directory(home)
+    tell("caught up", f"blocks from the members' copies: {blocks:,}; certified rounds in them: {rounds}")
+
+
+def set_aside(home: Path, number: int, copy: BlockCopy) -> Path:
+    """Put the chain that a node ran before the move `number` into its `copy`; return where it is kept."""
+    with closing(open_chain(home / OWN_CHAIN, _stored_config(home), PyEvmBackend())) as chain:
+        length = chain.head.header.number + 1
+        shared = shared_blocks(copy, length, chain.raw_block)
+        if shared < length:
+            copy.cut(shared)
+        for first in range(shared, length, PART_BLOCKS):
+            copy.append([*map(chain.raw_block, range(first, min(length, first + PART_BLOCKS)))])
+    aside = _move_away(home, f"{FORMER_CHAIN}{number}")
+    (home / BEHIND).unlink(missing_ok=True)
+    return aside
+
+
+def clear_for_founding(home: Path) -> None:
+    """Set aside a chain of the earlier kind on which nothing was founded."""
+    if (home / OWN_CHAIN / FILE_NAME).exists() and _stored_config(home).chain_id != EMBEDDED_ID:
+        _move_away(home, f"{FORMER_CHAIN}0")
+
+
+def replay(copy: BlockCopy, directory: Path, file: FederationFile, tell: Callable[[str], None]) -> None:
+    """Make a chain in an empty directory by executing a member's own copy again."""
+    place, length = file.federation, len(copy)
+    ask = _telling(lambda _, first: Part(length, b"", (*copy.read(first, 200),)), tell, lambda _: None)
+    with closing(History(directory, place.contract, place.chain_id, _newest_time(copy))) as chain:
+        while len(chain) < length and (blocks := ask(0, len(chain)).blocks):
+            chain.extend(blocks)
+
+
+def _stored_config(home: Path) -> ChainConfig:
+    with closing(ChainStore(home / OWN_CHAIN)) as store:
+        text = store.meta("config")
+    return ChainConfig() if text is None else ChainConfig.from_json(text)
+
+
+def _move_away(home: Path, name: str) -> Path:
+    """Rename a directory's chain, replacing nothing; return its new path."""
+    aside = next(path for n in count() if not (path := home / (f"{name}.{n}" if n else name)).exists())
+    (home / OWN_CHAIN).rename(aside)
+    sync_directory(home)
+    return aside
+
+
+def _newest_time(copy: BlockCopy) -> int:
+    return max((decode_block(raw)[0].timestamp for raw in copy.read(len(copy) - 1, 1)), default=0)
+
+
+def _telling(ask: Ask, tell: Callable[[str], None], pause: Pause) -> Ask:
+    """Return `ask`, which now says how far the execution has come, and can be stopped."""
+    told = -inf
+
+    def asking(member: int, first: int) -> Part:
+        nonlocal told
+        pause(0)
+        part = ask(member, first)
+        if time.monotonic() - told >= PROGRESS_SECONDS:
+            told = time.monotonic()
+            tell(f"executing the chain's blocks again: {first:,} of {part.count:,}")
+        return part
+
+    return asking
+
+
+def _copies(
+    network: ZenohTransport,
+    own: int,
+    config: FederationConfig,
+    protocol: str,
+    patience: float,
+    is_wanted: Callable[[], bool],
+    waits: Callable[[int], None],
+    pause: Pause,
+) -> dict[int, Part]:
+    """Return what each member has, once enough have answered or their answers are no longer wanted.
+
+    `waits` is called with the number of those that are missing, if that takes long.
+    """
+    found: dict[int, Part] = {}
+    began = newest = time.monotonic()
+    while is_wanted():
+        known = len(found)
+        for member, answer in network.request_all(protocol, question(NO_BLOCK), own):
+            with suppress(InvalidValueError):
+                found[member] = Part.from_bytes(answer)
+        now = time.monotonic()
+        newest = now if len(found) > known else newest
+        missing = still_missing(found, config, own, now - newest, patience)
+        if not missing:
+            break
+        if now - began > TELL_SECONDS:
+            waits(missing)
+        pause(LOOK_SECONDS)
+    return found
+
+
+def _ask(network: ZenohTransport, own: int, pause: Pause, member: int, first: int) -> Part:
+    """Return blocks of a member's copy; WaitTimeoutError: it does not answer, however often it is asked."""
+    for _ in range(ATTEMPTS - 1):
+        with suppress(WaitTimeoutError):
+            return Part.from_bytes(network.request(member, BLOCKS, question(first), own))
+        pause(LOOK_SECONDS)
+    return Part.from_bytes(network.request(member, BLOCKS, question(first), own))
+
+
+def catch_up(
+    chain: Path, file: FederationFile, copies: Mapping[int, Part], ask: Ask, until: int = 0
+) -> tuple[int, int]:
+    """Replace the chain in a directory by the best that members have; return the blocks and rounds gained.
+
+    Blocks may be later than the clock up to the Unix time `until`.
+    """
+    scratch = chain.with_name(SCRATCH)
+    shutil.rmtree(scratch, ignore_errors=True)  # of a process that was killed
+    with ExitStack() as stack:
+
+        def opened(directory: Path) -> History:
+            history = History(directory, file.federation.contract, file.federation.chain_id, until)
+            stack.callback(history.close)
+            return history
+
+        def begin() -> History:
+            try:
+                return opened(shutil.copytree(chain, scratch / str(next(numbers))))
+            except OSError as error:
+                raise StoreError(f"cannot copy {chain}: {error}; make room and start again") from error
+
+        own, numbers = opened(chain), count()
+        best = best_history(own, copies, file.config, ask, begin)
+        gained = len(best) - len(own), len(best.certificates()) - len(own.certificates())
+    if best is not own:
+        (best.directory / FILE_NAME).replace(chain / FILE_NAME)
+        sync_directory(chain)
+    shutil.rmtree(scratch, ignore_errors=True)
+    return gained

@@ -1,0 +1,1 @@
+"""How a node and its federation stand, and what holds them up."""

@@ -1,0 +1,150 @@
+"""Tells the other members whether this one can send an update, and collects what they tell.
+
+Rules:
+- the message is one word (`standing.Attends`), which gives no reason from the data. No round depends on
+  it, so a member that lies only misleads the others' status about itself;
+- it is repeated after 1, 2, 4, ... seconds, up to LONGEST_PAUSE, and anew when it changes or a member starts;
+- what a member has not repeated for a long time is forgotten.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable, Collection
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
+from ledgerfed.node.messages import ATTENDANCE
+from ledgerfed.node.reporting import ALL_SPENT, IN_DOUBT, NO_UPDATE, OLD_ROWS, SIT_OUT, TERMS
+from ledgerfed.protocol.manifest import Verdict
+from ledgerfed.protocol.quorum import at_least
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.runtime.health.standing import Attends, Turnout
+from ledgerfed.training.sum_task import Awaited
+
+if TYPE_CHECKING:
+    from ledgerfed.node.context import NodeContext
+
+LONGEST_PAUSE: Final = 60.0
+FORGOTTEN_AFTER: Final = 10 * LONGEST_PAUSE
+"""A node says nothing while it fits its series, which can take minutes."""
+REGATHER_SECONDS: Final = 15.0
+"""After an abort or a start, the members' leaves get so long to come again."""
+_RUN_BYTES: Final = 8
+"""Before the word stand random bytes, by which the others tell that the node has started again."""
+_TRAINING: Final = (Attends.READY, Attends.MISSED)
+"""What a member of a network says while its client is at work."""
+
+
+class Attendance:
+    """Follows the turnout for a node. `wanted` is since when, and after which certified round, an earlier run
+    found a round wanted."""
+
+    def __init__(
+        self,
+        node: NodeContext,
+        wanted: tuple[float | None, int | None] = (None, None),
+        clock: Callable[[], float] = time.time,
+    ) -> None:
+        self._node, self._clock, self._run = node, clock, os.urandom(_RUN_BYTES)
+        self._heard: dict[int, tuple[bytes, Attends, float]] = {}
+        self._word, self._told_at, self._pause = Attends.READY, 0.0, 0.0
+        self._since, self._after = wanted
+        self._sent: Collection[int] = ()
+        self._wanted_at = clock()
+        self._verdicts: tuple[bytes, tuple[Verdict, ...]] = b"", ()
+        node.ports.transport.subscribe(ATTENDANCE, node.index)
+
+    def look(self) -> Turnout:
+        """Exchange messages, and return the turnout now; for the node's own thread."""
+        node, now = self._node, self._clock()
+        self._listen(now)
+        self._tell(now)
+        said = {index: word for index, (_, word, at) in self._heard.items() if now - at < FORGOTTEN_AFTER}
+        said[node.index] = self._word
+        self._follow_round(now)
+        sent, faults = tuple(sorted(self._sent)), node.chain.config.faults
+        return Turnout(faults, said, sent, self._since, self._coming(said), self._unsigned())
+
+    def verdicts(self) -> tuple[Verdict, ...]:
+        """Return those of the last certified round; none until it is here, and none of a secure sum."""
+        node, certified = self._node, self._node.chain.view.certified
+        if not certified or node.chain.config.privacy is not None:
+            return ()
+        digest = certified[-1].manifest
+        if self._verdicts[0] != digest and node.ports.blobs.has(digest):
+            with suppress(InvalidValueError, NotFoundError, StoreError):  # the roles that need it report that
+                self._verdicts = digest, node.archive.manifest(digest).verdicts
+        return self._verdicts[1] if self._verdicts[0] == digest else ()
+
+    def _listen(self, now: float) -> None:
+        node, words = self._node, {word.encode(): word for word in Attends}
+        for message in node.ports.transport.receive(ATTENDANCE, node.index):
+            run, word = message.data[:_RUN_BYTES], message.data[_RUN_BYTES:]
+            if message.sender >= len(node.chain.view.members):
+                continue
+            if self._heard.get(message.sender, (b"",))[0] != run:
+                self._pause = min(self._pause, 1.0)
+            self._heard[message.sender] = run, words.get(word, Attends.MISSED), now
+
+    def _tell(self, now: float) -> None:
+        if (word := self._own_word()) is not self._word:
+            self._word, self._pause = word, 0.0
+        if abs(now - self._told_at) >= self._pause:  # the clock may have been set back
+            self._told_at, self._pause = now, min(max(1.0, 2 * self._pause), LONGEST_PAUSE)
+            self._node.ports.transport.publish(ATTENDANCE, self._node.index, self._run + word.encode())
+
+    def _own_word(self) -> Attends:
+        found = self._node.reporter.hindrances
+        waits = NO_UPDATE in found and isinstance(found[NO_UPDATE][1], Awaited)
+        has_failed_now = SIT_OUT in found and found[SIT_OUT][0] == self._node.chain.view.round
+        for holds, word in (
+            (TERMS in found or has_failed_now or (NO_UPDATE in found and not waits), Attends.HELD),
+            (waits and ALL_SPENT in found, Attends.SPENT),
+            (IN_DOUBT in found, Attends.RESTORED),
+            (OLD_ROWS in found, Attends.OLD_DATA),
+            (waits, Attends.WAITING),
+            (SIT_OUT in found, Attends.MISSED),
+        ):
+            if holds:
+                return word
+        return Attends.READY
+
+    def _follow_round(self, now: float) -> None:
+        """Note who has committed, and since when a round is wanted; an abort does not end that."""
+        view, config = self._node.chain.view, self._node.chain.config
+        leaves = {*self._node.inbox.notebook.leaves}
+        after = view.certified[-1].round if view.certified else None
+        if after != self._after or view.phase is not Phase.OPEN:
+            self._since, self._after = None, after
+        callers = at_least(config.faults + 1, range(len(view.members)))
+        has_no_model = not view.certified and config.predecessor is None
+        is_called = callers.is_met(leaves) or has_no_model or config.network is not None
+        if view.phase is Phase.OPEN and is_called:
+            self._since, self._wanted_at = self._since or now, now
+        elif self._since is not None and now - self._wanted_at < REGATHER_SECONDS:
+            leaves.update(self._sent)
+        else:
+            self._since = None
+        self._sent = leaves
+
+    def _coming(self, said: dict[int, Attends]) -> tuple[int, ...]:
+        """Return the members that may rightly take long for their update."""
+        view, config = self._node.chain.view, self._node.chain.config
+        members = range(len(view.members))
+        if config.network is not None:
+            unknown = Attends.READY if view.block <= view.deadline else Attends.HELD
+            return tuple(index for index in members if said.get(index, unknown) in _TRAINING)
+        if config.privacy is not None and config.risk is not None and view.certified:
+            return tuple(index for index in members if said.get(index, Attends.WAITING) is Attends.WAITING)
+        return ()
+
+    def _unsigned(self) -> tuple[int, ...]:
+        view, notebook = self._node.chain.view, self._node.inbox.last_notebook
+        if not view.aborted or notebook is None or notebook.view.round != view.aborted[-1].round:
+            return ()
+        parts = {Phase.SEALED: notebook.commitments.keys(), Phase.SCORED: notebook.certificates.keys()}
+        came = parts.get(Phase(view.aborted[-1].phase), view.active_validators)
+        return tuple(index for index in view.active_validators if index not in came)

@@ -1,0 +1,283 @@
+"""What holds a federation up now, or waits for somebody, as sentences with remedies.
+
+Health, metrics, the dashboard and `ledgerfed status` all show what `concerns_in` returns.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+from shutil import disk_usage
+from typing import Any, Final
+
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.membership.ballot_box import in_words, open_motions
+from ledgerfed.membership.consent import open_offers
+from ledgerfed.network import peers_note
+from ledgerfed.protocol.quorum import at_least
+from ledgerfed.replay.words import Names, namer
+from ledgerfed.runtime.chain.watch import ChainSight
+from ledgerfed.runtime.health.standing import Abort, Attends, NodeSight, Standing, Turnout, read_sight
+from ledgerfed.runtime.health.turnout import are_too_many_held, failed_rounds, lacking_since, sitting_out
+from ledgerfed.store.names import read_names
+
+NODE_STOPPED, CHAIN_AWAY, QUORUM_MISSING = "node-stopped", "chain-away", "quorum-missing"
+RULES_MISSING, CHANGE_WAITS, DISK_FULL = "rules-missing", "change-waits", "disk-full"
+TOO_FEW_UPDATES, ROUNDS_ABORT, MEMBERS_SIT_OUT = "too-few-updates", "rounds-abort", "members-sit-out"
+NODE_SITS_OUT, DATA_UNREADABLE, TERMS_CHANGED = "node-sits-out", "data-unreadable", "terms-changed"
+FAILED_IN_A_ROW: Final = 2
+"""One round may fail by accident; so many in a row stop the federation."""
+FULL_BYTES: Final = 1 << 18
+"""With less room than this, the documents of a round do not fit."""
+TITLES: Final = {
+    DISK_FULL: "The disk of this directory is full.",
+    NODE_STOPPED: "This member's node does not run.",
+    CHAIN_AWAY: "The chain does not answer, or makes no blocks.",
+    QUORUM_MISSING: "Too few members are heard to certify a round.",
+    RULES_MISSING: "This member's node cannot follow the rules in force.",
+    TERMS_CHANGED: "New terms disclose more than this member has accepted.",
+    TOO_FEW_UPDATES: "Too few members send an update for a round to be certified.",
+    ROUNDS_ABORT: "Rounds were given up since the last certified one.",
+    MEMBERS_SIT_OUT: "Members send no update.",
+    NODE_SITS_OUT: "This member sends no update.",
+    DATA_UNREADABLE: "This member's node cannot read its data, and goes on with what it read before.",
+    CHANGE_WAITS: "A change of members or rules waits.",
+}
+"""Each kind of concern in a sentence that names nobody."""
+_ABSENCES: Final = {
+    Attends.HELD: "the node holds its update back",
+    Attends.RESTORED: "restored from a backup, and silent in this round",
+    Attends.SPENT: "restored from a backup, so earlier values count as spent",
+    Attends.OLD_DATA: "the node cannot read its data, and so has no news",
+    Attends.WAITING: "no new batch",
+}
+_FAILURES: Final = {
+    "open": "too few updates came for a seal",
+    "sealed": "too few of the committee scored in time",
+    "scored": "too few of the committee signed the same result in time",
+    "disputed": "a dispute left too few on the committee",
+}
+_ASK_THEM: Final = "`ledgerfed status` on a member's own machine gives its reason and the remedy."
+
+
+@dataclass(frozen=True, slots=True)
+class Concern:
+    """Something that an operator should know: its `kind` for programs, `what` it is, and its `remedy`.
+
+    One that `stops` keeps rounds from being certified, or this member out of them. It may name
+    `members` and `rounds`, and hold `since` a Unix time.
+    """
+
+    kind: str
+    what: str
+    remedy: str
+    stops: bool = False
+    members: tuple[str, ...] = ()
+    rounds: tuple[int, ...] = ()
+    since: int | None = None
+
+
+def concerns_in(
+    home: Path, chain: ChainSight | None = None, standing: Standing | None = None, *, at_home: bool = True
+) -> tuple[Concern, ...]:
+    """Return the concerns of a directory now, the worst first.
+
+    `chain` and `standing` are what a server knows by itself, besides what the node has noted down. Why the
+    member sits out concerns its data, so it is told only `at_home`.
+    """
+    motions, unread = list[dict[str, Any]](), list[Concern]()
+    try:
+        motions = open_motions(home)
+    except LedgerFedError as error:
+        unread.append(Concern(CHANGE_WAITS, "The votes here cannot be read.", f"{error}."))
+    name, node, terms = namer(read_names(home)), read_sight(home), tuple(_terms(home))
+    found = (*terms, *concerns(node, chain, standing, motions, name, time.time()), *unread)
+    if node is not None and node.runs:
+        found += tuple(_own(node.note, at_home=at_home, is_told=any(one.stops for one in terms)))
+    found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
+    if disk_usage(home).free >= FULL_BYTES:
+        return found
+    remedy = (
+        "Keep all of ledgerfed's files; make room elsewhere or enlarge the disk, and start the node again."
+    )
+    return (Concern(DISK_FULL, TITLES[DISK_FULL], remedy, stops=True), *found)
+
+
+def concerns(
+    node: NodeSight | None,
+    chain: ChainSight | None,
+    standing: Standing | None,
+    motions: Sequence[Mapping[str, Any]],
+    name: Names,
+    now: float,
+) -> tuple[Concern, ...]:
+    """Return the concerns that follow from these facts; `node` is None where no node has run."""
+    found = []
+    if node is not None and not node.runs:
+        what = f"This member's node last ran {span(node.age)} ago."
+        found.append(Concern(NODE_STOPPED, what, "`ledgerfed up` starts it again.", stops=True))
+    live = node if node is not None and node.runs else None
+    away = next((seen for seen in (live and live.chain, chain) if seen and seen.is_away), None)
+    if away is not None:
+        found.append(_chain_away(away, now))
+    if live is not None and live.standing is not None:
+        found += _too_few(live.standing, live.away, name)
+        if live.obstacle:
+            remedy = "It asks the other members for them; if nobody has them, announce other rules."
+            what = f"This member's node cannot follow the rules in force: {live.obstacle}."
+            found.append(Concern(RULES_MISSING, what, remedy, stops=True))
+    if live is not None and live.standing is not None:
+        is_explained = any(one.stops for one in found)
+        found += _turnout(live.standing, live.turnout, live.away, name, now, is_explained=is_explained)
+    elif standing is not None:
+        found += _turnout(standing, None, frozenset(), name, now, is_explained=False)
+    noted = node.standing if node else None
+    newest = (noted or standing) if live else (standing or noted)
+    return (*found, *_changes(newest, motions))
+
+
+def span(seconds: float) -> str:
+    """Return a duration in its largest unit of which it has two."""
+    for unit, length in (("days", 86_400), ("hours", 3_600), ("minutes", 60)):
+        if seconds >= 2 * length:
+            return f"{int(seconds // length)} {unit}"
+    return f"{max(0, int(seconds))} s"
+
+
+def listed(members: Iterable[int], name: Names) -> str:
+    """Return the names of members, in registry order."""
+    return ", ".join(name(index) for index in sorted(members))
+
+
+def _chain_away(seen: ChainSight, now: float) -> Concern:
+    since = "yet" if seen.looked is None else f"for {span(now - seen.looked)}"
+    if seen.error or seen.looked is None or now - seen.looked > seen.patience:
+        what = f"The chain has not answered {since}{f': {seen.error}' if seen.error else ''}"
+    else:
+        what = f"The chain has made no block after {seen.block} for {span(now - seen.moved)}"
+    remedy = (
+        "Start the node or the validators that run it; rounds then go on by themselves. `ledgerfed status` "
+        "says who runs it, and what to do if that machine is lost."
+    )
+    return Concern(CHAIN_AWAY, what if what.endswith((".", "?")) else f"{what}.", remedy, stops=True)
+
+
+def _too_few(standing: Standing, away: frozenset[int], name: Names) -> Iterator[Concern]:
+    remedy = "Ask them to start their nodes with `ledgerfed up`; `ledgerfed peers` shows the links to them."
+    for among, needed, who, what in (
+        (standing.committee, standing.quorum, "of the committee", "signatures"),
+        (standing.members, standing.min_updates, "members", "updates"),
+    ):
+        silent = away.intersection(among)
+        if not at_least(needed, among).without(silent).is_met(among):
+            said = f"A round needs {needed} {what}, and only {len(among) - len(silent)} {who} can take part."
+            if silent:
+                yield Concern(QUORUM_MISSING, f"{said} Not heard: {listed(silent, name)}.", remedy, True)
+            else:
+                yield Concern(QUORUM_MISSING, said, "Announce an epoch with another committee.", True)
+            return
+
+
+def _turnout(
+    standing: Standing,
+    turnout: Turnout | None,
+    away: frozenset[int],
+    name: Names,
+    now: float,
+    *,
+    is_explained: bool,
+) -> Iterator[Concern]:
+    """Yield what follows from the members' updates; `is_explained`: another concern says why they lack."""
+    seen = turnout or Turnout(faults=0)
+    since = None if is_explained else lacking_since(standing, seen, away, now)
+    out = sitting_out(standing, seen, away, is_lacking=since is not None)
+    names = tuple(map(name, out))
+    if since is not None or (not is_explained and turnout and are_too_many_held(standing, seen, away)):
+        what = _too_few_updates(standing, seen, since, name)
+        what += f" Heard, but sitting out: {', '.join(names)}." if out else ""
+        what += f" Not heard: {listed(silent, name)}." if (silent := away & {*standing.members}) else ""
+        remedy = f"No round is certified until more members send. {_ASK_THEM}"
+        yield Concern(
+            TOO_FEW_UPDATES, what, remedy, True, names, (standing.round,), int(since) if since else None
+        )
+    if failed := failed_rounds(standing, since):
+        yield _given_up(failed, seen.unsigned, name)
+    if out:
+        number = standing.round if since is not None else standing.last_certified
+        yield Concern(MEMBERS_SIT_OUT, _absences(out, number, name), _ASK_THEM, members=names)
+
+
+def _absences(out: Mapping[int, Attends], number: int | None, name: Names) -> str:
+    missed = f"no update in round {number}" if number else "no update"
+    alike = {word: [index for index in out if out[index] is word] for word in out.values()}
+    said = (f"{listed(members, name)} ({_ABSENCES.get(word, missed)})" for word, members in alike.items())
+    return f"Sitting out: {'; '.join(said)}."
+
+
+def _too_few_updates(standing: Standing, turnout: Turnout, since: float | None, name: Names) -> str:
+    needs = f"Round {standing.round} needs {standing.min_updates} updates"
+    if since is None:
+        return f"{needs}, and too few members can send new ones."
+    came = f"only from {listed(turnout.sent, name)}" if turnout.sent else "from nobody"
+    return f"{needs}. They are awaited since {_clock(since)}, and have come {came}."
+
+
+def _given_up(failed: Sequence[Abort], unsigned: Sequence[int], name: Names) -> Concern:
+    first, last, numbers = failed[0], failed[-1], tuple(abort.round for abort in failed)
+    what = f"Round {first.round} was given up at {_clock(first.at)}"
+    if len(failed) > 1:
+        which = f"from round {first.round} at {_clock(first.at)} to round {last.round}"
+        what = f"The last {len(failed)} rounds were given up, {which}"
+    what += f": {'; '.join(dict.fromkeys(_FAILURES[abort.phase] for abort in failed))}."
+    what += f" In the last one, this node missed {listed(unsigned, name)}." if unsigned else ""
+    remedy = (
+        "The nodes try again by themselves. If that fails too, `ledgerfed peers` shows who is silent, and "
+        "`ledgerfed status` on each member's machine why it sits out."
+    )
+    stops = len(failed) >= FAILED_IN_A_ROW
+    return Concern(ROUNDS_ABORT, what, remedy, stops, tuple(map(name, unsigned)), numbers, first.at)
+
+
+def _own(note: Mapping[str, Any], *, at_home: bool, is_told: bool) -> Iterator[Concern]:
+    """Yield what keeps this member from sending; `is_told`: the concern about its terms says that."""
+    there = "`ledgerfed status` on its machine gives the reason."
+    why = None if is_told or peers_note.awaits_batch(note) else peers_note.sitting_out(note)
+    for kind, what, remedy in (
+        (NODE_SITS_OUT, why, "It sends again by itself once that is over or mended; no restart is needed."),
+        (
+            DATA_UNREADABLE,
+            note.get("unread") and f"This member's data cannot be read: {note['unread']}",
+            "Mend the file or the database; the node reads it again by itself.",
+        ),
+    ):
+        if what:
+            yield (
+                Concern(kind, f"{what.rstrip('.')}.", remedy)
+                if at_home
+                else Concern(kind, TITLES[kind], there)
+            )
+
+
+def _terms(home: Path) -> Iterator[Concern]:
+    try:
+        offers = open_offers(home)
+    except LedgerFedError as error:
+        yield Concern(TERMS_CHANGED, "The accepted terms cannot be read.", f"{error}.", stops=True)
+    else:
+        yield from (Concern(TERMS_CHANGED, one.what, one.remedy, stops=one.in_force) for one in offers)
+
+
+def _clock(moment: float) -> str:
+    return datetime.fromtimestamp(moment, UTC).strftime("%Y-%m-%d %H:%M UTC")
+
+
+def _changes(standing: Standing | None, motions: Sequence[Mapping[str, Any]]) -> Iterator[Concern]:
+    if standing is not None and standing.announced:
+        what = f"Epoch {standing.epoch + 1} is announced, with other members or rules, and not in force yet."
+        yield Concern(CHANGE_WAITS, what, "It begins between two rounds; keep the members' nodes running.")
+    for motion in motions:
+        remedy = "Members vote with the same command, and keep their nodes running until it is in force."
+        yield Concern(CHANGE_WAITS, f"A motion waits: {in_words(motion)}.", remedy)

@@ -1,0 +1,168 @@
+"""How a federation stands, and what its node here last noted down: the facts behind health and `status`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from enum import StrEnum
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from ledgerfed.network.peers_note import NOTE_SECONDS, read_note
+from ledgerfed.protocol.change import VACANT
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.manifest import Reason, Verdict
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.runtime.chain.watch import ChainSight
+
+if TYPE_CHECKING:
+    from ledgerfed.replay import FederationState
+
+STOPPED_SECONDS: Final = 4 * NOTE_SECONDS
+"""A node that has written no note for so long does not run."""
+
+
+@dataclass(frozen=True, slots=True)
+class Abort:
+    """A `round` that was aborted in a `phase`, `at` a Unix time on the chain."""
+
+    round: int
+    phase: str
+    at: int
+
+
+@dataclass(frozen=True, slots=True)
+class Standing:
+    """A federation on its ledger. Members are registry indices; `committee` are those that may still sign.
+
+    `owner` is an address, None if nobody is. `announced`: the next epoch waits for the end of the round.
+    `last_certified` is the number of the newest certified round, `absent` sent no update in it, and `aborts`
+    came after it. `announced_by_owner`: no quorum has signed the announcement.
+    """
+
+    contract_version: int
+    quorum_governs: bool
+    epoch: int
+    round: int
+    phase: str
+    last_certified: int | None
+    members: tuple[int, ...]
+    committee: tuple[int, ...]
+    quorum: int
+    min_updates: int
+    owner: str | None
+    announced: bool
+    announced_by_owner: bool = False
+    aborts: tuple[Abort, ...] = ()
+    absent: tuple[int, ...] = ()
+
+    @classmethod
+    def of(cls, state: FederationState, verdicts: Sequence[Verdict] = ()) -> Standing | None:
+        """Return how a state stands, with its last certified round's `verdicts`; None before the founding."""
+        if state.genesis is None:
+            return None
+        return cls(
+            state.contract.version,
+            state.contract.quorum_governs,
+            state.epoch.number,
+            state.round,
+            state.phase.name.lower(),
+            state.certified[-1].round if state.certified else None,
+            tuple(index for index, address in enumerate(state.members) if address != VACANT),
+            state.active_validators,
+            state.epoch.quorum,
+            state.epoch.min_updates,
+            None if state.owner in (VACANT, state.federation.contract) else to_hex(state.owner),
+            state.proposed is not None,
+            announced_by_owner=state.proposed is not None and not state.proposed_by,
+            aborts=tuple(
+                Abort(one.round, Phase(one.phase).name.lower(), one.at.timestamp) for one in state.aborted
+            ),
+            absent=tuple(verdict.index for verdict in verdicts if verdict.reason is Reason.ABSENT),
+        )
+
+
+class Attends(StrEnum):
+    """All that a member tells the others about its next update."""
+
+    READY = "ready"
+    WAITING = "waiting"
+    """It has no batch for a secure sum yet."""
+    HELD = "held"
+    """It can send no update, for a reason that it keeps to itself."""
+    MISSED = "missed"
+    """Its last update failed, in an earlier round."""
+    RESTORED = "restored"
+    SPENT = "spent"
+    OLD_DATA = "old data"
+
+
+@dataclass(frozen=True, slots=True)
+class Turnout:
+    """What a running node knows of the members' updates; members are registry indices, its own too.
+
+    `said` is what they tell of themselves, and `sent` have committed in the round. It has been wanted
+    `since` that Unix time, None if it is not; `coming` are those still counted on. `unsigned` are the
+    validators whose scores or signature this node lacked when the last round was aborted.
+    """
+
+    faults: int
+    said: Mapping[int, Attends] = field(default_factory=dict)
+    sent: tuple[int, ...] = ()
+    since: float | None = None
+    coming: tuple[int, ...] = ()
+    unsigned: tuple[int, ...] = ()
+
+    @classmethod
+    def from_note(cls, noted: Mapping[str, Any]) -> Turnout:
+        """Read the JSON object that a node has noted down."""
+        said = {int(index): Attends(word) for index, word in noted["said"].items()}
+        lists = {key: tuple(noted[key]) for key in ("sent", "coming", "unsigned")}
+        return cls(noted["faults"], said, since=noted["since"], **lists)
+
+    def saying(self, *words: Attends) -> set[int]:
+        """Return the members that say one of these, and have not committed in the round."""
+        return {index for index, word in self.said.items() if word in words} - {*self.sent}
+
+
+@dataclass(frozen=True, slots=True)
+class NodeSight:
+    """What a node noted down `age` seconds ago; None for what it did not know or did not note.
+
+    `away` are the members that it does not hear; `obstacle` says why it cannot follow the epoch's rules.
+    `note` is the whole document.
+    """
+
+    age: int
+    runs: bool
+    chain: ChainSight | None
+    standing: Standing | None
+    away: frozenset[int]
+    obstacle: str
+    note: Mapping[str, Any]
+    turnout: Turnout | None = None
+
+
+def read_sight(home: Path) -> NodeSight | None:
+    """Return what the node of a directory has noted down; None if there is no note that can be read."""
+    try:
+        age, note = read_note(home)
+        chain, standing = note.get("chain"), note.get("standing")
+        return NodeSight(
+            age,
+            age < STOPPED_SECONDS and not note.get("stopped"),
+            ChainSight(**chain) if chain else None,
+            _standing(standing) if standing else None,
+            frozenset(note.get("away", ())),
+            note.get("obstacle", ""),
+            note,
+            Turnout.from_note(note["turnout"]) if note.get("turnout") else None,
+        )
+    except (OSError, ValueError, KeyError, TypeError, AttributeError):  # a node writes it anew
+        return None
+
+
+def _standing(noted: Mapping[str, Any]) -> Standing:
+    fields: dict[str, Any] = {key: tuple(one) if isinstance(one, list) else one for key, one in noted.items()}
+    fields["aborts"] = tuple(Abort(**abort) for abort in noted.get("aborts", ()))
+    return Standing(**fields)

@@ -1,0 +1,148 @@
+"""The single points of failure that are left in a federation, as one member sees it, each with its remedy."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Final
+
+from ledgerfed.protocol.quorum import at_least
+from ledgerfed.replay.words import Names
+from ledgerfed.runtime.health.concerns import Concern, listed, span
+from ledgerfed.runtime.health.standing import Standing
+
+BACKUP_SECONDS: Final = 30 * 86_400
+"""A backup that is older has few of the member's forecasts, and may lack members and endpoints."""
+ROOM_BYTES: Final = 2 * 10**9
+
+
+@dataclass(frozen=True, slots=True)
+class Layout:
+    """What a member's federation depends on.
+
+    `chain_host` names the member whose node runs the chain, None on other chains; `endpoints` counts the
+    chain's URLs. `dialled` names the members and relays that listen and are not known to be away.
+    `owner` is the owner's name or address. `standing` is None until the node has read the chain; `away` are
+    the members that it does not hear. `backup_age` is in seconds, None if no backup is known of.
+    `is_secure`: only sums of updates are opened.
+    """
+
+    chain_host: str | None
+    endpoints: int
+    dialled: tuple[str, ...]
+    standing: Standing | None
+    owner: str | None
+    away: frozenset[int]
+    backup_age: float | None
+    is_private: bool
+    free_bytes: int
+    is_secure: bool = False
+
+
+def weak_points(layout: Layout, name: Names) -> tuple[Concern, ...]:
+    """Return each thing whose loss or failure alone would stop the federation, or harm this member."""
+    return (*_chain(layout), *_network(layout), *_members(layout, name), *_directory(layout))
+
+
+def _chain(layout: Layout) -> Iterator[Concern]:
+    if layout.chain_host is not None:
+        yield Concern(
+            "chain-host",
+            f"The chain runs in the node of {layout.chain_host}; without it no round is certified.",
+            "If that machine is lost, a quorum of the committee and a member that listens, NAME, each run "
+            "`ledgerfed chain move NAME`. Only a chain with several validators needs nobody's help: "
+            "`ledgerfed chain init` sets one up for a new federation.",
+        )
+    elif layout.endpoints < 2:
+        yield Concern(
+            "one-endpoint",
+            "This node knows only one endpoint of the chain.",
+            "Give it several, with commas between them: `ledgerfed up --rpc URL,URL`.",
+        )
+
+
+def _network(layout: Layout) -> Iterator[Concern]:
+    if len(layout.dialled) < 2:
+        who = f"Only {layout.dialled[0]}" if layout.dialled else "Nobody"
+        yield Concern(
+            "one-listener",
+            f"{who} can be dialled, and the members reach each other only through those who can.",
+            "Let another member listen (`ledgerfed up --listen HOST:PORT`), or run `ledgerfed relay`.",
+        )
+
+
+def _members(layout: Layout, name: Names) -> Iterator[Concern]:
+    standing = layout.standing
+    if standing is None:
+        yield Concern(
+            "unchecked",
+            "Owner, committee and min_updates are not checked: this node has not noted how they stand.",
+            "Start it with `ledgerfed up`, and ask again once it has reached the chain.",
+        )
+        return
+    if not standing.quorum_governs:
+        version = f"contract version {standing.contract_version}"
+        yield Concern(
+            "sole-owner",
+            f"Only {layout.owner} can admit or remove members and replace a lost key ({version})."
+            if layout.owner
+            else f"There is no owner, so nobody can admit or remove members, or replace a key ({version}).",
+            "`ledgerfed upgrade` moves the federation to a contract in which a quorum can."
+            if layout.owner
+            else "Only a new federation can have other members.",
+        )
+    elif standing.owner is not None:
+        yield Concern(
+            "owner",
+            f"The owner, {layout.owner}, can change members, committee and rules alone, and so take the "
+            "federation over; so can whoever gets its key.",
+            "`ledgerfed owner renounce`, run by the owner or by a quorum of the committee, ends that. Nobody "
+            "can then replace a committee that has lost its quorum.",
+        )
+    elif standing.announced_by_owner:
+        yield Concern(
+            "owner",
+            "The former owner has announced a change alone, which still begins and may restore its powers.",
+            "Once it is in force, check the committee with `ledgerfed config show`.",
+        )
+    for kind, among, needed, what, remedy in (
+        (
+            "committee",
+            standing.committee,
+            standing.quorum,
+            "signatures",
+            "Enlarge the committee to at least four",
+        ),
+        ("min-updates", standing.members, standing.min_updates, "updates", "Admit another member"),
+    ):
+        silent = layout.away.intersection(among)
+        there = set(among) - silent
+        if not at_least(needed + 1, among).is_met(there):
+            back = f"Bring back or replace {listed(silent, name)}" if silent else remedy
+            left = listed(there, name) or "nobody"
+            yield Concern(
+                kind,
+                f"A round needs {needed} {what}, and nobody can be spared; it can count on {left}.",
+                f"{back} (`ledgerfed invite`, `ledgerfed config propose`).",
+            )
+
+
+def _directory(layout: Layout) -> Iterator[Concern]:
+    backup = "Run `ledgerfed backup`, and keep the file on another machine."
+    if layout.backup_age is None:
+        yield Concern("no-backup", "No backup of this member's key and journal is known of.", backup)
+    elif layout.backup_age > BACKUP_SECONDS:
+        yield Concern("old-backup", f"The newest backup is {span(layout.backup_age)} old.", backup)
+    if not layout.is_private:
+        public = "all sums and models" if layout.is_secure else "all members' updates"
+        yield Concern(
+            "not-private",
+            f"This directory is not private: whoever reaches its dashboard can download {public}.",
+            "`ledgerfed up --private` closes it.",
+        )
+    if layout.free_bytes < ROOM_BYTES:
+        yield Concern(
+            "little-room",
+            f"Only {layout.free_bytes // 10**6:,} MB are free on this disk; a full disk stops the node.",
+            "Make room outside the node's directory, or enlarge the disk.",
+        )

@@ -1,0 +1,1 @@
+"""Who belongs to a federation: invitations, approvals, votes, and the federation file."""

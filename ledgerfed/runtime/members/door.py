@@ -1,0 +1,95 @@
+"""The door at which invited partners ask to join.
+
+The founder's is open whenever its node runs. A partner's is open while it expects somebody: an invitee of its
+own, or, in a private directory, one of another member (`membership.door_notices`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import shown_url
+from ledgerfed.ledger.endpoint import for_partners
+from ledgerfed.membership.door_note import DoorNote, write_door_note
+from ledgerfed.membership.invitation import fingerprint
+from ledgerfed.membership.invitees import GuestBook
+from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, reception, require_silent
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.network import Peer
+from ledgerfed.network.tls import TlsKey
+from ledgerfed.runtime.control import Control, Pause
+from ledgerfed.runtime.members.doorkeeper import Doorkeeper, host_of
+from ledgerfed.runtime.members.inviting import founders_url
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.running import Look, Running
+from ledgerfed.runtime.storage.closing import tell_if_open
+from ledgerfed.runtime.storage.directory import bound, founded, own_signer
+from ledgerfed.store.privacy import is_private
+
+LOOK_SECONDS: Final = 0.5
+
+
+@contextmanager
+def founders_door(home: Path, founder: Founder, rpc: str, told: str, control: Control) -> Iterator[None]:
+    """Answer invited partners; `rpc` is the founder's own endpoint, and `told` the one for them."""
+    signer, decisions = own_signer(home), founder.decisions
+    anchors = for_partners(decisions.anchor_chain, founder.public_anchor_chain)
+    if decisions.anchor_every:
+        decisions = replace(decisions, anchor_chain=anchors or NO_ANCHOR_CHAIN)
+    note = DoorNote(decisions, told, founder.at(0))
+    write_door_note(home, note)
+    _tell_withheld((rpc, told), (founder.decisions.anchor_chain, anchors), control.tell)
+    tls = TlsKey(signer).server_context() if is_private(home) else None
+    with reception(partial(host_of, home, signer, note), bound(founder.host), founder.port, tls):
+        if founded(home) is None:  # else the running node says it
+            tell_if_open(home, control.tell)
+        yield
+
+
+def require_only_founder(home: Path, founder: Founder) -> None:
+    """Raise ConflictError if the founder's node already runs at its address."""
+    if (file := founded(home)) is not None:
+        signer = own_signer(home)
+        require_silent(founders_url(home, founder, signer), file.federation, signer.address)
+
+
+@contextmanager
+def door_duty(running: Running) -> Iterator[Look]:
+    """Keep a running node's door, and what it knows of the others' doors."""
+    with closing(Doorkeeper(running)) as keeper:
+        yield keeper.look
+
+
+def _tell_withheld(chain: tuple[str, str], anchors: tuple[str, str], tell: Reporter) -> None:
+    """Say of which chains partners are told no URL, and what they need then; each is (own, told)."""
+    for own, told, flag, setting in (
+        (*chain, "--rpc", "--public-rpc"),
+        (*anchors, "--anchor-chain", "`public_anchor_chain` in [own]"),
+    ):
+        if own and not told:
+            tell(
+                "endpoint",
+                f"partners are not told your URL of {shown_url(own)}, which may hold a key: each gives its "
+                f"own with `join {flag}`, unless you name a public one with {setting}",
+            )
+
+
+def await_partners(book: GuestBook, wanted: int, tell: Reporter, pause: Pause) -> list[Peer]:
+    """Return the first `wanted` approved partners, as they were invited, once there are so many."""
+    while True:
+        guests = book.read()
+        approved = [replace(g.node, name=name) for name, g in guests.items() if g.approved and g.node]
+        remedy = "; `ledgerfed invite NAME` invites one" if len(guests) < wanted else ""
+        tell.once("partners", f"{len(approved)} partners are approved, {wanted} are needed{remedy}")
+        for name, guest in guests.items():
+            if guest.address and not guest.approved:
+                key, remedy = fingerprint(guest.address), f"`ledgerfed approve {name}` lets it in"
+                tell.once("partners", f"{name} asks to join, its key is {key}; {remedy}")
+        if len(approved) >= wanted:
+            return approved[:wanted]
+        pause(LOOK_SECONDS)

@@ -1,0 +1,177 @@
+"""How a member invites partners: the founder from the start, and every other member after the founding."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+from urllib.parse import urlsplit
+
+from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, NotFoundError
+from ledgerfed.ledger.keys import Signer
+from ledgerfed.membership.door_note import DoorNote, read_door_note, write_door_note
+from ledgerfed.membership.door_notices import read_notices
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.invitation import Door, Invitation, require_name
+from ledgerfed.membership.invitees import GuestBook, invited
+from ledgerfed.membership.settings_file import Founder, read_founder
+from ledgerfed.network import Peer
+from ledgerfed.network.peer import peer_url
+from ledgerfed.network.tls import TlsKey
+from ledgerfed.protocol.change import VACANT
+from ledgerfed.runtime.storage.closing import settle_founders_privacy
+from ledgerfed.runtime.storage.directory import JOINED, founded, own_signer, remembered
+from ledgerfed.store.privacy import is_private
+
+DOOR_PORT: Final = 1
+"""How far after a partner's node its door listens, unless it is told a port."""
+OTHER_DOORS: Final = 2
+"""So many other members' doors stand in an invitation; each makes it 200 characters longer."""
+
+
+def invite_partners(
+    directory: Path,
+    file: Path,
+    names: list[str],
+    *,
+    again: bool,
+    new_key: bool = False,
+    door: str | None = None,
+) -> dict[str, Invitation]:
+    """Return an invitation for each name: the one that it has, or with `again` a new one in its place.
+
+    With `new_key` the names are members' that have lost their keys. `door` is the HOST:PORT at which a
+    partner's node answers its invitees from now on. Only the founder needs the settings `file`.
+    Raises:
+        ConfigurationError: this member has no open port, or lacks the federation's terms.
+        ConflictError: the federation is immutable, or `again` names a partner that was approved.
+        NotFoundError: `new_key` names no member.
+    """
+    for name in names:
+        require_name(name)
+    is_secure = False
+    if (directory / JOINED).exists():
+        require_joinable(directory, file)
+        signer = own_signer(directory)
+        url = pinned_door(_own_door(directory, door), signer)
+    else:
+        founder = read_founder(file)
+        if door is not None:
+            raise ConfigurationError(f"--door is for partners; the founder's is `address` in {file}")
+        require_open(founder, directory)
+        signer = own_signer(directory)
+        settle_founders_privacy(directory, founder.private, file)
+        url, is_secure = founders_url(directory, founder, signer), founder.decisions.privacy is not None
+    federation, book = founded(directory), GuestBook(directory)
+    members = {} if federation is None else members_by_name(federation)
+    if federation is not None:
+        is_secure = federation.config.privacy is not None
+    if new_key:
+        _require_replaceable(names, members, signer.address)
+    invitations = {
+        name: invited(
+            book,
+            name,
+            url,
+            signer.address,
+            again=again,
+            members=members if federation else None,
+            new_key=new_key,
+        )
+        for name in names
+    }
+    return {
+        name: replace(one, others=_other_doors(directory, members, name), is_secure=is_secure)
+        for name, one in invitations.items()
+    }
+
+
+def require_open(founder: Founder, directory: Path) -> None:
+    """Raise ConflictError if nobody can join any more."""
+    if founder.decisions.closed and founded(directory) is not None:
+        raise ConflictError("federation.toml says `closed`: nobody can join after the founding")
+
+
+def require_joinable(directory: Path, file: Path) -> None:
+    """Raise ConflictError if nobody can join any more, as a partner's terms or the founder's `file` say."""
+    if not (directory / JOINED).exists():
+        if file.exists():
+            require_open(read_founder(file), directory)
+    elif (note := read_door_note(directory)) is not None and note.decisions.closed:
+        raise ConflictError(f"{note.decisions.name!r} was founded as `closed`: nobody can join it")
+
+
+def members_by_name(file: FederationFile) -> dict[str, Peer]:
+    """Return the present members."""
+    return {name: peer for name, peer in zip(file.names, file.members, strict=True) if peer.address != VACANT}
+
+
+def founders_url(home: Path, founder: Founder, signer: Signer) -> str:
+    """Return the URL of the founder's door: pinned in a private directory, else plain HTTP."""
+    return pinned_door(founder.at(0), signer) if is_private(home) else founder.url
+
+
+def pinned_door(address: str, signer: Signer) -> str:
+    """Return the URL of the door at HOST:PORT of the member with this key."""
+    return f"https://{address}{TlsKey(signer).pin}"
+
+
+def door_address(note: DoorNote, listen: str | None) -> str | None:
+    """Return the HOST:PORT of a door: the one in the note, else next to the node's own, if it has one."""
+    if note.door is not None or listen is None:
+        return note.door
+    host, _, port = urlsplit(peer_url(listen)).netloc.rpartition(":")
+    return f"{host}:{int(port) + DOOR_PORT}" if int(port) + DOOR_PORT < 1 << 16 else None
+
+
+def _own_door(home: Path, given: str | None) -> str:
+    """Return the HOST:PORT of a partner's door, and remember one that is `given`."""
+    note, startup = read_door_note(home), remembered(home)
+    if note is None:
+        raise ConfigurationError(
+            f"{home} has joined under an earlier release and lacks the federation's terms; its node fetches "
+            "them from the founder's once both run this release, or copy door.json from another member"
+        )
+    listen = None if startup is None else startup.address
+    if given is not None:
+        note = replace(note, door=_checked_door(given, listen))
+        write_door_note(home, note)
+    address = door_address(note, listen)
+    if address is None:
+        file = founded(home)
+        known = () if file is None else file.members
+        others = ", ".join(peer.name for peer in known if peer.url and peer.name and peer.address != VACANT)
+        raise ConfigurationError(
+            "this node opens no port, so an invitee cannot reach it; name one with --door HOST:PORT, or let "
+            f"a member that listens invite{f' ({others})' if others else ''}"
+        )
+    return address
+
+
+def _checked_door(given: str, listen: str | None) -> str:
+    try:
+        url = peer_url(given)
+    except InvalidValueError:
+        url = ""
+    if not url or "://" in given:
+        raise InvalidValueError(f"--door is a host and a port such as south.example:9101, got {given!r}")
+    if listen is not None and url == peer_url(listen):
+        raise InvalidValueError(f"the node itself listens at {given}; give --door another port")
+    return given
+
+
+def _require_replaceable(names: list[str], members: dict[str, Peer], own: bytes) -> None:
+    for name in names:
+        if name not in members:
+            there = f"there are {', '.join(members)}" if members else "nothing is founded yet"
+            raise NotFoundError(f"no member is called {name!r} ({there}); invite it without --new-key")
+        if members[name].address == own:
+            raise ConflictError(f"{name} is this member; another one invites it with --new-key")
+
+
+def _other_doors(home: Path, members: dict[str, Peer], invitee: str) -> tuple[Door, ...]:
+    """Return the doors of other members, where an invitation counts too (`membership.door_notices`)."""
+    if not is_private(home):
+        return ()
+    notices = read_notices(home, [peer.address for name, peer in members.items() if name != invitee])
+    return tuple(Door(notice.door, keeper) for keeper, notice in notices.items() if notice.door)[:OTHER_DOORS]

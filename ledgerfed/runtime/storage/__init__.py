@@ -1,0 +1,1 @@
+"""A member's directory: its files, backups, upgrades, index and exports."""

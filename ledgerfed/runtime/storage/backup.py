@@ -1,0 +1,343 @@
+"""The file from which a member's node goes on elsewhere: how it is written, and unpacked again.
+
+It is a zip of the node's directory, without what a new node gets from the others: the documents of past
+rounds. Databases are copied as they stand at one moment, so the node may run meanwhile. With a
+passphrase it is encrypted as it is written (`backup_cipher`).
+
+The old node may have signed more after the backup was made, and whoever signs two different statements is
+expelled. So the journal is marked when it is unpacked, and the node signs nothing new in a round in which
+that could happen (`node.recovery`).
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import sqlite3
+import tempfile
+import zipfile
+import zlib
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager, nullcontext, suppress
+from dataclasses import replace
+from pathlib import Path, PurePosixPath
+from typing import IO, Final, cast
+
+from ledgerfed.errors import (
+    ConfigurationError,
+    InvalidValueError,
+    LedgerFedError,
+    NewerVersionError,
+    NotFoundError,
+)
+from ledgerfed.files import disk_full, replace_file, sync_file
+from ledgerfed.membership.modality_tables import Places, resolved_places
+from ledgerfed.network.peers_note import FILE as PEERS
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.versions import BACKUP
+from ledgerfed.runtime.storage.backup_cipher import ENCRYPTED_BACKUP, ENTRY, Encrypting, decrypt
+from ledgerfed.runtime.storage.directory import (
+    CLIENT_LOG,
+    ENCODINGS,
+    JOINED,
+    KEY,
+    OWN_MODEL,
+    remember,
+    remembered,
+)
+from ledgerfed.store import open_store
+from ledgerfed.store.blobs import DRAFTS
+from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
+from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
+from ledgerfed.store.directory_version import MARKER, require_known, version_in
+from ledgerfed.store.last_backup import note_backup
+from ledgerfed.tasks.forecast.member import remembered as member_data
+from ledgerfed.tasks.network.member import kept_blobs
+
+FORMAT: Final = BACKUP.name
+FIRST_RELEASED: Final = 2
+"""No release wrote backups of an earlier version."""
+ABOUT, HOME, DECISIONS = "backup.json", "home/", "federation.toml"
+DATABASE, CHAIN = "ledgerfed.sqlite", f"{OWN_CHAIN}/chain.sqlite"
+_LEFT_OUT: Final = (
+    "blobs",
+    "shares",
+    "bundles",
+    "locks",
+    ENCODINGS,
+    OWN_CHAIN,
+    CHAIN_COPY,
+    PEERS,
+    CLIENT_LOG,
+)
+"""What a new node makes or gets from others; the chain's database is copied in its own way."""
+_SALTS: Final = slice(16, 24)
+"""Of the head of a write-ahead log: random numbers that change when it begins anew."""
+
+
+class NewerBackupError(NewerVersionError, InvalidValueError):
+    """A later release wrote the backup; nothing was unpacked."""
+
+
+def write_backup(
+    output: Path, home: Path, address: str, decisions: Path, passphrase: str | None = None
+) -> list[str]:
+    """Write the backup of a node's directory, whose key has this address; return the names of its files.
+
+    Only its owner may read it. An older one is replaced when all of the new one is on disk. With a
+    `passphrase`, nothing readable is written outside the node's directory.
+    """
+    require_known(home)
+    with (
+        _room_for(output),
+        tempfile.TemporaryDirectory(prefix=".", dir=output.parent) as beside,
+        tempfile.TemporaryDirectory(prefix=".", dir=beside if passphrase is None else home) as scratch,
+    ):
+        draft = Path(beside, "backup")
+        draft.touch(mode=0o600)
+        with draft.open("rb+") as file:
+            with (
+                nullcontext(file) if passphrase is None else _encrypting(file, passphrase) as stream,
+                zipfile.ZipFile(stream, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive,
+            ):
+                archive.writestr(ABOUT, json.dumps({"format": FORMAT, "address": address}, indent=1))
+                for name, path in _files(home, Path(scratch)):
+                    if not (output.exists() and path.samefile(output)):
+                        with suppress(FileNotFoundError) if name.startswith("blobs/") else nullcontext():
+                            archive.write(path, HOME + name)  # a running node lets old shards go
+                if not (home / JOINED).exists() and decisions.exists():
+                    archive.write(decisions, HOME + DECISIONS)
+            sync_file(file)
+        replace_file(draft, output)
+    if os.access(home, os.W_OK):  # a directory may be backed up from a read-only mount
+        note_backup(home)
+    return [name.removeprefix(HOME) for name in archive.namelist()[1:]]
+
+
+def unpack_backup(
+    backup: Path,
+    home: Path,
+    data: str | None,
+    listen: str | None,
+    modalities: Places | None = None,
+    passphrase: Callable[[], str] | None = None,
+) -> tuple[str, list[str]]:
+    """Make a node's directory from a backup; return the address of its key, and the names of its files.
+
+    `data` and `listen` are where a partner's table and its node are now, None if they are where they were.
+    `modalities` are those of its files that have moved. `passphrase` is called if the backup is encrypted.
+    """
+    if (home / KEY).exists():
+        raise ConfigurationError(f"{home} holds a key, which is never overwritten; choose another with --dir")
+    if home.exists() and (not home.is_dir() or any(home.iterdir())):
+        raise ConfigurationError(f"{home} is not empty; choose another directory with --dir")
+    if not backup.exists():
+        raise NotFoundError(f"there is no backup {backup}")
+    try:
+        with _room_for(home), _opened(backup, home, passphrase) as archive:
+            address = _address(archive, backup)
+            home.parent.mkdir(parents=True, exist_ok=True)
+            with tempfile.TemporaryDirectory(prefix=".", dir=home.resolve().parent) as scratch:
+                draft = Path(scratch, "home")
+                draft.mkdir(mode=0o700)
+                names = _unpacked(archive, draft)
+                _settle(draft, data, listen, resolved_places(modalities))
+                note_backup(draft)
+                if home.exists():
+                    home.rmdir()
+                draft.rename(home)
+    except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError) as error:
+        raise InvalidValueError(f"{backup} is damaged, or no backup: {error}") from error
+    return address, names
+
+
+def kinds(names: list[str]) -> Iterator[str]:
+    """Yield in words what files with these names are."""
+    words = {
+        KEY: "the key",
+        "founded.json": "the federation's papers",
+        DECISIONS: "the founders' decisions",
+        JOINED: "the node's settings",
+        "statement.json": "the member's statement",
+        DATABASE: "the journal of what the node has signed",
+        CHAIN: "the chain",
+        OWN_MODEL: "the member's own model",
+    }
+    yield from (kind for name, kind in words.items() if name in names)
+    if forecasts := sum(name.startswith("forecasts/") for name in names):
+        yield f"the forecasts of {forecasts} rounds"
+
+
+@contextmanager
+def _room_for(path: Path) -> Iterator[None]:
+    try:
+        yield
+    except (OSError, sqlite3.Error) as error:
+        if (full := disk_full(error, path)) is None:
+            raise
+        raise full from error
+
+
+@contextmanager
+def _encrypting(file: IO[bytes], passphrase: str) -> Iterator[IO[bytes]]:
+    """Yield a stream whose bytes become the encrypted entry of a zip in `file`."""
+    with zipfile.ZipFile(file, "w") as outer:
+        outer.writestr(ABOUT, json.dumps({"format": ENCRYPTED_BACKUP.name}))
+        with outer.open(ENTRY, "w", force_zip64=True) as entry:
+            stream = Encrypting(entry, passphrase)
+            yield cast("IO[bytes]", stream)
+            stream.finish()
+
+
+@contextmanager
+def _opened(backup: Path, home: Path, passphrase: Callable[[], str] | None) -> Iterator[zipfile.ZipFile]:
+    """Yield the plain backup; an encrypted one goes into a nameless file on the disk of `home`."""
+    with zipfile.ZipFile(backup) as outer:
+        if ENTRY not in outer.namelist():
+            yield outer
+            return
+        try:
+            ENCRYPTED_BACKUP.read(json.loads(outer.read(ABOUT))["format"], backup)
+            entry = outer.open(ENTRY)
+        except NewerVersionError as error:
+            raise NewerBackupError(str(error)) from error
+        except (KeyError, TypeError, ValueError, RuntimeError) as error:
+            raise zipfile.BadZipFile(error) from error
+        near = next(folder for folder in home.resolve().parents if folder.is_dir())
+        with entry, tempfile.TemporaryFile(dir=near) as plain:
+            if passphrase is None:
+                raise ConfigurationError(f"{backup} is encrypted; give its passphrase")
+            decrypt(entry, plain, passphrase(), backup)
+            with zipfile.ZipFile(plain) as inner:
+                yield inner
+
+
+def _files(home: Path, scratch: Path) -> Iterator[tuple[str, Path]]:
+    """Yield the name of each file to keep, relative to the node's directory, and where to read it."""
+    tops = (top for top in sorted(home.iterdir()) if top.name not in _LEFT_OUT)
+    kept = (top for top in tops if not top.name.startswith((".", FORMER_CHAIN)))
+    for path in (file for top in kept for file in (sorted(top.rglob("*")) if top.is_dir() else (top,))):
+        passing = path.suffix == ".lock" or path.name.startswith((".", DATABASE))
+        if path.is_file() and not passing:
+            yield path.relative_to(home).as_posix(), path
+    if (home / DATABASE).exists():
+        yield DATABASE, _copied(home / DATABASE, scratch)
+    if (home / CHAIN).exists():
+        yield CHAIN, _copied_exclusive(home / CHAIN, scratch)
+    yield from _newest_model(home)
+    for draft in sorted((home / "blobs" / DRAFTS).rglob("*")):
+        if draft.is_file() and not draft.name.startswith("."):
+            yield draft.relative_to(home).as_posix(), draft
+
+
+def _newest_model(home: Path) -> Iterator[tuple[str, Path]]:
+    """Yield the last model, and a risk node's manifests: it needs them before it has met the others again.
+
+    Of a network, these are the manifests and the shards of the first and the last model.
+    """
+    digests = list[str | None]()
+    with suppress(NotFoundError):
+        data = member_data(home)
+        digests += data.model, *data.manifests.values()
+    with suppress(LedgerFedError):  # a backup of a damaged directory is still one
+        digests += map(to_hex, kept_blobs(home))
+    for digest in dict.fromkeys(filter(None, digests)):
+        name = digest.removeprefix("0x")
+        path = f"blobs/{name[:2]}/{name[2:4]}/{name}"
+        if (home / path).exists():
+            yield path, home / path
+
+
+def _copied(database: Path, scratch: Path) -> Path:
+    """Return a copy of a SQLite database as it stands at one moment."""
+    copy = scratch / database.name
+    with closing(sqlite3.connect(database)) as source, closing(sqlite3.connect(copy)) as target:
+        source.backup(target)
+    return copy
+
+
+def _copied_exclusive(database: Path, scratch: Path) -> Path:
+    """Return a copy of a SQLite database that a running chain lets nobody open.
+
+    The file is copied first, then its write-ahead log. What the chain moves from the log into the file
+    meanwhile is in both copies. Only when it begins the log anew is the copy made again.
+    """
+    copy, log = scratch / database.name, database.with_name(database.name + "-wal")
+    copied_log = copy.with_name(copy.name + "-wal")
+    while True:
+        before = _salts(log)
+        shutil.copyfile(database, copy)
+        if log.exists():
+            shutil.copyfile(log, copied_log)
+        if before == _salts(log) == _salts(copied_log):
+            break
+    with closing(sqlite3.connect(copy)) as whole:
+        whole.execute("PRAGMA journal_mode = DELETE")  # the log goes into the file
+    return copy
+
+
+def _salts(log: Path) -> bytes:
+    """Return what tells one run of a write-ahead log from the next; nothing if it is empty."""
+    try:
+        with log.open("rb") as file:
+            return file.read(_SALTS.stop)[_SALTS]
+    except FileNotFoundError:
+        return b""
+
+
+def _address(archive: zipfile.ZipFile, place: Path) -> str:
+    """Return the address that a backup names, if this program knows its version and that of its directory."""
+    try:
+        with suppress(KeyError, TypeError, ValueError):
+            document = json.loads(archive.read(ABOUT))
+            if BACKUP.read(document["format"], place) >= FIRST_RELEASED:
+                if HOME + MARKER in archive.namelist():
+                    version_in(archive.read(HOME + MARKER), place)
+                return str(document["address"])
+    except NewerVersionError as error:
+        raise NewerBackupError(str(error)) from error
+    raise InvalidValueError(f"{place} is no backup that this version can read; `ledgerfed backup` writes one")
+
+
+def _unpacked(archive: zipfile.ZipFile, place: Path) -> list[str]:
+    """Write the files of a backup, for their owner alone; return their names."""
+    names = [name.removeprefix(HOME) for name in archive.namelist() if name.startswith(HOME)]
+    for name in names:
+        parts = PurePosixPath(name).parts
+        if not parts or ".." in parts or name.startswith("/"):
+            raise InvalidValueError(f"the backup names a file outside the directory: {name!r}")
+        path = place.joinpath(*parts)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+        with archive.open(HOME + name) as source, os.fdopen(descriptor, "wb") as target:
+            shutil.copyfileobj(source, target)
+    return names
+
+
+def _settle(draft: Path, data: str | None, listen: str | None, moved: Places) -> None:
+    """Mark the journal, and note where a partner's table and its node are now."""
+    has_chain = (draft / CHAIN).exists()
+    with open_store(draft) as store:
+        store.journal.mark_restored(with_chain=has_chain)
+    if has_chain:
+        (draft / BEHIND).touch()
+    startup = remembered(draft)
+    if startup is None:
+        if moved:
+            raise ConfigurationError(f"--modality is for partners; a founder's files stand in {DECISIONS}")
+        if data or listen:
+            raise ConfigurationError(
+                f"--data and --listen are for partners; a founder's table and address stand in {DECISIONS}"
+            )
+        return
+    if (data or moved) and not startup.source.place:
+        raise ConfigurationError(
+            "this member's client reads its own data; leave out --data and --modality, and give "
+            "`ledgerfed up` the --client and --option that have changed"
+        )
+    source = startup.source if data is None else replace(startup.source, place=data).resolved()
+    places = {**startup.modalities, **moved}
+    remember(draft, replace(startup, source=source, address=listen or startup.address, modalities=places))
+    with suppress(NotFoundError):
+        replace(member_data(draft), source=source, modalities=places).write(draft)

@@ -1,0 +1,79 @@
+"""A workspace on disk, and the chain that belongs to it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ChainUnreachableError, ConfigurationError, shown_url
+from ledgerfed.ledger.chain import connected_chain_id
+from ledgerfed.ledger.gateway import LedgerGateway
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.runtime.chain.devnet import own_chain
+from ledgerfed.runtime.chain.embedded import is_current, known_place
+from ledgerfed.runtime.chain.stopped import copied_chain, stopped_chain
+from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.store.block_copy import FOLDER, BlockCopy
+from ledgerfed.store.chain_place import OWN_CHAIN, remembered_chain
+from ledgerfed.store.privacy import is_private
+
+ANSWER_SECONDS: Final = 5.0
+
+
+@contextmanager
+def chain_of(directory: Path, rpc: str | None, *, or_copy: bool = False) -> Iterator[str]:
+    """Yield the URL of the chain that holds the workspace's federation.
+
+    It is `rpc`, or the URL that was used last; if the chain does not answer there but lives in the workspace,
+    it runs for as long as needed. With `or_copy`, a member's copy of an embedded chain that is away will do:
+    it can only be read, and ends where the member's node last saw the chain.
+    """
+    if rpc is not None:
+        yield rpc
+        return
+    file, known = require_founded(directory), remembered_chain(directory)
+    place = known_place(directory, file)
+    for url in filter(None, dict.fromkeys((known, None if place is None else place.url))):
+        if (place is None or is_current(url, place)) and _holds(url, file):
+            yield url
+            return
+    with ExitStack() as stack:
+        if (directory / OWN_CHAIN).exists() and (place is None or place.built):
+            is_members = place is not None or is_private(directory)
+            number = 0 if place is None else place.number
+            yield stack.enter_context(
+                stopped_chain(directory, file, number) if is_members else own_chain(directory)
+            )
+            return
+        if or_copy and place is not None:
+            copy = stack.enter_context(closing(BlockCopy(directory / FOLDER)))
+            if len(copy) > file.deployed_in:
+                yield stack.enter_context(copied_chain(directory, file, copy))
+                return
+    if known is None:
+        raise ChainUnreachableError(f"no chain is known for {directory}; say where it is with --rpc URL")
+    remedy = (
+        "" if place is None else "; if its host is lost, a quorum moves it with `ledgerfed chain move NAME`"
+    )
+    raise ChainUnreachableError(
+        f"the chain of {directory} does not answer at {shown_url(known)}; start it again, or say where it is "
+        f"now with --rpc URL{remedy}"
+    )
+
+
+def _holds(url: str, file: FederationFile) -> bool:
+    """Return whether the federation is on the chain behind a URL; it is asked once."""
+    try:
+        connected_chain_id(JsonRpc(url, attempts=1, timeout=ANSWER_SECONDS), file.federation.chain_id)
+        connect(url, file)
+    except (ChainUnreachableError, ConfigurationError):
+        return False
+    return True
+
+
+def connect(url: str, file: FederationFile) -> LedgerGateway:
+    """Return a read-only gateway to the workspace's federation; ChainUnreachableError: it is not there."""
+    return LedgerGateway.connect(url, file.federation.contract, chain_id=file.federation.chain_id)

@@ -1,0 +1,1 @@
+"""The task `forecast`: members share a regression on lags, and each forecasts its own series."""

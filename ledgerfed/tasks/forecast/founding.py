@@ -1,0 +1,90 @@
+"""Completes the decisions of a federation that forecasts with the encodings of the founder's modalities.
+
+Until the founding they follow from `federation.toml` and the founder's files. Afterwards the observed
+covariates and encodings of the founding hold, since partners encode their files by them.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.exchange import Basis
+from ledgerfed.exchange.basis import VARIATION
+from ledgerfed.exchange.observed import observed_in
+from ledgerfed.forecasting.training.modalities import read_tables, settle_all
+from ledgerfed.forecasting.training.reading import read_rows
+from ledgerfed.membership.settings import Decisions
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.runtime.progress import Reporter, tell_table
+from ledgerfed.runtime.storage.directory import founded
+from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.tables.dataframe import Columns
+from ledgerfed.tables.member import MemberRows, read_member
+
+
+def with_encodings(founder: Founder, decisions: Decisions) -> Decisions:
+    """Return the decisions with the encoding of each modality that has a feature in `observed`.
+
+    Raises:
+        InvalidValueError: a file cannot be used, or a setting is unknown or malformed.
+        ConfigurationError: a file has no times, or an encoder has other weights than the settings name.
+    """
+    named = {covariate.modality for covariate in decisions.observed}
+    used = {name: one for name, one in founder.modalities.items() if name in named}
+    if not used:
+        return decisions
+    source, usual = decisions.source_of(founder.source), Columns()
+    rows = read_member(source, replace(decisions, observed=()).basis())
+    names = Columns(rows.series or usual.series, rows.time or usual.time)
+    tables = read_tables({name: one.data for name, one in used.items()}, names)
+    encodings = settle_all(tables, {name: one.chosen for name, one in used.items()}, decisions.frequency)
+    for encoding in encodings:
+        used.pop(encoding.name).require_weights(encoding)
+    for name in used:
+        raise ConfigurationError(
+            f"{tables[name].origin} has no column {names.time!r}, and forecasts use only modalities with "
+            f"times; add it, or remove the features of {name!r} from `observed`"
+        )
+    return replace(decisions, encodings=encodings)
+
+
+def told_founder(home: Path, founder: Founder, decisions: Decisions, tell: Reporter) -> Founder:
+    """Say what the founder's files hold; return its settings with the encodings, and the modalities in use.
+
+    Raises what `with_encodings` and `read_rows` raise, and ConfigurationError: `observed` names a feature
+    that its encoder does not make.
+    """
+    file = founded(home)
+    if file is None:
+        decisions = with_encodings(founder, decisions)
+    else:
+        decisions = _as_founded(decisions, Basis.from_bytes(file.config.basis), tell)
+    used = {name: one for name, one in founder.modalities.items() if name in decisions.modalities}
+    for name in founder.modalities:
+        if name not in used:
+            tell("table", f"not used: the modality {name!r}. None of its features is among the `observed`")
+    founder = replace(founder, decisions=decisions, modalities=used)
+    source = decisions.source_of(founder.source)
+    rows = read_rows(source, decisions.basis(), founder.places, work_in(home, tell))
+    _require_features(rows, decisions)
+    tell_table(tell, rows, decisions.min_series)
+    return founder
+
+
+def _as_founded(decisions: Decisions, basis: Basis, tell: Reporter) -> Decisions:
+    if {term for covariate in decisions.observed for term in covariate.terms()} != {*basis.observed.values()}:
+        tell("note", "`observed` has changed since the founding; the covariates of the founding hold")
+    yearly = VARIATION in basis.calendar  # partners who join later are told what it discloses
+    return replace(decisions, observed=observed_in(basis), encodings=basis.encodings, yearly=yearly)
+
+
+def _require_features(rows: MemberRows, decisions: Decisions) -> None:
+    made = {one.name: one.channels for one in rows.panels[0].modalities if one.name in decisions.modalities}
+    for covariate in decisions.observed:
+        if covariate.modality in made and covariate.column not in made[covariate.modality]:
+            raise ConfigurationError(
+                f"`observed` names {covariate.column!r}, and the encoder of {covariate.modality!r} makes "
+                f"{', '.join(made[covariate.modality])}; name one of these, or change the encoder's settings"
+            )

@@ -1,0 +1,152 @@
+"""Forecasting in a node: an update is the sum over the member's series, and new rows are news.
+
+Rules (ADR 24):
+- a node has news when at least `enough` rows have come since its last certified update, or it has none yet;
+- it has no news while its update would equal the last one, and neither sends nor scores while it has too few
+  series (`tasks.forecast.min_cohort`).
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import partial
+
+import numpy as np
+
+from ledgerfed.consensus import RoundInput
+from ledgerfed.exchange import model_to_theta
+from ledgerfed.forecasting.training.scoring import give_verdicts
+from ledgerfed.forecasting.training.series_sum import series_updates
+from ledgerfed.forecasting.training.update import (
+    TrainingContext,
+    UpdateMaker,
+    honest_update,
+    training_contexts,
+)
+from ledgerfed.modalities.same_ids import count_different
+from ledgerfed.node.chain_view import ChainView
+from ledgerfed.node.context import NodeContext
+from ledgerfed.node.fetching import Fetcher
+from ledgerfed.node.reporting import Reporter
+from ledgerfed.node.signing import Signing
+from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.payload import Update
+from ledgerfed.replay.rounds import CertifiedRound
+from ledgerfed.tasks.forecast.local_data import Newest, OwnRows
+from ledgerfed.tasks.forecast.min_cohort import SeriesBehind, blurred
+from ledgerfed.training.self_check import unless_refused
+from ledgerfed.training.task import RoundStart
+
+
+@dataclass(eq=False)
+class NodeForecasting:
+    """The `NodeTask` of a member that forecasts; with `_enough` 0 it takes part in every round."""
+
+    _chain: ChainView
+    _signing: Signing
+    _fetcher: Fetcher
+    _reporter: Reporter
+    _rows: OwnRows
+    _behind: SeriesBehind
+    _make_update: UpdateMaker
+    _enough: int
+    _found: Newest | None = None
+    _certified: tuple[CertifiedRound, ...] | None = None
+    _learnt: Newest | None = None
+
+    @classmethod
+    def of(
+        cls,
+        node: NodeContext,
+        rows: OwnRows,
+        behind: SeriesBehind | None = None,
+        make_update: UpdateMaker = honest_update,
+        enough: int = 1,
+    ) -> NodeForecasting:
+        """Return the task of a node with these rows; `enough` new rows of a series are news."""
+        behind = behind or SeriesBehind(node.chain, node.signing, node.reporter, rows)
+        return cls(node.chain, node.signing, node.fetcher, node.reporter, rows, behind, make_update, enough)
+
+    def renew(self) -> None:
+        self._rows.renew()
+
+    def may_send(self) -> bool:
+        return self._behind.are_enough()
+
+    def may_score(self) -> bool:
+        names = (prepared.name for prepared in self._rows.series)
+        return count_different(names) >= self._chain.config.min_series
+
+    def is_finished(self) -> bool:
+        return False
+
+    def news(self) -> object | None:
+        if not self._enough:
+            return self._chain.view.opened_at
+        learnt = self._last_learnt()
+        if learnt is not None and self._rows.newer_than(learnt) < self._enough:
+            return None
+        if not self._behind.have_news():
+            return None
+        if self._found is None or self._rows.newer_than(self._found) >= self._enough:
+            self._found = self._rows.newest()
+        return self._found
+
+    def without_news(self) -> str:
+        frequency = self._rows.series[0].train.basis.frequency
+        last = frequency.label(np.datetime64(max(self._rows.newest().values()), "s"))
+        return f"no new rows since {last}; forecasting goes on with the last model"
+
+    def update(self, start: RoundStart) -> Update:
+        self._rows.remember()
+        made = self._updates(start)
+        if self._make_update is not honest_update:
+            return self._behind.update(made)
+        return self._behind.update(made, model_to_theta(start.base), partial(unless_refused, start))
+
+    def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
+        scores = give_verdicts(self._rows.series, index, given, held)
+        if self._chain.config.min_series == 1:
+            return scores
+        return blurred(scores, index, self._signing.secret_salt("blur"))
+
+    def _updates(self, start: RoundStart) -> list[tuple[str, Update]]:
+        """Return each series' name and update, without those that fail or spoil the sum."""
+        contexts = self._reporter.counted("summing series", self._contexts(start))
+        made = series_updates(start, contexts, self._make_update, self._rows.leave_out)
+        return [(prepared.name, update) for prepared, update in made]
+
+    def _contexts(self, start: RoundStart) -> list[TrainingContext]:
+        """Return what each series' update is made from; report a drift."""
+        contexts = training_contexts(
+            self._rows.fits(),
+            start.base,
+            start.round,
+            start.index,
+            start.history,
+            drift_share=start.config.gates.drift_share,
+            declared=start.last is not None and start.last.drift.declared,
+        )
+        if any(context.drift for context in contexts):
+            self._reporter.report(
+                "drift",
+                "the newest rows differ from what the shared model expects: older ones count for less now",
+            )
+        return contexts
+
+    def _last_learnt(self) -> Newest | None:
+        """Return the newest row times behind the node's last certified update; None if there is none."""
+        view = self._chain.view
+        if self._certified is not view.certified:
+            drafted = ((done, self._rows.behind(done)) for done in reversed(view.certified))
+            known = (newest for done, newest in drafted if newest is not None and self._was_in(done))
+            self._learnt = next(known, None)
+            self._certified = view.certified
+        return self._learnt
+
+    def _was_in(self, done: CertifiedRound) -> bool:
+        """Return whether the node's update of a round was opened; yes if nobody has the manifest."""
+        if not self._fetcher.has(done.manifest):
+            return True
+        verdicts = self._fetcher.archive.manifest(done.manifest).verdicts
+        return verdicts[self._chain.index].reason not in (Reason.ABSENT, Reason.WITHHELD)

@@ -1,0 +1,345 @@
+"""What a node's directory holds for its member: where its data are, the last model, forecasts and rounds."""
+
+from __future__ import annotations
+
+import os
+import warnings
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import UTC, timedelta, timezone
+from functools import cached_property
+from itertools import count
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.exchange import Basis
+from ledgerfed.forecasting.accuracy import accuracy, gain_from_joining, kept
+from ledgerfed.forecasting.frame import TIME, forecast_columns
+from ledgerfed.forecasting.network import Shared
+from ledgerfed.forecasting.plugins import added_models
+from ledgerfed.forecasting.predict import forecast_all
+from ledgerfed.forecasting.result import Forecast, Forecasts
+from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.forecasting.training.reading import read_rows
+from ledgerfed.forecasting.tried import tried_columns
+from ledgerfed.limits import checked_horizon
+from ledgerfed.measures.gain import Gain
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.membership.modality_tables import require_among, resolved_places
+from ledgerfed.neural.forecast_model import ForecastTransformer
+from ledgerfed.neural.forecast_plan import ForecastPlan, read_plan
+from ledgerfed.neural.vectors import read_model
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.hashing import from_hex
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.model import GlobalModel, adopt_model
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.storage.directory import is_risk, read_record, require_own_data, write_record
+from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.store import BlobStore
+from ledgerfed.store.directory_version import from_fields, require_known
+from ledgerfed.tables.member import MemberRows, Source, read_member
+from ledgerfed.tasks.forecast.table_extent import shrunk_note
+from ledgerfed.tasks.withdrawal import WithoutWithdrawals
+
+if TYPE_CHECKING:
+    from concurrent.futures import Executor
+
+    import pandas as pd
+
+FILE: Final = "member.json"
+STATEMENT: Final = "statement.json"
+"""The file with the member's newest signed statement on purpose, data and people."""
+SHOWN: Final = 20
+"""The most series that an error message lists."""
+Files = Mapping[str, str | os.PathLike[str]]
+
+
+@dataclass(frozen=True, slots=True)
+class MemberData:
+    """Where a member's rows are, and what its node has made of them.
+
+    `round` and `model` are the last certified round and its model's hash, None before the first; `horizon` is
+    how many rows ahead the members forecast, and `family` this member's model family. `modalities` has the
+    member's file of each. A risk node also notes the hash of each round's manifest, and its `index` in the
+    registry.
+    """
+
+    source: Source
+    round: int | None = None
+    model: str | None = None
+    horizon: int = 7
+    modalities: Mapping[str, str] = field(default_factory=dict)
+    manifests: Mapping[str, str] = field(default_factory=dict)
+    index: int | None = None
+    family: str = AUTO
+
+    def write(self, directory: Path) -> None:
+        write_record(directory / FILE, self)
+
+
+def remembered(directory: Path) -> MemberData:
+    """Return the record in a node's directory; NotFoundError: no node has run there."""
+    require_known(directory)
+    try:
+        document = read_record(directory / FILE)
+        source = from_fields(Source, document["source"], directory / FILE)
+        return from_fields(MemberData, document | {"source": source}, directory / FILE)
+    except FileNotFoundError as error:
+        if not directory.exists():
+            raise NotFoundError(f"there is no directory {directory}; --dir names your node's") from error
+        raise NotFoundError(
+            f"{directory} has no forecasts yet: they come after the first round of a node that "
+            "`ledgerfed up` or `ledgerfed join` has started; --dir names another directory"
+        ) from error
+    except (OSError, ValueError, TypeError, KeyError) as error:
+        raise ConfigurationError(
+            f"{directory / FILE} is damaged; move it away and start the node again: {error}"
+        ) from error
+
+
+def continued(directory: Path, data: MemberData) -> MemberData:
+    """Write a starting node's record, with the last model that the directory already records, and return it.
+
+    The table's path is made absolute, so that later commands work from any directory.
+    """
+    data = replace(data, source=data.source.resolved(), modalities=resolved_places(data.modalities))
+    if (directory / FILE).exists():
+        before = remembered(directory)
+        data = replace(data, round=before.round, model=before.model, manifests=before.manifests)
+    data.write(directory)
+    return data
+
+
+def signed_statement(directory: Path) -> bytes:
+    """Return the member's newest signed statement; empty if it has signed none."""
+    try:
+        return (directory / STATEMENT).read_bytes()
+    except FileNotFoundError:
+        return b""
+
+
+def open_node(directory: str | Path, tell: Reporter | None = None) -> Member:
+    """Open the directory of a node that forecasts, whether the node runs or not; `tell` hears of long work.
+
+    Raises:
+        NotFoundError: no node has run there, or one that predicts risks.
+        ConfigurationError: the directory's record is damaged.
+    """
+    require_own_data(directory)
+    if is_risk(directory):
+        raise NotFoundError(
+            f"the federation of {directory} predicts risks, and has no forecasts; use `ledgerfed predict` "
+            "and `ledgerfed model`"
+        )
+    return Member(Path(directory), remembered(Path(directory)), tell)
+
+
+def refusals(manifest: Manifest, names: Sequence[str]) -> Iterator[str]:
+    """Yield who was not admitted to a round, and why."""
+    for verdict in manifest.verdicts:
+        if not verdict.admitted and verdict.index < len(names):
+            yield f"{names[verdict.index]} {verdict.reason.words}"
+
+
+def _only(rows: MemberRows, series: str | None) -> MemberRows:
+    found = tuple(panel for panel in rows.panels if series in (None, panel.name))
+    if not found:
+        names = [panel.name for panel in rows.panels]
+        shown = ", ".join(names[:SHOWN]) + (", …" if len(names) > SHOWN else "")
+        raise NotFoundError(f"no series {series!r}; there are {shown}")
+    return replace(rows, panels=found)
+
+
+def _on_one_clock(found: Sequence[Forecast]) -> dict[str, pd.DatetimeIndex]:
+    """Return the column of times if there are zones: in that of all series, or else in UTC."""
+    import pandas as pd
+
+    zones = {forecast.zone for forecast in found}
+    if None in zones:
+        return {}
+    instants = np.concatenate([forecast.times for forecast in found]).astype("datetime64[us]")
+    clocks = {zone.name or timezone(timedelta(seconds=zone.offsets[-1])) for zone in zones if zone}
+    return {TIME: pd.DatetimeIndex(instants, tz=UTC).tz_convert(clocks.pop() if len(clocks) == 1 else UTC)}
+
+
+@dataclass(frozen=True)
+class Member(WithoutWithdrawals):
+    """A member's forecasts, their errors and the rounds behind them; made by `ledgerfed.open`.
+
+    `forecast` reads the member's table, its modalities and the last certified model again on each call.
+    """
+
+    directory: Path
+    data: MemberData
+    tell: Reporter | None = field(default=None, repr=False, compare=False)
+
+    @cached_property
+    def basis(self) -> Basis:
+        """The columns of the shared model, or the inputs of the Transformer."""
+        return Basis.from_bytes(self._config.basis) if self.plan is None else self.plan.basis
+
+    @cached_property
+    def plan(self) -> ForecastPlan | None:
+        """The Transformer that the federation trains; None if its model is linear."""
+        network = self._config.network
+        return None if network is None else read_plan(network.builtin or "")
+
+    @cached_property
+    def _config(self) -> FederationConfig:
+        return read_federation_file(self.directory / FOUNDED).config
+
+    @property
+    def series(self) -> tuple[str, ...]:
+        """The names of the member's series."""
+        return tuple(panel.name for panel in self.rows().panels)
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Messages on what of the member's table and modalities is used, and what is not."""
+        rows = self.read()
+        return *rows.notes, *self.warnings(rows)
+
+    def warnings(self, rows: MemberRows) -> tuple[str, ...]:
+        """Return a note if the rows of all series are fewer than the node has seen."""
+        note = shrunk_note(self.directory, self.data.source, rows)
+        return () if note is None else (note,)
+
+    def rows(self, series: str | None = None) -> MemberRows:
+        """Read the rows of the member's table, of one series or of all; NotFoundError: no such series."""
+        return _only(read_member(self.data.source, self.basis), series)
+
+    def read(self, modalities: Files | None = None) -> MemberRows:
+        """Read the rows with the features of the member's modalities; `modalities` names other files."""
+        named = resolved_places(modalities)
+        require_among(named, [encoding.name for encoding in self.basis.encodings])
+        places = {**self.data.modalities, **named}
+        return read_rows(self.data.source, self.basis, places, work_in(self.directory, self.tell))
+
+    def forecasts(
+        self,
+        h: int | None = None,
+        level: Iterable[float] = (),
+        series: str | None = None,
+        modalities: Files | None = None,
+        executor: Executor | None = None,
+    ) -> tuple[Forecasts, MemberRows]:
+        """Return forecasts of the next `h` rows with notes on missing data, and the rows they are made from.
+
+        By default `h` is the federation's horizon. A file in `modalities` replaces the member's own of that
+        name. The series are spread over the `executor`.
+        Raises:
+            ConfigurationError: the federation has no such modality.
+            NotFoundError: no round has been certified yet, or the member has no such series.
+            InvalidValueError: a level is no percentage, or no series can be forecast.
+        """
+        checked_horizon(h or self.data.horizon)
+        self.global_model()  # before a large table is read
+        rows = self.read(modalities)
+        return self.forecasts_from(rows, h, level, series, executor), _only(rows, series)
+
+    def forecasts_from(
+        self,
+        rows: MemberRows,
+        h: int | None = None,
+        level: Iterable[float] = (),
+        series: str | None = None,
+        executor: Executor | None = None,
+    ) -> Forecasts:
+        """Return the `forecasts` from rows that were `read` before."""
+        panels, work, done = _only(rows, series).panels, work_in(None, self.tell), count(1)
+        found = forecast_all(
+            *(
+                panels,
+                self.basis,
+                self._shared(),
+                h or self.data.horizon,
+                level,
+                rows.newest,
+                added_models(),
+            ),
+            family=self.data.family,
+            executor=executor,
+            on_progress=lambda _: work.on_progress("forecasting series", next(done), len(panels)),
+        )
+        return replace(found, notes=(*self.warnings(rows), *found.notes))
+
+    def global_model(self) -> GlobalModel:
+        """Return the last certified model; NotFoundError: there is none yet."""
+        if self.data.model is None:
+            raise NotFoundError(
+                "no round has been certified yet; the first forecasts come with the first model"
+            )
+        digest = from_hex("model", self.data.model, 32)
+        return adopt_model(BlobStore(self.directory / "blobs").get(digest), digest)
+
+    def _shared(self) -> Shared:
+        model, network = self.global_model(), self._config.network
+        if network is None or self.plan is None:
+            return model
+        return ForecastTransformer(
+            self.plan, read_model(network, model, BlobStore(self.directory / "blobs").get)
+        )
+
+    def forecast(
+        self,
+        h: int | None = None,
+        level: Iterable[float] | None = None,
+        series: str | None = None,
+        modalities: Files | None = None,
+        executor: Executor | None = None,
+    ) -> pd.DataFrame:
+        """Return a table of the next `h` rows: unique_id, ds, ledgerfed, and a band for each level.
+
+        Times are on the member's clock if its table has one, and counted rows are numbers.
+        Warns of each series that cannot be forecast; raises what `forecasts` raises.
+        """
+        import pandas as pd
+
+        member = open_node(self.directory, self.tell)
+        found, _ = member.forecasts(h, level or (), series, modalities, executor)
+        for note in found.notes:
+            warnings.warn(note, stacklevel=2)
+        return pd.DataFrame(forecast_columns(found.found) | _on_one_clock(found.found))
+
+    def models(
+        self, h: int | None = None, series: str | None = None, executor: Executor | None = None
+    ) -> pd.DataFrame:
+        """Return the models behind `forecast`, with a row for each series and model that was tried.
+
+        The columns are those of `Simulation.models`. Warns and raises as `forecast` does.
+        """
+        import pandas as pd
+
+        found, _ = open_node(self.directory, self.tell).forecasts(h, series=series, executor=executor)
+        for note in found.notes:
+            warnings.warn(note, stacklevel=2)
+        return pd.DataFrame(tried_columns(found.found))
+
+    def accuracy(self, series: str | None = None) -> pd.DataFrame:
+        """Return the errors of earlier forecasts, by series and rows ahead (`kept_forecasts.accuracy`)."""
+        return accuracy(self.directory, self.rows(series))
+
+    def gain(self, series: str | None = None) -> Gain | None:
+        """Return the gain of earlier forecasts over those made alone; None if none has met its truth."""
+        joining = gain_from_joining(self.directory, self.rows(series))
+        return None if joining is None else joining.of_all
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds since the node started: model, refused members and the reasons."""
+        import pandas as pd
+
+        blobs = BlobStore(self.directory / "blobs")
+        names = read_federation_file(self.directory / FOUNDED).names
+        rounds = kept(self.directory).drop_duplicates("round")[["round", "cutoff", "model", "manifest"]]
+        decided = [Manifest.from_bytes(blobs.get(from_hex("manifest", m, 32))) for m in rounds["manifest"]]
+        return pd.DataFrame(
+            {
+                **rounds.to_dict("list"),
+                "admitted": [sum(v.admitted for v in manifest.verdicts) for manifest in decided],
+                "refused": ["; ".join(refusals(manifest, names)) for manifest in decided],
+            }
+        )

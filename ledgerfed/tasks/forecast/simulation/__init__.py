@@ -1,0 +1,1 @@
+"""`ledgerfed.simulate`: a federation that forecasts, on one machine; backtests and baselines."""

@@ -1,0 +1,252 @@
+"""Forecasts rows whose values are known, by models that were not trained on them.
+
+Rules:
+- a series' models are fitted once, without the tested rows, and forecast from each of those;
+- a forecast that takes another way, as with a pretrained model, a model of the member's own, or too few rows
+  for its models, is made as the member gets it, from a few cutoffs (`places`);
+- a series that could not have been forecast before the tested rows is left out; so is one that fails, with
+  the cause.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import Executor
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.exchange import Basis
+from ledgerfed.exchange.design import back
+from ledgerfed.forecasting.cold_start import FEWEST_VALUES, fewest_values
+from ledgerfed.forecasting.forecaster import Forecaster, trained
+from ledgerfed.forecasting.frame import forecast_columns
+from ledgerfed.forecasting.network import Shared
+from ledgerfed.forecasting.parallel import each
+from ledgerfed.forecasting.plugins import NONE, AddedModels, added_models
+from ledgerfed.forecasting.predict import affordable, failure, forecast_all, newest
+from ledgerfed.forecasting.result import Forecast, Forecasts
+from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.measures.gain import Losses
+from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.series import Panel
+from ledgerfed.series.arrays import Floats, Integers, Times
+from ledgerfed.tables.dataframe import Columns
+from ledgerfed.tasks.forecast.simulation.rounds import Played
+
+LEAST_TESTED: Final = 60
+MOST_WINDOWS: Final = 6
+MODELS: Final = ("naive", "alone", "together")
+
+
+@dataclass(frozen=True, slots=True)
+class Backtest:
+    """The squared errors of MODELS by series, up to `h` rows ahead, and a sentence for each that `failed`."""
+
+    h: int
+    losses: Mapping[str, Losses] = field(default_factory=dict)
+    failed: Mapping[str, str] = field(default_factory=dict)
+
+
+def most_tested(panels: Sequence[Panel], h: int) -> int:
+    """Return how many of the newest known rows to test on: four horizons or 60, at most a quarter of all.
+
+    Members with too few rows for a test of four horizons are ignored, unless most have as few.
+    """
+    lengths = sorted((int((~np.isnan(panel.target)).sum()) for panel in panels), reverse=True)
+    most = max(FEWEST_MEMBERS, len(lengths) // 2 + 1)
+    counting = [length for length in lengths if length >= 16 * h] if len(lengths) > most else lengths
+    shortest = (counting if len(counting) >= most else lengths)[-1]
+    return max(h, min(shortest // 4, max(4 * h, LEAST_TESTED)))
+
+
+def places(rows: int, h: int) -> list[int]:
+    """Return the cutoffs for tests of `h` rows, as rows before the newest value, oldest first.
+
+    They lie within the newest `rows`, one row more than `h` apart, so that they begin at different times of a
+    day or week.
+    """
+    windows = min(MOST_WINDOWS, 1 + max(0, rows - h) // (h + 1))
+    return [h + (h + 1) * window for window in reversed(range(windows))]
+
+
+def backtest(members: Sequence[Forecaster], h: int, rows: int) -> dict[str, dict[str, float]]:
+    """Return the errors by model of members that were trained without their newest `rows` values.
+
+    They are root mean squares over the tested rows and all horizons up to `h`, in the target's unit. A
+    forecast counts if it was made from the last row that was trained on or a later one, and every model made
+    one. Where a member trained on less than a season, the naive forecast repeats the last value instead. One
+    without any forecast that counts is left out.
+    """
+    tested = {m.name: _from_every_row(m, np.arange(len(m.values)), h, rows) for m in members}
+    return {name: losses.errors() for name, losses in tested.items() if losses.keys.size}
+
+
+def backtested(
+    panels: Sequence[Panel],
+    played: Played,
+    h: int,
+    rows: int,
+    executor: Executor | None,
+    on_progress: Callable[[str], None],
+) -> Backtest:
+    """Return the errors of each series on the newest `rows`, which the rounds were `played` without."""
+    added = added_models()
+    test = _Test(played.basis, played.shared, played.ahead, h, rows, newest(panels), added)
+    asked = [(panel, played.family_of(panel.name)) for panel in panels]
+    losses: dict[str, Losses] = {}
+    failed: dict[str, str] = {}
+    for panel, found in zip(panels, each(test, asked, executor, large=added != NONE), strict=True):
+        if isinstance(found, str):
+            failed[panel.name] = found
+        elif found is not None and found.keys.size:
+            losses[panel.name] = found
+        on_progress(f"testing {panel.name}")
+    return Backtest(h, losses, failed)
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _Test:
+    """The test of a series with its family; `last` is the instant of the newest value of all series."""
+
+    basis: Basis
+    model: Shared
+    ahead: int
+    h: int
+    rows: int
+    last: np.datetime64
+    added: AddedModels
+
+    def __call__(self, asked: tuple[Panel, str]) -> Losses | str | None:
+        """Return the series' losses, or why it has none; None if it is too young."""
+        panel, family = asked
+        known = (~np.isnan(panel.target[: max(0, len(panel) - self.ahead)])).sum()
+        fewest = fewest_values(panel.frequency)  # for a cold start; own models may need fewer
+        if known < min(FEWEST_VALUES, fewest):
+            return None
+        try:
+            return self._fitted_once(panel, family) or self._from_cutoffs(panel, family)
+        except InvalidValueError as error:
+            return None if known < fewest else f"{panel.name!r} was not compared: {error}"
+        except Exception as error:  # noqa: BLE001  the others are still compared
+            return f"not compared: {failure(panel, error)}"
+
+    def _fitted_once(self, panel: Panel, family: str) -> Losses | None:
+        if self.added != NONE:
+            return None
+        recent = affordable(panel, self.basis, self.h, self.ahead)
+        try:
+            member = trained(recent, self.basis, self.ahead, self.model, family)
+        except InvalidValueError:  # its forecast takes the cold start then, or says why not
+            return None
+        return _from_every_row(member, recent.instants(member.own.panel.times), self.h, self.rows)
+
+    def _from_cutoffs(self, panel: Panel, family: str) -> Losses:
+        made: list[Forecast] = []
+        for cutoff in places(self.rows, self.h):
+            earlier, after = _before([panel], self.last, cutoff)
+            given = earlier, self.basis, self.model, self.h, (), after, self.added
+            made += forecast_all(*given, family=family).found
+        true = np.concatenate([truth(panel, forecast) for forecast in made])
+        naive, alone, together = np.hstack([[f.naive, f.alone, f.mean] for f in made])
+        missed = {"naive": true - naive, "alone": true - alone, "together": true - together}
+        return Losses.of_errors(np.concatenate([forecast.times for forecast in made]), missed)
+
+
+def _from_every_row(member: Forecaster, times: Times | Integers, h: int, rows: int) -> Losses:
+    """Return the losses of a member's models on the `rows` after those that they were trained on."""
+    lag, tested = member.prepared.whole.basis.frequency.season, slice(member.trained, member.trained + rows)
+    together, alone = map(member.in_unit, member.standard_paths(h))
+    naive = _last_season(member.values, lag if lag < member.trained else 1, h)
+    unseen = np.arange(len(times[tested])) >= np.arange(h)[:, None]
+    missed = {
+        model: np.where(unseen, member.values[tested] - paths[:, tested], np.nan)
+        for model, paths in zip(MODELS, (naive, alone, together), strict=True)
+    }
+    return Losses.of_errors(times[tested], missed)
+
+
+def _last_season(values: Floats, lag: int, steps: int) -> Floats:
+    """Return the value a season or more earlier, known 1 to `steps` rows before, float64 [steps, T]."""
+    return np.array([back(values, lag * -(-step // lag)) for step in range(1, steps + 1)])
+
+
+def forecasts_at(
+    panels: Sequence[Panel],
+    basis: Basis,
+    model: Shared,
+    cutoffs: Sequence[int],
+    h: int,
+    levels: Sequence[float] = (),
+    *,
+    family: str | Mapping[str, str] = AUTO,
+    executor: Executor | None = None,
+    on_progress: Callable[[str], None] = lambda _: None,
+) -> Iterator[Forecasts]:
+    """Yield the members' forecasts of `h` rows from each cutoff, as rows before the newest value of all.
+
+    Each member's own model is fitted again at each cutoff; the shared `model` stays the same. Series that
+    begin later are left out. `family`, `executor` and `on_progress` are those of `forecast_all`.
+    """
+    last, added = newest(panels), added_models()
+    for cutoff in cutoffs:
+        earlier, after = _before(panels, last, cutoff)
+        given = earlier, basis, model, h, levels, after, added
+        yield forecast_all(*given, family=family, executor=executor, on_progress=on_progress)
+
+
+def _before(panels: Sequence[Panel], last: np.datetime64, cutoff: int) -> tuple[list[Panel], np.datetime64]:
+    """Return the panels that had begun `cutoff` rows before the instant `last`, up to then, and that time."""
+    first = panels[0]
+    after = first.instants(first.grid(first.rows_at([last]) - cutoff))[0]
+    stops = [int(np.clip(panel.rows_at([after])[0] + 1, 0, len(panel))) for panel in panels]
+    return [panel.head(stop) for panel, stop in zip(panels, stops, strict=True) if stop], after
+
+
+def windows(
+    panels: Sequence[Panel],
+    basis: Basis,
+    model: Shared,
+    cutoffs: Sequence[int],
+    h: int,
+    levels: Sequence[float],
+    names: Columns,
+    warn: Callable[[str], None],
+    *,
+    family: str | Mapping[str, str] = AUTO,
+    executor: Executor | None = None,
+    on_progress: Callable[[str], None] = lambda _: None,
+) -> dict[str, list[Any]]:
+    """Return a table of forecasts of `h` rows from each cutoff, with the true values and the naive forecasts.
+
+    `warn` is called with a message for each series that cannot be forecast; `forecasts_at` has the rest.
+    """
+    found: list[tuple[Panel, Forecast]] = []
+    by_name = {panel.name: panel for panel in panels}
+    for forecasts in forecasts_at(
+        panels, basis, model, cutoffs, h, levels, family=family, executor=executor, on_progress=on_progress
+    ):
+        found += [(by_name[forecast.series], forecast) for forecast in forecasts.found]
+        for note in forecasts.notes:
+            warn(note)
+    found.sort(key=lambda item: (item[1].series, item[1].after))
+    columns = forecast_columns([forecast for _, forecast in found], names.series, names.time)
+    first = {name: columns.pop(name) for name in (names.series, names.time)}
+    return {
+        **first,
+        "cutoff": [cell for _, f in found for cell in f.dated(np.array([f.after])) * len(f.times)],
+        names.target: np.concatenate([truth(*item) for item in found]).tolist(),
+        **columns,
+        "alone": np.concatenate([forecast.alone for _, forecast in found]).tolist(),
+        "naive": np.concatenate([forecast.naive for _, forecast in found]).tolist(),
+    }
+
+
+def truth(panel: Panel, forecast: Forecast) -> Floats:
+    """Return the true values for a forecast's times, float64 [h]; NaN where they are missing."""
+    rows = panel.rows_at(forecast.times)
+    known = np.full(max(len(panel), int(rows[-1]) + 1), np.nan)
+    known[: len(panel)] = panel.target
+    return np.asarray(known[rows])

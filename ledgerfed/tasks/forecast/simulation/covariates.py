@@ -1,0 +1,86 @@
+"""Chooses a simulation's basis with its covariates, and says which columns are used how."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.exchange import Basis
+from ledgerfed.exchange.basis import ANY, HELD, PAST, ChannelTerm
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.exchange.observed import observed_in
+from ledgerfed.exchange.screening import screen, varying
+from ledgerfed.forecasting.training.modalities import continued, unhelpful, with_modalities
+from ledgerfed.modalities.encoder import ModalityTable, Work
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.simulation.progress import progress_bar
+from ledgerfed.tables.dataframe import SeriesTable
+from ledgerfed.tables.panels import KNOWN
+from ledgerfed.tables.public_holidays import CALENDAR, PUBLIC_HOLIDAY
+
+_SHOWN: Final = 8
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Modalities:
+    """A simulation's modalities: their `tables` by name, and the `encodings` of those with times.
+
+    `zone` is the time zone of the series, and `cache` a folder for the features of recordings and images.
+    """
+
+    tables: Mapping[str, ModalityTable] = field(default_factory=dict)
+    encodings: tuple[Encoding, ...] = ()
+    zone: str | None = None
+    cache: Path | None = None
+
+    def followed_by(self, newer: Mapping[str, ModalityTable]) -> Modalities:
+        """Return the modalities with newer rows."""
+        tables = {name: continued(self.tables[name], table) for name, table in newer.items()}
+        return replace(self, tables={**self.tables, **tables})
+
+    def added_to(self, table: SeriesTable) -> tuple[SeriesTable, tuple[str, ...]]:
+        """Return the series with the modalities' features, and notes on what of these was not used."""
+        if not self.tables:
+            return table, ()
+        with progress_bar(sum(len(found.units) for found in self.tables.values())) as tell:
+            work = Work(self.cache, lambda what, done, of: tell(f"{what}: {done} of {of}"))
+            added = with_modalities(table.panels, self.encodings, self.tables, work, self.zone)
+        return replace(table, panels=added.panels), added.notes
+
+
+def chosen_basis(table: SeriesTable, ahead: int, encodings: Sequence[Encoding], *, logarithm: bool) -> Basis:
+    """Return the basis for training without the last `ahead` rows, which have no say in it."""
+    known = [ChannelTerm(KNOWN, (name,), 0, ANY if name in table.flags else HELD) for name in table.known]
+    known += [PUBLIC_HOLIDAY] * table.panels[0].has(CALENDAR, *PUBLIC_HOLIDAY.channels)
+    ordinary = int(np.median([(~np.isnan(panel.target)).sum() for panel in table.panels])) - ahead
+    given = table.panels[0].target_name, "", table.frequency, ordinary, known
+    seen = [panel.head(len(panel) - ahead) for panel in table.panels if len(panel) > ahead]
+    observed = screen(seen, shared_columns(*given, logarithm=logarithm), ordinary)
+    return shared_columns(*given, logarithm=logarithm, observed=observed, encodings=encodings, yearly=True)
+
+
+def usage(table: SeriesTable, basis: Basis, encodings: Sequence[Encoding]) -> Iterator[str]:
+    """Yield sentences on the observed covariates that are used, who lacks them, and those that are not."""
+    observed = observed_in(basis)
+    if observed:
+        yield f"observed: {', '.join(map(str, observed))}"
+    if columns := [covariate.column for covariate in observed if covariate.modality == PAST]:
+        yield f"if {', '.join(columns)} is known ahead, add the rows to come, with an empty {basis.target!r}"
+    had = {panel.name: varying(panel) for panel in table.panels} if observed else {}
+    for covariate in observed:
+        if lacking := [
+            name for name, own in had.items() if (covariate.modality, covariate.column) not in own
+        ]:
+            shown = ", ".join(lacking[:_SHOWN]) + ", …" * (len(lacking) > _SHOWN)
+            yield f"{shown}: no readings of {covariate.name!r}; forecast without it"
+    used = {(covariate.modality, covariate.column) for covariate in observed}
+    if idle := [name for name in table.past if (PAST, name) not in used]:
+        yield (
+            f"not used: {', '.join(idle)}. Earlier values do not improve the forecasts. If a column is known "
+            f"ahead, add the rows to come, with an empty {basis.target!r}"
+        )
+    yield from unhelpful(encodings, observed)

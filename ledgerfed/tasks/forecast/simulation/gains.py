@@ -1,0 +1,116 @@
+"""Says in a table and in sentences what members gain from joining, and who was refused.
+
+A sentence names a gain or a loss only where its confidence interval excludes zero (`measures.gain`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from ledgerfed.forecasting.notes import condensed
+from ledgerfed.limits import MOST_NAMED, some_of
+from ledgerfed.measures.gain import Gain, Losses, gain_over_time, standing_out
+from ledgerfed.series.frequency import Frequency, Rule
+from ledgerfed.tasks.forecast.simulation.backtest import Backtest
+from ledgerfed.tasks.forecast.simulation.comparison import ALONE, NAIVE, NO_DIFFERENCE, TOGETHER
+from ledgerfed.tasks.forecast.simulation.rounds import Played
+
+ENOUGH_HORIZONS: Final = 4
+"""With fewer tested horizons the summary says how few rows it rests on."""
+Rows = Mapping[str, Mapping[str, float | None]]
+"""The cells of a table of errors, by member or series and by column."""
+
+
+def compared(found: Backtest, owners: Mapping[str, str] | None, *, together: bool) -> Rows:
+    """Return the rows of `Simulation.compare` by member, or without `owners` by series.
+
+    Without a federation they have only `naive` and `alone`. An interval that there is not has None for ends.
+    """
+    losses = found.losses if owners is None else _by_member(found, owners)
+    if not together:
+        errors = {name: own.errors() for name, own in losses.items()}
+        return {name: {NAIVE: own[NAIVE], ALONE: own[TOGETHER]} for name, own in errors.items()}
+    return {
+        name: own.errors() | gain_over_time([own], TOGETHER, ALONE, found.h).document()
+        for name, own in losses.items()
+    }
+
+
+def average_gain(found: Backtest, owners: Mapping[str, str]) -> Gain | None:
+    """Return the members' mean gain from joining; None if none was compared."""
+    losses = [*_by_member(found, owners).values()]
+    return gain_over_time(losses, TOGETHER, ALONE, found.h) if losses else None
+
+
+def worth_joining(
+    found: Backtest, owners: Mapping[str, str], tested: int, frequency: Frequency
+) -> Iterator[str]:
+    """Yield sentences on the gain from joining in the newest `tested` rows, and on who was not compared."""
+    losses, gain = _by_member(found, owners), average_gain(found, owners)
+    if gain is None:
+        yield "no series could be tested" if found.failed else "too few rows to say whether joining helps"
+    else:
+        worth = gain.of_joining()
+        if gain.shown() and abs(gain.percent) < NO_DIFFERENCE:
+            worth = f"joining makes practically no difference ({gain.interval()})"
+        yield f"{span(found.h, frequency)} ahead, {worth}, on average over {len(losses)} members"
+        each = {name: gain_over_time([own], TOGETHER, ALONE, found.h) for name, own in losses.items()}
+        yield from standing_out(each, NO_DIFFERENCE)
+        if tested < ENOUGH_HORIZONS * found.h:
+            yield f"that rests on the newest {span(tested, frequency)} only"
+        tried = {*losses, *(owners[series] for series in found.failed)}
+        if young := [name for name in dict.fromkeys(owners.values()) if name not in tried]:
+            yield f"too few rows to compare: {some_of(young)}"
+    errors = {name: own.errors() for name, own in losses.items()}
+    if naive := [name for name, e in errors.items() if e[NAIVE] < min(e[ALONE], e[TOGETHER])]:
+        yield f"repeating {last_season(frequency)} was better than both models for {some_of(naive)}"
+
+
+def not_compared(found: Backtest) -> tuple[str, ...]:
+    """Return sentences on the series whose test failed, each with the cause."""
+    return condensed([*found.failed.values()])
+
+
+def _by_member(found: Backtest, owners: Mapping[str, str]) -> dict[str, Losses]:
+    """Return each member's losses; its errors are the root mean squares of those of its series."""
+    own: dict[str, list[Losses]] = {}
+    for series, losses in found.losses.items():
+        own.setdefault(owners[series], []).append(losses)
+    return {member: Losses.pooled(parts) for member, parts in own.items()}
+
+
+def span(rows: int, frequency: Frequency) -> str:
+    """Return a number of rows in words, such as `7 rows`; months, quarters and years are called so."""
+    count, _, unit = str(frequency).partition(" ")
+    return f"{rows} {unit if frequency.rule is Rule.MONTHS and count == '1' else 'row'}{'s' * (rows != 1)}"
+
+
+def last_season(frequency: Frequency) -> str:
+    """Return in words what the naive forecast repeats."""
+    return "the last value" if frequency.season == 1 else f"the last {span(frequency.season, frequency)}"
+
+
+def refusals(played: Played) -> list[tuple[str, int, str]]:
+    """Return the member, the round and the reason in words of each refused update; who sat out sent none."""
+    silent = {(one.round, one.index) for one in played.sat_out}
+    return [
+        (played.names[verdict.index], manifest.round, verdict.reason.words)
+        for manifest in played.decided
+        for verdict in manifest.verdicts
+        if verdict.index < len(played.names) and not verdict.admitted
+        if (manifest.round, verdict.index) not in silent
+    ]
+
+
+def setbacks(played: Played) -> Iterator[str]:
+    """Yield sentences on refused members and aborted rounds."""
+    rounds: dict[str, dict[str, list[str]]] = {}
+    for member, number, reason in refusals(played):
+        rounds.setdefault(reason, {}).setdefault(member, []).append(str(number))
+    for why, members in rounds.items():
+        for who, numbers in [*members.items()][:MOST_NAMED]:
+            yield f"{who} was refused in round {', '.join(numbers)}: it {why}"
+        if others := [*members][MOST_NAMED:]:
+            yield f"likewise {some_of(others)}"
+    yield from (f"a round was given up: {reason}" for reason in played.given_up)

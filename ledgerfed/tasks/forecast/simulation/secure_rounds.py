@@ -1,0 +1,83 @@
+"""Trains a federation with secure sums on the given panels, in memory or on a chain.
+
+Rules:
+- the terms are those that a founder gets by default, for the rows of the median series;
+- sums are opened as long as enough members have a batch, so a short history makes fewer than were asked for;
+- a hostile member sends what the bounds allow. Nobody is refused or named for it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError, RoundAbortedError
+from ledgerfed.exchange import Basis
+from ledgerfed.forecasting.training.sums import ForecastSums
+from ledgerfed.forecasting.training.update import UpdateMaker
+from ledgerfed.membership.defaults import forecast_privacy
+from ledgerfed.membership.secure_settings import SecureSettings
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.manifest import Outcome
+from ledgerfed.series import Panel
+from ledgerfed.simulation.sum_run import SumRun
+from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
+from ledgerfed.tasks.forecast.simulation.played import Played
+from ledgerfed.training.spent import Span
+from ledgerfed.training.sum_task import Summand, SumStart, SumTask
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Hostile:
+    """A `SumTask` that sends what `falsify` makes of an honest member's numbers."""
+
+    honest: SumTask
+    falsify: Callable[[SumStart, tuple[int, ...]], tuple[int, ...]]
+
+    def lacks(self, start: SumStart) -> str | None:
+        return self.honest.lacks(start)
+
+    def summand(self, start: SumStart) -> Summand:
+        honest = self.honest.summand(start)
+        return replace(honest, values=self.falsify(start, honest.values))
+
+    def everything(self) -> tuple[Span, ...]:
+        return self.honest.everything()
+
+
+def secure_configuration(
+    config: FederationConfig, basis: Basis, panels: Sequence[Panel], batches: int
+) -> FederationConfig:
+    """Return an open configuration with secure sums, for members that have these series."""
+    rows = int(np.median([np.count_nonzero(~np.isnan(panel.target)) for panel in panels]))
+    return SecureSettings().applied(config, replace(forecast_privacy(basis, rows), batches=batches))
+
+
+def sum_tasks(members: Sequence[Sequence[Panel]], attacks: Mapping[int, UpdateMaker]) -> list[SumTask]:
+    """Return the task of each member with its series; InvalidValueError: an attack needs open updates."""
+    tasks: list[SumTask] = [ForecastSums(partial(tuple, panels)) for panels in members]
+    for index, attack in attacks.items():
+        if not isinstance(attack, SignFlip | FreeRider):
+            raise InvalidValueError(f"{attack!r} makes open updates; attack a secure sum by a sign flip")
+        tasks[index] = Hostile(tasks[index], attack.hidden)
+    return tasks
+
+
+def all_sums(run: SumRun) -> Iterator[Outcome]:
+    """Yield the outcome of each sum; if there is none, the run's `sat_out` says why members have no batch."""
+    while not run.round or run.is_due():
+        outcome = run.play()
+        if isinstance(outcome, RoundAbortedError):
+            return
+        yield outcome
+
+
+def of_sums(played: Played, *, hostile: bool) -> str:
+    """Return a note on the sums that were opened."""
+    sizes = sorted({len(manifest.sums.roster) for manifest in played.decided if manifest.sums})
+    members, count = " to ".join(map(str, dict.fromkeys(sizes[:1] + sizes[-1:]))), len(played.decided)
+    note = f"updates are hidden; {count} secure sum{'s' * (count != 1)} of {members} members made the model"
+    return note + ". A hostile member is limited by the bounds, and is neither refused nor named" * hostile

@@ -1,0 +1,212 @@
+"""Try a federation on a data frame: members have a series each, or several, and are all on this machine.
+
+    fed = simulate(df, h=7)
+    fed.forecast(level=[80, 95])  # for each member the next seven rows
+    fed.compare()                 # the gain from joining
+
+Members fit, commit, score and decide by the same functions and in the same integers as deployed nodes; only
+signatures, network and chain are left out. With `ledger=True` these are real too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from concurrent.futures import Executor
+from dataclasses import replace
+from numbers import Integral
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.forecasting.network import TRANSFORMER
+from ledgerfed.forecasting.parallel import require_executor
+from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.forecasting.training.modalities import read_tables, settle_all, static_notes
+from ledgerfed.limits import checked_horizon, some_of
+from ledgerfed.membership.defaults import BATCHES
+from ledgerfed.membership.secure_settings import require_mode
+from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.neural.schedule import Schedule
+from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.simulation.progress import progress_bar
+from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tables.timing import Timing
+from ledgerfed.tasks.forecast.simulation.choices import ATTACKS as ATTACKS
+from ledgerfed.tasks.forecast.simulation.choices import attacks_of, families_of, require_families
+from ledgerfed.tasks.forecast.simulation.covariates import Modalities
+from ledgerfed.tasks.forecast.simulation.frames import Frames
+from ledgerfed.tasks.forecast.simulation.gains import ENOUGH_HORIZONS as ENOUGH_HORIZONS
+from ledgerfed.tasks.forecast.simulation.members import grouped
+from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation as Simulation
+from ledgerfed.tasks.transformer.simulation.forecast import ROUNDS as TRANSFORMER_ROUNDS
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+WORKSPACE: Final = "ledgerfed-simulation"
+ROUNDS: Final = 2
+MOST_BATCHES: Final = 64
+
+
+def simulate(
+    df: Any,
+    h: int,
+    hostile: Mapping[Any, str] | None = None,
+    *,
+    family: str | Mapping[Any, str] = AUTO,
+    X_df: Any = None,
+    modalities: Mapping[str, Any] | None = None,
+    encoders: Mapping[str, Mapping[str, Any]] | None = None,
+    cache: str | Path | None = None,
+    ignore: str | Iterable[str] = (),
+    rounds: int | None = None,
+    ledger: bool = False,
+    directory: str | Path | None = None,
+    keep_unusual: bool = False,
+    id_col: str | Sequence[str] = "unique_id",
+    time_col: str = "ds",
+    target_col: str = "y",
+    freq: str | int | pd.DateOffset | None = None,
+    agg: str | None = None,
+    timezone: str | None = None,
+    country: str | Mapping[Any, str] | None = None,
+    member_col: str | None = None,
+    n_members: int | None = None,
+    executor: Executor | None = None,
+    privacy: str = OPEN,
+    client: str | None = None,
+    options: Mapping[str, Any] | None = None,
+) -> Simulation:
+    """Return a federation of the series of `df`, after it has trained together.
+
+    With fewer than four members, which make no federation, each series is forecast by a model of its own.
+    Args:
+        df: a pandas, polars or pyarrow frame with one row per series and time (`tables.dataframe` has the
+            rules).
+        h: how many rows ahead to forecast.
+        hostile: members that attack, by name, and how: "sign flip" or "free rider".
+        family: the members' local model, which makes their updates and enters their forecasts: a name that
+            `ledgerfed models` lists, or a mapping from member to name. "auto" selects for each series by
+            rolling-origin validation, and is the family of members that the mapping lacks.
+        X_df: the rows to come, with the columns that are known ahead; they may also be in `df`.
+        modalities: further tables by name, as frames or paths, each with its own times: wide or long tables,
+            or lists of recordings or images. One without `id_col` applies to all series.
+        encoders: settings of a modality's encoder, such as {"weather": {"statistics": ["max"]}}.
+        cache: a folder that keeps the features of recordings and images.
+        ignore: columns to leave out. Other columns of numbers that are not known ahead are observed
+            covariates, and are used at the lags that improve the forecasts.
+        rounds: how many rounds the members train; by default 2. With secure sums, the most batches that a
+            member's history is cut into, each for one sum; by default 4.
+        ledger: run the rounds on a real chain, and leave a workspace for `ledgerfed serve` and `ledgerfed
+            audit export`.
+        directory: the workspace, a new directory; by default `ledgerfed-simulation`.
+        keep_unusual: use values many times as large as usual; by default they are left out and reported.
+        id_col: the column that names the series, or several; a frame without it is one series.
+        freq: the frequency, as a pandas alias such as "MS" or "B"; by default the table's own.
+        agg: how several rows of one period become one, such as "sum".
+        timezone: the local clock, such as "Europe/Berlin"; by default that of the times.
+        country: whose public holidays are used, such as "DE" or "DE-BY"; or a country for each member.
+        member_col: the column that names each series' member; by default each series is a member.
+        n_members: instead of `member_col`, deal the series into so many members.
+        executor: fits and forecasts the series in parallel, with the same results. It must stay open while
+            the federation is used.
+        privacy: "secure-sum" hides the members' updates, and opens only their sums. A hostile member is then
+            limited, but not refused.
+        client: "transformer" trains the built-in patch Transformer in place of the linear model, by default
+            for 20 rounds. It needs the extra `torch`.
+        options: the Transformer's `steps` in a round, `batch_size` and `learning_rate`.
+    Raises:
+        InvalidValueError: the frame cannot be used or is beyond the `limits`, all series are too short, or
+            there are too few members for an attack or a ledger.
+        NotFoundError: there is no such member, family, attack or column to ignore.
+        ConfigurationError: the workspace is not empty, or PyTorch is missing.
+    """
+    h = checked_horizon(h)
+    require_executor(executor)
+    require_families(family)
+    schedule = _schedule(client, options, hostile or {}, require_mode(privacy), ledger=ledger)
+    rounds = TRANSFORMER_ROUNDS if schedule and rounds is None else _rounds(rounds, privacy)
+    if directory is not None and not ledger:
+        raise InvalidValueError("only the ledger needs a directory; give ledger=True, too")
+    timing = Timing(freq, agg, timezone, country).checked()
+    grouping, keys = grouped(df, id_col, member_col, n_members)
+    grouping.require_few_enough(df, keys, h, ledger=ledger)
+    frames = Frames.of(df, keys, time_col, target_col, timing)
+    names, rows = frames.names, frames.long(df) if X_df is None else frames.joined(df, X_df)
+    series, of_members = frames.known, grouping.of_members(frames)
+    families = families_of(family, [*dict.fromkeys(grouping.owners(frames, series).values())], of_members)
+    ignored, timing_of_each = _ignored(ignore, frames, df, X_df), grouping.by_series(timing, frames, series)
+    with progress_bar(None) as tell:
+        tell(f"reading {len(series):,} series")
+        table = read_series(rows, h, names, keep_unusual=keep_unusual, ignore=ignored, timing=timing_of_each)
+    members = [*dict.fromkeys(grouping.owners(frames, [panel.name for panel in table.panels]).values())]
+    if len(members) < FEWEST_MEMBERS:
+        few = (
+            f"a federation needs {FEWEST_MEMBERS} members, the table has {len(members)} ({some_of(members)})"
+        )
+        if hostile or ledger:
+            raise InvalidValueError(f"{few}; {grouping.rule(frames)}")
+        alone = f"each {'series ' * grouping.groups}was forecast alone"
+        rounds, table = 0, replace(table, notes=(*table.notes, f"{few}: {alone}"))
+    attacks = attacks_of(hostile or {}, members, of_members)
+    workspace = Path(directory or WORKSPACE) if ledger else None
+    tables = read_tables({} if modalities is None else modalities, names)
+    encodings = settle_all(tables, encoders or {}, table.frequency)
+    others = Modalities(tables, encodings, frames.zone, None if cache is None else Path(cache))
+    table, said = others.added_to(table)
+    table = replace(table, notes=(*table.notes, *static_notes(tables, names.time), *said))
+    given = rows, frames, table, h, attacks, rounds, workspace
+    return Simulation(
+        *given,
+        keep_unusual=keep_unusual,
+        modalities=others,
+        timing=timing,
+        grouping=grouping,
+        executor=executor,
+        families=families,
+        privacy=privacy,
+        schedule=schedule,
+    )
+
+
+def _schedule(
+    client: str | None,
+    options: Mapping[str, Any] | None,
+    hostile: Mapping[Any, str],
+    privacy: str,
+    *,
+    ledger: bool,
+) -> Schedule | None:
+    """Return how the members train the Transformer; None if their model is linear."""
+    if client is None and not options:
+        return None
+    if client != TRANSFORMER:
+        raise InvalidValueError(
+            f'client and options are for client="{TRANSFORMER}", got {client!r:.60}; `simulate_network` '
+            "takes clients of your own"
+        )
+    if ledger or privacy != OPEN or {*hostile.values()} - {"sign flip"}:
+        raise InvalidValueError(
+            'the Transformer is simulated in memory, with open updates and the attack "sign flip"; leave out '
+            "ledger, privacy and other attacks"
+        )
+    return Schedule().chosen(options or {})
+
+
+def _rounds(rounds: int | None, privacy: str) -> int:
+    if rounds is None:
+        return ROUNDS if privacy == OPEN else BATCHES
+    if privacy != OPEN and (not isinstance(rounds, Integral) or not 0 <= rounds <= MOST_BATCHES):
+        raise InvalidValueError(f"with secure sums, rounds is from 0 to {MOST_BATCHES}, got {rounds!r}")
+    return rounds if privacy == OPEN else int(rounds)
+
+
+def _ignored(ignore: str | Iterable[str], frames: Frames, *given: Any) -> set[str]:
+    """Return the names of the columns to leave out; NotFoundError: one is no covariate of any frame."""
+    ignored = {ignore} if isinstance(ignore, str) else set(map(str, ignore))
+    others = sorted({name for frame in given if frame is not None for name in frames.others(frame)})
+    if unknown := sorted(ignored.difference(others)):
+        raise NotFoundError(
+            f"no column {unknown[0]!r} to ignore; the covariates are {', '.join(others) or 'none'}"
+        )
+    return ignored

@@ -1,0 +1,472 @@
+"""What a user can ask of a simulated federation: forecasts, their errors, and the models behind them."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Iterable, Mapping, Sequence
+from concurrent.futures import Executor
+from dataclasses import replace
+from functools import cached_property, partial
+from math import nan
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from ledgerfed.display.text import visible
+from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.files import require_spared
+from ledgerfed.forecasting.frame import forecast_columns
+from ledgerfed.forecasting.notes import condensed
+from ledgerfed.forecasting.plugins import added_models, model_files
+from ledgerfed.forecasting.predict import checked_levels, forecast_all, newest
+from ledgerfed.forecasting.result import Forecasts
+from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.forecasting.training.modalities import read_tables
+from ledgerfed.forecasting.training.update import UpdateMaker
+from ledgerfed.forecasting.tried import tried_columns
+from ledgerfed.limits import MOST_FORECASTS, checked_count, checked_horizon, require_at_most
+from ledgerfed.measures.gain import Gain
+from ledgerfed.measures.lighter_updates import lighter_updates
+from ledgerfed.membership.defaults import fewest_updates
+from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.neural.schedule import Schedule
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.series import Panel
+from ledgerfed.series.frequency import Frequency
+from ledgerfed.simulation.progress import progress_bar
+from ledgerfed.tables.dataframe import Columns, SeriesTable, read_series
+from ledgerfed.tables.timing import Timing
+from ledgerfed.tasks.forecast.log_transform import in_logarithms, suits_logarithm
+from ledgerfed.tasks.forecast.simulation.backtest import Backtest, backtested, most_tested, places, windows
+from ledgerfed.tasks.forecast.simulation.comparison import Worth, against_rivals, gain_of
+from ledgerfed.tasks.forecast.simulation.covariates import Modalities, chosen_basis, usage
+from ledgerfed.tasks.forecast.simulation.frames import Frames
+from ledgerfed.tasks.forecast.simulation.gains import (
+    average_gain,
+    compared,
+    not_compared,
+    refusals,
+    setbacks,
+    worth_joining,
+)
+from ledgerfed.tasks.forecast.simulation.members import UNGROUPED, Grouping
+from ledgerfed.tasks.forecast.simulation.rounds import Played, play, steps_of
+from ledgerfed.tasks.forecast.simulation.secure_rounds import of_sums
+from ledgerfed.tasks.transformer.simulation.forecast import PlayedNetwork, play_transformer
+
+if TYPE_CHECKING:
+    from matplotlib.figure import Figure
+
+
+class Simulation:
+    """A trained federation, from which members get forecasts and comparisons; made by `simulate`.
+
+    Every table is of the kind that was given, pandas for instance. `notes` say what of the table was used,
+    and `member_of` whose each series is. `executor` may be replaced, by None for instance when it has closed.
+    `privacy` is "open" or "secure-sum". With a `schedule`, the members train the Transformer.
+    """
+
+    def __init__(
+        self,
+        rows: Any,
+        frames: Frames,
+        table: SeriesTable,
+        h: int,
+        attacks: Mapping[int, UpdateMaker],
+        rounds: int,
+        workspace: Path | None,
+        *,
+        keep_unusual: bool,
+        modalities: Modalities | None = None,
+        timing: Timing = Timing(),
+        grouping: Grouping = UNGROUPED,
+        executor: Executor | None = None,
+        families: Mapping[str, str] | None = None,
+        privacy: str = OPEN,
+        schedule: Schedule | None = None,
+    ) -> None:
+        self.privacy, self._schedule = privacy, schedule
+        self._timing, self._grouping, self.executor = timing, grouping, executor
+        self._of_members = grouping.of_members(frames)
+        self._modalities = modalities or Modalities()
+        self._logarithm = suits_logarithm(table.panels)
+        self.h = h
+        self.member_of = grouping.owners(frames, [panel.name for panel in table.panels])
+        self.members = tuple(dict.fromkeys(self.member_of.values()))
+        self._families = {s: (families or {}).get(member, AUTO) for s, member in self.member_of.items()}
+        self.notes = (*condensed(table.notes), *grouping.notes(frames, self.member_of))
+        self.notes += (in_logarithms(frames.names.target),) * self._logarithm
+        self._rows, self._table, self._frames, self._names = rows, table, frames, frames.names
+        self._attacks, self._rounds, self._keep_unusual = attacks, rounds, keep_unusual
+        self._earlier: dict[int, Played] = {}
+        self._played = self._play(h, workspace)
+        self.notes += tuple(usage(table, self._played.basis, self._modalities.encodings))
+        self.notes += condensed(self._played.notes)
+        self.notes += lighter_updates(self._played.decided, self._played.names.__getitem__)
+        if self._rounds and not self._played.together:
+            self._rounds, able = 0, len(self._played.names)
+            few = f"a round needs {fewest_updates(FEWEST_MEMBERS)} members that can train, and {able} can"
+            if self._played.sat_out:
+                few = "too few members have a batch for a secure sum"
+            self.notes += (f"{few}: each series was forecast alone",)
+        if self._rounds and privacy != OPEN:
+            self.notes += (of_sums(self._played, hostile=bool(attacks)),)
+
+    def __repr__(self) -> str:
+        return "\n".join(map(visible, [*self.summary(), *self.notes]))
+
+    @property
+    def model(self) -> str:
+        """The hash of the last certified model."""
+        return to_hex(self._played.model.hash())
+
+    @property
+    def played(self) -> Played:
+        """The rounds as they were played: models, manifests and payload sizes."""
+        return self._played
+
+    @property
+    def trained_together(self) -> bool:
+        """Whether there were members enough for a federation; otherwise each series was forecast alone."""
+        return self._rounds > 0
+
+    @property
+    def season(self) -> int:
+        """The number of rows in the season that the naive forecast repeats."""
+        return self.frequency.season
+
+    @property
+    def frequency(self) -> Frequency:
+        """The calendar rule of all series."""
+        return self._table.frequency
+
+    @property
+    def columns(self) -> Columns:
+        """The names of the columns of series, time and target."""
+        return self._names
+
+    def with_keys(self, columns: Mapping[str, Sequence[Any]]) -> dict[str, list[Any]]:
+        """Return table columns in which that of the series' names is split into the user's key columns."""
+        keys, series = self._names.keys, self._names.series
+        if not keys or series not in columns:
+            return {name: list(cells) for name, cells in columns.items()}
+        parts = {name: self._frames.parts(name) for name in set(columns[series])}
+        split = {key: [parts[name][place] for name in columns[series]] for place, key in enumerate(keys)}
+        return split | {name: list(cells) for name, cells in columns.items() if name != series}
+
+    def summary(self) -> list[str]:
+        """Return sentences on the gain from joining, on series that failed their test, and on refusals.
+
+        A gain or a loss is named only where its 95 % confidence interval excludes zero.
+        """
+        if not self._rounds:
+            return []
+        said = worth_joining(self._tested, self.member_of, self.tested_rows, self.frequency)
+        return [*said, *self.not_compared(), *setbacks(self._played)]
+
+    def gain(self) -> Gain | None:
+        """Return the members' mean gain from joining with its interval; None if it cannot be measured."""
+        return average_gain(self._tested, self.member_of) if self._rounds else None
+
+    def not_compared(self) -> tuple[str, ...]:
+        """Return sentences on the series that `compare` lacks because their test failed, with the causes."""
+        return not_compared(self._tested)
+
+    def forecast(
+        self,
+        h: int | None = None,
+        df: Any = None,
+        X_df: Any = None,
+        level: Iterable[float] | None = None,
+        modalities: Mapping[str, Any] | None = None,
+    ) -> Any:
+        """Return the next rows of each series: `unique_id`, `ds`, `ledgerfed`.
+
+        For every `level`, such as 80, also `ledgerfed-lo-80` and `ledgerfed-hi-80`, a band that should
+        contain 80 % of the true values. The shared model is not trained again.
+        Args:
+            h: how many rows; by default the `h` given to `simulate`.
+            df: newer rows, of all series or of some; then only these are forecast.
+            X_df: the rows to come, with the columns that are known ahead.
+            modalities: newer rows of modalities that were given to `simulate`, by name.
+        Raises:
+            InvalidValueError: a frame cannot be used, or a level is not between 1 and 100.
+            NotFoundError: `simulate` was given no such modality.
+        """
+        found = self.forecasts(h, df, X_df, level, modalities)
+        _warn(found.notes)
+        return self._frames.made(forecast_columns(found.found, self._names.series, self._names.time))
+
+    def forecasts(
+        self,
+        h: int | None = None,
+        df: Any = None,
+        X_df: Any = None,
+        level: Iterable[float] | None = None,
+        modalities: Mapping[str, Any] | None = None,
+    ) -> Forecasts:
+        """Like `forecast`, but return a `Forecasts` object, with the warnings as notes."""
+        steps = checked_horizon(self.h if h is None else h, len(self._table.panels) if df is None else 1)
+        table = self._rows_now(steps, df, X_df, {} if modalities is None else modalities)
+        found = self._forecast(table.panels, steps, level or (), table.newest)
+        known = set(self._table.doubts)
+        doubts = condensed([doubt for doubt in table.doubts if doubt not in known])
+        found = replace(found, notes=(*doubts, *found.notes))
+        used = {*self._table.known, *self._table.with_levels}
+        unused = [] if X_df is None else sorted(self._frames.others(X_df) - used)
+        if not unused:
+            return found
+        note = f"{', '.join(unused)}: not used, since the federation trained without; give X_df to simulate"
+        return replace(found, notes=(note, *found.notes))
+
+    def models(self, h: int | None = None) -> Any:
+        """Return the models behind `forecast`, with a row for each series and model that was tried.
+
+        `model` is a family, or `global`, `transformer`, `chronos-2` or `own`. `weight` is its share of the
+        forecast, and `weight_alone` that of the forecast without the federation, as means over the horizons.
+        `validation_error` is its RMSE in rolling-origin validation, in the unit of the target; NaN if it was
+        not validated. `chosen` marks the family that makes an open update, and `parameters` is a JSON object.
+        Args:
+            h: for forecasts of how many rows; by default the `h` given to `simulate`.
+        """
+        found = self.forecasts(h)
+        _warn(found.notes)
+        taken = (*self._names.keys, self._names.time)
+        return self._frames.made(tried_columns(found.found, self._names.series, taken))
+
+    def compare(self, *, rivals: bool = False, per_series: bool = False) -> Any:
+        """Return each member's errors on its newest rows, forecast by models that were not trained on them.
+
+        `naive` repeats the last season, `alone` are the member's own models in ledgerfed, `together` is the
+        federation's forecast; without a federation there are only `naive` and `alone`. Root mean squared
+        errors over all horizons up to `h`, in the unit of the target; `gain` is how much smaller the error is
+        together than alone, in per cent, and `gain-lo-95` and `gain-hi-95` are the ends of its 95 %
+        confidence interval, NaN where too few rows were tested. A member's errors are the root mean squares
+        of its series'.
+        Args:
+            rivals: compare also with the best models outside ledgerfed, which takes minutes and the extra
+                `compare`. `best own` is the error of the model named in `own`, `pooled` that of one LightGBM
+                on all members' rows, and `gain` is relative to `best own`. All are fitted again for each
+                forecast. There is a row for each series.
+            per_series: give a row for each series, also where members have several.
+        Raises:
+            ConfigurationError: the extra `compare` is not installed.
+            InvalidValueError: no series has rows enough.
+        """
+        rows = self.compare_rows(per_series=per_series) if not rivals else self.worth_rows(self.worth())
+        failed = () if rivals else self.not_compared()
+        if not rows:
+            raise InvalidValueError(
+                next(iter(failed), "too few rows to compare models on; give longer histories")
+            )
+        _warn(failed)
+        frames = self._frames if rivals or per_series else self._of_members
+        return frames.made(
+            {name: [nan if row[name] is None else row[name] for row in rows] for name in rows[0]}
+        )
+
+    def compare_rows(self, *, per_series: bool = False) -> list[dict[str, Any]]:
+        """Return the table of `compare` as one mapping for each member, or for each series."""
+        heading = self._names.series if per_series else self._of_members.names.series
+        rows = compared(self._tested, None if per_series else self.member_of, together=self.trained_together)
+        return [{heading: name, **row} for name, row in rows.items()]
+
+    def worth(self, *, baselines: bool = True) -> tuple[Worth, ...]:
+        """Return each series' errors with the federation and with the best models that its member has alone.
+
+        Args:
+            baselines: whether to measure `best own` and `pooled`, which need the extra `compare`.
+        Raises:
+            ConfigurationError: the extra `compare` is not installed.
+            InvalidValueError: too few rows are left to train on.
+        """
+        cutoffs = places(self.tested_rows, self.h)
+        played, panels = self._without(cutoffs[0]), self._table.panels
+        with progress_bar(len(panels) * len(cutoffs)) as tell:
+            return against_rivals(
+                panels,
+                played.basis,
+                played.shared,
+                cutoffs,
+                self.h,
+                tell,
+                baselines=baselines,
+                family=self._families,
+                executor=self.executor,
+            )
+
+    def worth_rows(self, found: Iterable[Worth]) -> list[dict[str, Any]]:
+        """Return the results of `worth` as one mapping for each series."""
+        return [
+            {self._names.series: w.series, **w.errors, "own": w.own, **gain_of([w]).document()} for w in found
+        ]
+
+    def cross_validation(
+        self,
+        h: int | None = None,
+        n_windows: int | None = None,
+        step_size: int | None = None,
+        level: Iterable[float] | None = None,
+    ) -> Any:
+        """Return forecasts of rows whose values are known, by a federation trained without them.
+
+        The columns are those of `forecast`, and `cutoff`, the last row that a forecast was made from, the
+        target, `alone` (the member's own models) and `naive` (the last season repeated).
+        Args:
+            h: how many rows a window has; by default the `h` given to `simulate`.
+            n_windows: how many windows; by default as many as `compare` tests.
+            step_size: how many rows lie between two cutoffs; by default `h`.
+        Raises:
+            InvalidValueError: too few rows are left to train on.
+        """
+        panels, steps = self._table.panels, checked_horizon(self.h if h is None else h)
+        stride = steps if step_size is None else checked_count("step_size", step_size)
+        fitting = 1 + max(0, self.tested_rows - steps) // stride
+        count = fitting if n_windows is None else checked_count("n_windows", n_windows)
+        what = f"{len(panels):,} series, {steps:,} rows ahead in {count:,} windows, make {{}} forecasts"
+        require_at_most(what, len(panels) * steps * count, MOST_FORECASTS, "ask for fewer windows")
+        cutoffs = [steps + stride * number for number in reversed(range(count))]
+        levels, warn = checked_levels(level or ()), partial(warnings.warn, stacklevel=4)
+        played = self._without(max(cutoffs[0], self.tested_rows))
+        given = panels, played.basis, played.shared, cutoffs, steps, levels, self._names, warn
+        with progress_bar(len(panels) * count) as tell:
+            return self._frames.made(
+                windows(*given, family=self._families, executor=self.executor, on_progress=tell)
+            )
+
+    @property
+    def refused(self) -> Any:
+        """The refused members, with round and reason in words; a frame of the kind that was given."""
+        names, found = (self._of_members.names.series, "round", "reason"), refusals(self._played)
+        return self._of_members.made(
+            {name: [row[place] for row in found] for place, name in enumerate(names)}
+        )
+
+    def save(self, path: str | Path) -> None:
+        """Write the certified Transformer as safetensors, for `load_transformer`.
+
+        Raises:
+            InvalidValueError: the federation trained no Transformer.
+            StoreError: the file cannot be written.
+        """
+        if not isinstance(self._played, PlayedNetwork):
+            raise InvalidValueError(
+                'only a network has weights to save; give client="transformer" to simulate'
+            )
+        self._played.save(Path(path))
+
+    def plot(self, path: str | Path | None = None, level: float = 80, members: int = 8) -> Figure:
+        """Return a figure of the first series' forecasts, and write it to `path` if given.
+
+        ConfigurationError: `path` is the file of a model that the forecasts use.
+        """
+        from ledgerfed.tasks.forecast.simulation.plots import draw, saved_as
+
+        if isinstance(path, str | Path):  # matplotlib takes open files, too
+            require_spared(model_files(), [saved_as(Path(path))])
+        panels = self._table.panels[:members]
+        found = self._forecast(panels, self.h, (level,), self._table.newest).found
+        by_name = {panel.name: panel for panel in panels}
+        figure = draw([by_name[forecast.series] for forecast in found], found, together=self.trained_together)
+        if path is not None:
+            figure.savefig(path, dpi=110)
+        return figure
+
+    def _forecast(
+        self, panels: Sequence[Panel], steps: int, levels: Iterable[float], after: np.datetime64 | None
+    ) -> Forecasts:
+        given = panels, self._played.basis, self._played.shared, steps, levels, after, added_models()
+        with progress_bar(len(panels)) as tell:
+            return forecast_all(*given, family=self._families, executor=self.executor, on_progress=tell)
+
+    @cached_property
+    def _tested(self) -> Backtest:
+        """The errors by series and model; none where too few rows are left to train on."""
+        panels, rows = self._table.panels, self.tested_rows
+        try:
+            played = self._without(rows)
+        except InvalidValueError:
+            return Backtest(self.h)
+        if self.trained_together and not played.together:
+            return Backtest(self.h)
+        with progress_bar(len(panels)) as tell:
+            return backtested(panels, played, self.h, rows, self.executor, tell)
+
+    @property
+    def tested_rows(self) -> int:
+        return most_tested(self._table.panels, self.h)
+
+    def _without(self, rows: int) -> Played:
+        """Return the federation trained without the newest `rows` values of all members."""
+        if (longest := max(map(len, self._table.panels)) - self.h) <= rows:
+            raise InvalidValueError(
+                f"the test needs the newest {rows:,} rows, and the longest series has {longest:,}; choose a "
+                "shorter horizon, or fewer windows"
+            )
+        if rows not in self._earlier:
+            self._earlier[rows] = self._play(self.h + rows)
+        return self._earlier[rows]
+
+    def _rows_now(self, steps: int, df: Any, X_df: Any, modalities: Mapping[str, Any]) -> SeriesTable:
+        """Return the rows of the series to be forecast, including newly given ones."""
+        newer = read_tables(modalities, self._names)
+        if unknown := sorted(newer.keys() - self._modalities.tables.keys()):
+            raise NotFoundError(
+                f"the federation trained without a modality {unknown[0]!r}; give it to simulate"
+            )
+        if df is None and X_df is None and not newer and steps <= self.h:
+            return self._table
+        frames, known = self._frames, self._table.known
+        rows = frames.joined(self._rows, df, X_df)
+        asked = set() if df is None else {str(name) for name in frames.series(df)}
+        series = [*{*frames.known, *asked}]
+        checked_horizon(steps, len(asked or series))
+        with progress_bar(None) as tell:
+            tell(f"reading {len(series):,} series")
+            table = read_series(
+                *(rows, steps, self._names, known),
+                keep_unusual=self._keep_unusual,
+                ignore=frames.others(rows) - {*known, *self._table.past, *self._table.with_levels},
+                timing=self._grouping.by_series(self._timing, frames, series),
+                frequency=self.frequency,
+            )
+        used = replace(self._modalities, encodings=self._played.basis.encodings)
+        table, _ = used.followed_by(newer).added_to(table)
+        if df is None:
+            return table
+        panels = tuple(panel for panel in table.panels if panel.name in asked)
+        return replace(table, panels=panels, newest=newest(panels))
+
+    def _play(self, ahead: int, workspace: Path | None = None) -> Played:
+        """Train without the last `ahead` rows, empty future rows included."""
+        table = self._table
+        basis = chosen_basis(table, ahead, self._modalities.encodings, logarithm=self._logarithm)
+        given, owners = (table.panels, basis, ahead, self._attacks, self._rounds), [*self.member_of.values()]
+        if self._schedule is not None:
+            with progress_bar(self._rounds) as tell:
+                return play_transformer(
+                    *given,
+                    tell,
+                    steps=self.h,
+                    owners=owners,
+                    families=self._families,
+                    schedule=self._schedule,
+                )
+        with progress_bar(steps_of(len(owners), len(self.members), self._rounds)) as tell:
+            return play(
+                *given,
+                tell,
+                workspace,
+                owners=owners,
+                executor=self.executor,
+                families=self._families,
+                steps=self.h,
+                privacy=self.privacy,
+            )
+
+
+def _warn(notes: Iterable[str]) -> None:
+    for note in notes:
+        warnings.warn(note, stacklevel=3)

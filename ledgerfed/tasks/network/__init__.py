@@ -1,0 +1,1 @@
+"""The task `network`: members train clients of their own, and share weights or predictions."""

@@ -1,0 +1,153 @@
+"""What the directory of a network's node holds for its member: certified weights and their rounds."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.files import require_spared
+from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
+from ledgerfed.protocol.hashing import from_hex, to_hex
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.model import GlobalModel, adopt_model
+from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.runtime.storage.directory import CERTIFIED, OWN_MODEL, require_founded
+from ledgerfed.runtime.storage.inputs import node_inputs
+from ledgerfed.store import BlobStore
+from ledgerfed.tasks.withdrawal import WithoutWithdrawals
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from ledgerfed.neural.client_calls import Array
+
+
+def certified_in(directory: Path) -> dict[int, bytes]:
+    """Return the hash of each certified round's manifest, oldest first; ConfigurationError: it is damaged."""
+    path = directory / CERTIFIED
+    try:
+        document = json.loads(path.read_bytes())
+        return {int(number): from_hex("a manifest", digest, 32) for number, digest in {**document}.items()}
+    except FileNotFoundError:
+        return {}
+    except (OSError, ValueError, TypeError) as error:
+        raise ConfigurationError(
+            f"{path} is damaged; move it away, and the node lists the rounds from its next one on: {error}"
+        ) from error
+
+
+def kept_blobs(directory: Path) -> Iterator[bytes]:
+    """Yield what a backup keeps of a network: the manifests, and the first and the last model."""
+    if (directory / FOUNDED).exists() and (basis := read_federation_file(directory / FOUNDED).config.network):
+        yield from basis.initial
+        yield from certified_in(directory).values()
+        model = NetworkMember(directory, basis).model()
+        yield from (model.hash(), *model.shards)
+
+
+def open_network(directory: str | Path) -> NetworkMember:
+    """Open the directory of a network's node, whether it runs or not; NotFoundError: it is none."""
+    config = require_founded(Path(directory)).config
+    if config.network is None:
+        raise NotFoundError(
+            f"the federation of {directory} trains no network, so it has no weights; `ledgerfed "
+            f"{'models' if config.risk is None else 'model'}` shows its model"
+        )
+    return NetworkMember(Path(directory), config.network)
+
+
+@dataclass(frozen=True)
+class NetworkMember(WithoutWithdrawals):
+    """A network's certified weights and the rounds behind them; made by `ledgerfed.open`.
+
+    Each call reads the directory again. A round's `number` is by default the last certified one, and 0 gives
+    the founder's first model. NotFoundError: the round was not certified, or its shards are gone.
+    """
+
+    directory: Path
+    basis: NetworkBasis
+
+    def manifests(self) -> tuple[Manifest, ...]:
+        """Return the manifests of the certified rounds, oldest first."""
+        return tuple(
+            Manifest.from_bytes(self._get(digest)) for digest in certified_in(self.directory).values()
+        )
+
+    def last_round(self) -> int:
+        """Return the last certified round."""
+        if not (rounds := certified_in(self.directory)):
+            raise NotFoundError(
+                "no round has been certified yet; the first weights come with the first model"
+            )
+        return max(rounds)
+
+    def model(self, number: int | None = None) -> GlobalModel:
+        """Return the document of a certified model, which names its shards."""
+        number, rounds = self.last_round() if number is None else number, certified_in(self.directory)
+        if number == 0:
+            return self._file().config.genesis_model()
+        if number not in rounds:
+            raise NotFoundError(f"round {number} has no certified model here; `ledgerfed models` lists them")
+        digest = Manifest.from_bytes(self._get(rounds[number])).model
+        return adopt_model(self._get(digest), digest)
+
+    def parameters(self, number: int | None = None) -> list[Array]:
+        """Return a certified model as a client takes it; where members distil, these are predictions."""
+        from ledgerfed.neural.clients import to_arrays
+        from ledgerfed.neural.vectors import read_model
+
+        return to_arrays(self.basis.tensors, read_model(self.basis, self._whole(number), self._get))
+
+    def save(self, path: str | os.PathLike[str], number: int | None = None) -> None:
+        """Write a certified model as safetensors; ConfigurationError: the file is one of the node's."""
+        from ledgerfed.neural.export import write_safetensors
+
+        require_spared(node_inputs(self.directory), [Path(path)])
+        number = self.last_round() if number is None else number
+        write_safetensors(Path(path), self.basis, self._whole(number), self._get, round_number=number)
+
+    @property
+    def own_model(self) -> Path | None:
+        """The safetensors file with the own model of a member that distils; None if there is none."""
+        return path if (path := self.directory / OWN_MODEL).is_file() else None
+
+    def rows(self) -> list[dict[str, Any]]:
+        """Return the rows of `rounds`."""
+        from ledgerfed.tasks.forecast.member import refusals
+
+        names = self._file().names
+        return [
+            {
+                "round": one.round,
+                "model": to_hex(one.model),
+                "admitted": sum(verdict.admitted for verdict in one.verdicts),
+                "refused": "; ".join(refusals(one, names)),
+            }
+            for one in self.manifests()
+        ]
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds: model, the number of admitted members, and who was refused and why."""
+        import pandas as pd
+
+        return pd.DataFrame(self.rows(), columns=["round", "model", "admitted", "refused"])
+
+    def _whole(self, number: int | None) -> GlobalModel:
+        model, blobs = self.model(number), BlobStore(self.directory / "blobs")
+        if not all(map(blobs.has, model.shards)):
+            raise NotFoundError(
+                f"{self.directory} lacks the weights of round {number or self.last_round()}: a node keeps "
+                "only the newest. `ledgerfed audit verify BUNDLE --weights FILE --round N` gives any"
+            )
+        return model
+
+    def _file(self) -> FederationFile:
+        return read_federation_file(self.directory / FOUNDED)
+
+    def _get(self, digest: bytes) -> bytes:
+        return BlobStore(self.directory / "blobs").get(digest)

@@ -1,0 +1,133 @@
+"""Evaluates on a member's data beside the agent: the others' updates, and each certified model.
+
+Scoring ends with its round, so a slow validator never falls behind by more than one evaluation.
+"""
+
+from __future__ import annotations
+
+from concurrent.futures import Future
+from dataclasses import dataclass
+
+from ledgerfed.consensus import RoundInput
+from ledgerfed.errors import FitError, NotFoundError
+from ledgerfed.neural.learner import Evaluated
+from ledgerfed.neural.task import NetworkTask
+from ledgerfed.neural.vectors import read_model
+from ledgerfed.node.context import NodeContext
+from ledgerfed.node.pacing import Pace, Stopwatch
+from ledgerfed.node.work import PendingError
+from ledgerfed.replay.rounds import CertifiedRound
+from ledgerfed.tasks.network.shared_learner import SharedLearner, Use
+from ledgerfed.tasks.network.training import Drafts
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _Job:
+    """The scoring of the updates behind the `sealed` transcript, in so many `evaluations`."""
+
+    sealed: bytes
+    evaluations: int
+    use: Use
+    task: NetworkTask
+    result: Future[tuple[int, ...]]
+
+
+class Scoring:
+    """A validator's scoring of one round; its time includes the wait for the updates."""
+
+    def __init__(self, node: NodeContext, learner: SharedLearner) -> None:
+        self._node, self._learner = node, learner
+        self._store = Drafts(node.ports.blobs.drafts(), node.fetcher.shards)
+        self._watch = Stopwatch(node.work.clock)
+        self._job: _Job | None = None
+        self._has_begun = False
+
+    def begin_round(self) -> None:
+        """Give up the last round's scoring, and estimate how long it would have taken."""
+        job = self._job
+        self._watch.give_up(0.0 if job is None else min(1.0, job.use.evaluations / job.evaluations))
+        self._watch.begin_round()
+        if job is not None and not job.result.done():
+            said = (
+                "the last round ended before this validator had scored it; evaluate on fewer examples, or "
+                "ask for more `score_seconds` if the round was aborted"
+            )
+            self._node.reporter.report("late", said)
+        self.close()
+        self._job, self._has_begun = None, False
+
+    def begin(self) -> None:
+        """Note that the round's updates are being opened."""
+        if not self._has_begun:
+            self._has_begun = True
+            self._watch.start()
+
+    def pace(self) -> Pace:
+        return Pace(self._watch.seconds())
+
+    def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
+        """Return the scores of the updates that were held at the first call; PendingError: not yet."""
+        view = self._node.chain.view
+        if self._job is None or self._job.sealed != view.sealed_transcript:
+            self.close()
+            use = Use(self._learner)
+            task = NetworkTask(given.config, use, self._store)
+            result = self._node.work.start(lambda: task.scores(index, given, held))
+            self._job = _Job(view.sealed_transcript, len(held - {index}) + 1, use, task, result)
+        job = self._job
+        if not job.result.done():
+            raise PendingError("the member's client is scoring")
+        self._watch.stop()
+        if job.result.exception() is not None:
+            self._job = None
+        elif job.task.scoring_failure is not None:
+            self._node.reporter.note("note", job.task.scoring_failure, view.opened_at)
+        return job.result.result()
+
+    def close(self) -> None:
+        if self._job is not None:
+            self._job.use.dismiss()
+
+
+class OwnLoss:
+    """Reports the loss of the newest certified model; a member that is busy leaves models out."""
+
+    def __init__(self, node: NodeContext, learner: SharedLearner) -> None:
+        self._node, self._use = node, Use(learner)
+        self._begun = b""
+        self._job: tuple[int, Future[Evaluated]] | None = None
+
+    def is_due(self) -> bool:
+        certified = self._node.chain.view.certified
+        return self._job is not None or (bool(certified) and certified[-1].model != self._begun)
+
+    def follow(self) -> None:
+        """Begin the evaluation once the model is here, and report it once it is done."""
+        view = self._node.chain.view
+        if self._job is None and self.is_due():
+            self._begin(view.certified[-1])
+        if self._job is not None and self._job[1].done():
+            (number, job), self._job = self._job, None
+            try:
+                self._node.reporter.report("loss", _in_words(job.result()), round_number=number)
+            except (FitError, NotFoundError) as error:
+                self._node.reporter.note("note", str(error), view.opened_at)
+
+    def close(self) -> None:
+        self._use.dismiss()
+
+    def _begin(self, done: CertifiedRound) -> None:
+        node, basis = self._node, self._node.chain.config.network
+        if basis is None or not node.fetcher.has(done.model):
+            return
+        model, shards = node.archive.model(done.model), node.fetcher.shards
+        if shards.has_all(model.shards, "the model"):
+            job = node.work.start(
+                lambda: self._use.evaluate(read_model(basis, model, shards.get), done.round)
+            )
+            self._begun, self._job = done.model, (done.round, job)
+
+
+def _in_words(found: Evaluated) -> str:
+    metrics = "".join(f"; {name} {value:.4g}" for name, value in found.metrics.items())
+    return f"{found.loss:.4g} on {found.examples} examples{metrics}"

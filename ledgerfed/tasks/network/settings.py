@@ -1,0 +1,232 @@
+"""What the founder of a network federation decides.
+
+`NetworkPlan` is what the founder writes about rounds; members may change it between epochs. The basis follows
+from the founder's client, and travels to partners in `NetworkDecisions`. Neither names any code.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from math import ceil
+from typing import Annotated, Any, ClassVar, Final, Self
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError
+from ledgerfed.limits import MOST_HORIZON
+from ledgerfed.membership.defaults import WINDOWS
+from ledgerfed.membership.secure_settings import SecureSettings
+from ledgerfed.membership.settings import FEWEST_BLOCKS, FEWEST_MEMBERS, MOST_FOUNDERS, Decisions, Terms
+from ledgerfed.network.links import DEGREE, FULL
+from ledgerfed.protocol.configuration import MAX_STALE_ROUNDS, FederationConfig
+from ledgerfed.protocol.document import Record, field_names
+from ledgerfed.protocol.network_basis import NETWORK, NetworkBasis, Training
+from ledgerfed.protocol.privacy import SECURE_SUM
+from ledgerfed.protocol.rule import NETWORK_RULES
+from ledgerfed.protocol.score import ONE
+from ledgerfed.tables.member import Source
+from ledgerfed.tasks.network.defaults import NETWORK_WINDOWS, network_config
+from ledgerfed.tasks.risk.settings import FORECAST, RISK, RiskDecisions
+
+NO_SECURE_SUMS: Final = (
+    f'privacy = "{SECURE_SUM}" is not for networks, whose validators must read each update to score it; use '
+    'privacy = "open", or a linear task'
+)
+SHARES: Final = ("top_k", "stale_discount")
+"""People write these as numbers up to 1, and documents have them in Q16."""
+_COUNTS: Final = {"gossip_steps": (0, 64), "stale_rounds": (0, MAX_STALE_ROUNDS)}
+WINDOW_SECONDS: Final = ("commit_seconds", "score_seconds", "certify_seconds")
+MOST_SECONDS: Final = 86_400
+_MOST_BLOCKS: Final = 1_000_000
+
+
+@dataclass(frozen=True, slots=True)
+class NetworkPlan(Record):
+    """How rounds go; None stands for the default, and the `SHARES` are Q16."""
+
+    rule: str | None = None
+    top_k: int | None = None
+    bits: int | None = None
+    gossip_steps: int | None = None
+    stale_rounds: int | None = None
+    stale_discount: int | None = None
+
+    def __post_init__(self) -> None:
+        if self.rule is not None and self.rule not in NETWORK_RULES:
+            raise InvalidValueError(f"rule is one of {', '.join(NETWORK_RULES)}; got {self.rule!r}")
+        if self.bits is not None and (type(self.bits) is not int or self.bits not in (8, 16)):
+            raise InvalidValueError(f"bits is 8 or 16, got {self.bits!r}")
+        for name, (least, most) in _COUNTS.items():
+            value = getattr(self, name)
+            if value is not None and (type(value) is not int or not least <= value <= most):
+                raise InvalidValueError(f"{name} is a whole number from {least} to {most}, got {value!r}")
+        Record.__post_init__(self)
+
+    @classmethod
+    def written(cls, given: Mapping[str, Any]) -> NetworkPlan:
+        """Return the plan as a person writes it; InvalidValueError: a value has no meaning."""
+        shares = {name: _share(name, given[name]) for name in SHARES if given.get(name) is not None}
+        return cls(**{**given, **shares})
+
+    @classmethod
+    def taken_from(cls, document: dict[str, Any]) -> NetworkPlan:
+        """Return the plan in a file's settings, and remove its keys."""
+        return cls.written({name: document.pop(name) for name in field_names(cls) if name in document})
+
+    @classmethod
+    def of(cls, config: FederationConfig) -> NetworkPlan:
+        """Return the plan that a network's configuration follows."""
+        training, gates = config.training or Training(), config.gates
+        sent = training.top_k, training.bits, training.gossip_steps
+        stale = gates.stale_rounds, gates.stale_discount
+        return cls(str(config.aggregation.rule), *sent, *stale)
+
+    def as_written(self) -> dict[str, Any]:
+        """Return the values that are set, as `written` takes them; a share has its fewest digits."""
+        found = self._given(field_names(NetworkPlan))
+        return found | {name: share_of(found[name]) for name in SHARES if name in found}
+
+    def training(self, usual: Training) -> Training:
+        """Return what members do under this plan, and as `usual` where it says nothing."""
+        return replace(usual, **self._given(field_names(Training)))
+
+    def applied(self, config: FederationConfig) -> FederationConfig:
+        """Return a configuration with what this plan sets; InvalidValueError: it cannot be."""
+        basis, training = config.network, config.training
+        if basis is None or training is None:
+            raise InvalidValueError(f"{config.name!r} trains no network; propose a federation file instead")
+        if basis.public is not None and self.gossip_steps:
+            raise InvalidValueError("members that distil share no weights to average; set gossip_steps to 0")
+        return replace(
+            config,
+            training=self.training(training),
+            gates=replace(config.gates, **self._given(("stale_rounds", "stale_discount"))),
+            aggregation=replace(config.aggregation, **self._given(("rule",))),
+        )
+
+    def _given(self, names: Iterable[str]) -> dict[str, Any]:
+        return {name: value for name in names if (value := getattr(self, name)) is not None}
+
+
+@dataclass(frozen=True, slots=True)
+class NetworkDecisions(Terms):
+    """The decisions that partners receive; `basis` is None until the founder's node has made it.
+
+    The WINDOW_SECONDS are the longest waits for updates, for scores and for signatures.
+    `target`, `horizon` and `country` are those of the built-in Transformer's task.
+    """
+
+    CONSTANTS: ClassVar = {"task": NETWORK}
+    name: str
+    members: int
+    plan: NetworkPlan = NetworkPlan()
+    basis: NetworkBasis | None = None
+    commit_seconds: int = NETWORK_WINDOWS.commit
+    score_seconds: int = NETWORK_WINDOWS.score
+    certify_seconds: int = NETWORK_WINDOWS.certify
+    target: str = "weights"
+    horizon: Annotated[int, 1, MOST_HORIZON] = 1
+    country: str = ""
+    most: int = 64
+    topology: str = FULL
+    degree: int = DEGREE
+    anchor_every: int = 0
+    anchor_chain: str = ""
+    fork_depth: int = WINDOWS.challenge
+    closed: bool = False
+    leaves_on_chain: bool = False
+    privacy: SecureSettings | None = None
+
+    def __post_init__(self) -> None:
+        if self.privacy is not None:
+            raise InvalidValueError(NO_SECURE_SUMS)
+        self.require_terms()
+        for name in WINDOW_SECONDS:
+            if type(value := getattr(self, name)) is not int or not 0 < value <= MOST_SECONDS:
+                raise InvalidValueError(f"{name} is a whole number from 1 to {MOST_SECONDS}, got {value!r}")
+        Record.__post_init__(self)
+
+    @classmethod
+    def beside(cls, linear: Decisions | RiskDecisions, plan: NetworkPlan) -> NetworkDecisions:
+        """Return the decisions to train the built-in Transformer on the files of a linear task."""
+        shared = {*field_names(cls)} & {*field_names(type(linear))} - {"basis"}
+        return cls(plan=plan, **{name: getattr(linear, name) for name in shared})
+
+    def source_of(self, own: Source) -> Source:
+        """Return a member's source with the federation's country, unless it names one."""
+        return replace(own, country=own.country or self.country or None)
+
+    def require_basis(self) -> NetworkBasis:
+        """Return the basis; ConfigurationError: there is none yet."""
+        if self.basis is None:
+            raise ConfigurationError(f"{self.name!r} has no basis yet; the founder's `ledgerfed up` makes it")
+        return self.basis
+
+    def configuration(self, members: int, block_seconds: float) -> FederationConfig:
+        """Return the configuration for `members` founding members on a chain with this block time."""
+        basis, plan = self.require_basis(), self.plan
+        usual = network_config(self.name, basis, members, rule=plan.rule, training=plan.training(Training()))
+        config = plan.applied(self.applied(usual, block_seconds))
+        blocks = {
+            name.removesuffix("_seconds"): min(ceil(getattr(self, name) / block_seconds), _MOST_BLOCKS)
+            for name in WINDOW_SECONDS
+        }
+        blocks = {name: max(FEWEST_BLOCKS, count) for name, count in blocks.items()}
+        return replace(config, windows=replace(config.windows, **blocks))
+
+    def in_force(self, config: FederationConfig, members: int) -> Self:
+        """Return the decisions with the plan of a founded federation, which has so many members now."""
+        plan = NetworkPlan.of(config)
+        return replace(self, plan=plan, members=max(FEWEST_MEMBERS, min(members, MOST_FOUNDERS)))
+
+
+AnyDecisions = Decisions | RiskDecisions | NetworkDecisions
+
+
+def decisions_class(document: object) -> type[AnyDecisions]:
+    """Return the class that reads the decisions in a JSON object."""
+    task = document.get("task") if isinstance(document, dict) else None
+    return RiskDecisions if task == RISK else NetworkDecisions if task == NETWORK else Decisions
+
+
+def model_in_words(basis: NetworkBasis) -> str:
+    """Return what a federation with this basis trains."""
+    if basis.public is not None:
+        shape = " x ".join(map(str, basis.tensors[0].shape))
+        return f"predictions of {shape} on the public data set with the SHA-256 {basis.public.hex()}"
+    what = "a model" if basis.builtin is None else "the built-in Transformer"
+    shards = f"{len(basis.initial)} shard{'s' * (len(basis.initial) > 1)}"
+    return f"{what} of {basis.size:,} values in {len(basis.tensors)} tensors and {shards}"
+
+
+def share_of(q16: int) -> float:
+    """Return the shortest decimal number that is read as this Q16 share."""
+    return next(share for digits in range(1, 7) if round((share := round(q16 / ONE, digits)) * ONE) == q16)
+
+
+def _share(name: str, value: object) -> int:
+    least = 1 if name == "top_k" else 0
+    if isinstance(value, bool) or not isinstance(value, int | float) or not least / ONE <= value <= 1:
+        low = "0.00002" if least else "0"
+        raise InvalidValueError(f"{name} is a share from {low} to 1, such as 0.05 for 5 %; got {value!r}")
+    return round(value * ONE)
+
+
+def inputs_of(builtin: str) -> str:
+    """Return the task whose files the built-in Transformer of a basis reads."""
+    with suppress(ValueError, TypeError, KeyError, RecursionError):
+        if (task := json.loads(builtin)["task"]) in (FORECAST, RISK):
+            return str(task)
+    raise NewerVersionError("the federation trains a built-in model that is unknown here; upgrade ledgerfed")
+
+
+def task_of(config: FederationConfig) -> str:
+    """Return the founder's setting `task`."""
+    return NETWORK if config.network is not None else FORECAST if config.risk is None else RISK
+
+
+def product_of(config: FederationConfig) -> str:
+    """Return what members get: FORECAST or RISK, also from the Transformer, or a NETWORK's weights."""
+    network = config.network
+    return task_of(config) if network is None or network.builtin is None else inputs_of(network.builtin)

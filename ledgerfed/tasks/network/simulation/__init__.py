@@ -1,0 +1,1 @@
+"""`ledgerfed.simulate_network`: a network federation on one machine."""

@@ -1,0 +1,262 @@
+"""`ledgerfed.simulate_network`: a network federation on one machine, from the members' own clients."""
+
+from __future__ import annotations
+
+import os
+import warnings
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import nullcontext
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.measures.lighter_updates import lighter_updates
+from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
+from ledgerfed.network.links import DEGREE, FULL, Links
+from ledgerfed.neural.client_calls import Array
+from ledgerfed.neural.clients import Client, ClientLearner, found, to_arrays
+from ledgerfed.neural.distillation import DistillingLearner, found_distillation
+from ledgerfed.neural.export import write_safetensors
+from ledgerfed.neural.learner import Learner
+from ledgerfed.neural.public_set import read_public
+from ledgerfed.neural.time_limit import Turns
+from ledgerfed.neural.vectors import read_model
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.manifest import Manifest, Reason
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.simulation.progress import progress_bar
+from ledgerfed.tasks.forecast.simulation.played import absences
+from ledgerfed.tasks.network.defaults import network_config
+from ledgerfed.tasks.network.settings import NetworkPlan
+from ledgerfed.tasks.network.simulation.rounds import (
+    NetworkRound,
+    NetworkRounds,
+    NetworkRun,
+    play_in_memory,
+    play_on_ledger,
+)
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+NAME: Final = "simulation"
+
+
+def simulate_network(
+    clients: Iterable[Client] | Mapping[Any, Client],
+    rounds: int = 10,
+    *,
+    rule: str | None = None,
+    top_k: float | None = None,
+    bits: int | None = None,
+    gossip_steps: int | None = None,
+    topology: str = FULL,
+    degree: int = DEGREE,
+    public: str | os.PathLike[str] | Array | None = None,
+    config: Mapping[str, Any] | None = None,
+    timeout: float | None = None,
+    workspace: str | os.PathLike[str] | None = None,
+    on_round: Callable[[int, list[Array]], None] | None = None,
+    on_progress: Callable[[str], None] | None = None,
+) -> NetworkSimulation:
+    """Train the members' clients together, with the gates, scores and rule that real nodes use.
+
+    Args:
+        clients: objects with `get_parameters`, `fit` and `evaluate`, such as Flower's `NumPyClient` or
+            `TorchClient`; a mapping names them. The first is the founder, and gives the first weights.
+        rule: how admitted updates are combined; by default "centered-clipping".
+        top_k, bits: the share of its values that an update holds, by default all, in 8 or 16 bits.
+        gossip_steps: so many times a round, members first average with their neighbours in the `topology`.
+        public: a data set, as a file or an array. Members then distil, and their architectures may differ.
+        config: further keys for the clients' `config`.
+        timeout: seconds after which a call of a client counts as hanging.
+        workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
+        on_round: gets the number and the parameters of each certified round.
+        on_progress: is told each round; by default a terminal shows them.
+
+    docs/networks.md has the details. A client that fails sits that round out, with a warning and a note.
+    Raises:
+        InvalidValueError: an argument cannot be used.
+        FitError: the founder's client fails at the start, or no round is certified.
+    """
+    named, links = _named(clients), Links(topology, degree)
+    plan = NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps})
+    if type(rounds) is not int or rounds < 1:
+        raise InvalidValueError(f"rounds is a whole number from 1 on, got {rounds!r}")
+    if timeout is not None and not (isinstance(timeout, int | float) and timeout > 0):
+        raise InvalidValueError(f"timeout is a number of seconds above 0, got {timeout!r}")
+    if workspace is not None and plan.gossip_steps:
+        raise InvalidValueError(
+            "the nodes of a workspace train one after the other, and cannot gossip; leave out workspace or "
+            "gossip_steps, or run real nodes"
+        )
+    basis, genesis, learners = _founded(named, public, config, timeout)
+    agreed = plan.applied(network_config(NAME, basis, len(named)))
+    with progress_bar(rounds) if on_progress is None else nullcontext(on_progress) as tell:
+
+        def watch(played: NetworkRound, model: GlobalModel, read: ReadShard) -> None:
+            tell(f"round {played.number} of {rounds} is over")
+            if on_round is not None and isinstance(played.result, Manifest):
+                on_round(played.number, to_arrays(basis.tensors, read_model(basis, model, read)))
+
+        if workspace is None:
+            played = play_in_memory(NetworkRun(agreed, [*learners.values()], genesis, links), rounds, watch)
+        else:
+            played = play_on_ledger(Path(workspace), agreed, learners, genesis, rounds, watch)
+    notes = tuple(_notes([*named], played))
+    if not any(isinstance(one.result, Manifest) for one in played.rounds):
+        raise FitError(f"no round was certified; {notes[0]}")
+    for note in notes:
+        warnings.warn(note, stacklevel=2)
+    certified = [one.result for one in played.rounds if isinstance(one.result, Manifest)]
+    notes += lighter_updates(certified, lambda index: repr([*named][index]))
+    return NetworkSimulation(basis, learners, played, notes)
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class NetworkSimulation:
+    """A trained network federation; made by `simulate_network`. `notes` say who sat out, and why.
+
+    Where members distil, the certified model holds predictions, and `member` chooses one's own weights.
+    """
+
+    basis: NetworkBasis
+    _learners: Mapping[str, Learner]
+    _played: NetworkRounds
+    notes: tuple[str, ...]
+
+    def __repr__(self) -> str:
+        return (
+            f"<network federation of {len(self.members)} members: {self.basis.size:,} values, "
+            f"{len(self.manifests())} certified rounds, model {self.model_hash[:10]}>"
+        )
+
+    @property
+    def members(self) -> tuple[str, ...]:
+        """The members' names, by index."""
+        return tuple(self._learners)
+
+    @property
+    def model_hash(self) -> str:
+        """The hash of the last certified model."""
+        return to_hex(self._played.model.hash())
+
+    def manifests(self) -> tuple[Manifest, ...]:
+        """Return the manifests of the certified rounds, oldest first."""
+        return tuple(one.result for one in self._played.rounds if isinstance(one.result, Manifest))
+
+    def parameters(self, member: object = None) -> list[Array]:
+        """Return the last certified model as a client takes it."""
+        if (own := self._student(member)) is not None:
+            return own.parameters
+        model, read = self._played.model, self._played.shards.get
+        return to_arrays(self.basis.tensors, read_model(self.basis, model, read))
+
+    def save(self, path: str | os.PathLike[str], member: object = None) -> None:
+        """Write the last certified model as safetensors."""
+        if (own := self._student(member)) is not None:
+            own.save(Path(path))
+            return
+        model, number = self._played.model, self.manifests()[-1].round
+        write_safetensors(Path(path), self.basis, model, self._played.shards.get, round_number=number)
+
+    def evaluate(self) -> pd.DataFrame:
+        """Return each member's loss and metrics for the last model; `error` says why a client gave none."""
+        import pandas as pd
+
+        vector = read_model(self.basis, self._played.model, self._played.shards.get)
+        rows: list[dict[str, Any]] = []
+        for name, learner in self._learners.items():
+            try:
+                one = learner.evaluate(vector, self.manifests()[-1].round)
+            except FitError as error:
+                rows.append({"member": name, "error": str(error)})
+            else:
+                own = {"member": name, "loss": one.loss, "examples": one.examples}
+                rows.append(own | {key: value for key, value in one.metrics.items() if key not in own})
+        return pd.DataFrame(rows)
+
+    def verdicts(self) -> pd.DataFrame:
+        """Return a row for each member and certified round: verdict, weight, reputation and bytes sent."""
+        import pandas as pd
+
+        return pd.DataFrame(
+            {
+                "round": one.number,
+                "member": self.members[verdict.index],
+                "verdict": str(verdict.reason),
+                "weight": verdict.weight / ONE,
+                "reputation": one.result.reputations[verdict.index].trainer.value / ONE,
+                "bytes": one.sent.get(verdict.index, 0),
+            }
+            for one in self._played.rounds
+            if isinstance(one.result, Manifest)
+            for verdict in one.result.verdicts
+        )
+
+    def _student(self, member: object) -> DistillingLearner | None:
+        if member is None:
+            return None
+        if str(member) not in self._learners:
+            raise InvalidValueError(f"there is no member {member!r}; name one of {', '.join(self.members)}")
+        learner = self._learners[str(member)]
+        return learner if isinstance(learner, DistillingLearner) else None
+
+
+def _named(clients: Iterable[Client] | Mapping[Any, Client]) -> dict[str, Client]:
+    if isinstance(clients, str) or not isinstance(clients, Iterable):
+        raise InvalidValueError(f"clients is a list with each member's client, got {clients!r:.80}")
+    given = [*(clients.items() if isinstance(clients, Mapping) else enumerate(clients))]
+    named = {str(name): client for name, client in given}
+    if not FEWEST_MEMBERS <= len(given) <= MOST_FOUNDERS:
+        raise InvalidValueError(
+            f"a federation has {FEWEST_MEMBERS} to {MOST_FOUNDERS} members, got {len(given)} clients"
+        )
+    if len(named) < len(given):
+        raise InvalidValueError("two members have the same name as text; give each its own")
+    return named
+
+
+def _founded(
+    clients: Mapping[str, Client],
+    public: str | os.PathLike[str] | Array | None,
+    config: Mapping[str, Any] | None,
+    timeout: float | None,
+) -> tuple[NetworkBasis, list[bytes], dict[str, Learner]]:
+    """Return the basis that the first client gives, the genesis model's shards, and everybody's learner."""
+    founder, turns = next(iter(clients.values())), Turns(timeout)
+    if public is None:
+        basis, shards = turns.run("get_parameters", lambda: found(founder, config=config))
+        return (
+            basis,
+            shards,
+            {n: ClientLearner(c, basis, config, timeout=timeout) for n, c in clients.items()},
+        )
+    shared = read_public(Path(public) if isinstance(public, os.PathLike) else public)
+    basis, shards = turns.run("predict", lambda: found_distillation(founder, shared, config=config))
+    students = {n: DistillingLearner(c, basis, shared, config, timeout=timeout) for n, c in clients.items()}
+    return basis, shards, {**students}
+
+
+def _notes(names: Sequence[str], played: NetworkRounds) -> Iterator[str]:
+    """Yield who sent no update or no scores, who was refused, and which rounds were aborted."""
+    yield from absences(names, played.sat_out, ())
+    rounds: dict[tuple[str, str], list[str]] = {}
+    silent = {(one.round, one.index) for one in played.sat_out}
+    for one in played.unscored:
+        if (one.round, one.index) not in silent:
+            rounds.setdefault((f"{names[one.index]!r} gave no scores in", one.why), []).append(str(one.round))
+    for done in played.rounds:
+        if isinstance(done.result, str):
+            rounds.setdefault(("nothing was certified in", done.result), []).append(str(done.number))
+            continue
+        for verdict in done.result.verdicts:
+            if verdict.reason not in (Reason.ADMITTED, Reason.ABSENT):
+                who, why = f"{names[verdict.index]!r} was refused in", f"it {verdict.reason.words}"
+                rounds.setdefault((who, why), []).append(str(done.number))
+    for (who, why), numbers in rounds.items():
+        yield f"{who} round {', '.join(numbers)}: {why}"

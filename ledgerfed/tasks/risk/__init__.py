@@ -1,0 +1,1 @@
+"""The task `risk`: members fit one logistic regression or hazard model to their cases."""

@@ -1,0 +1,138 @@
+"""A member's files for risk prediction: they are read and encoded again only when they have changed."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError, LedgerFedError
+from ledgerfed.membership.modality_tables import Places
+from ledgerfed.modalities.encoder import Work
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.cohort import Cohort, read_cohort
+from ledgerfed.risk.data import RiskData
+from ledgerfed.risk.disclosure import shortage
+from ledgerfed.risk.one_table import own_encoding
+from ledgerfed.risk.own_settings import OwnSettings
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.runtime.storage.inputs import file_stamp
+from ledgerfed.tables.member import Source
+from ledgerfed.tables.read import files_of
+
+SETTLED_SECONDS: Final = 3.0
+"""Files are read when they have stayed as they are for so long: a program may be writing several."""
+SERVER_SECONDS: Final = 600.0
+"""A database on a server does not say when it has changed, so it is read again after so long."""
+
+
+def risk_data(source: Source, places: Places) -> RiskData:
+    """Return a member's tables; `source` has the outcomes, and names the columns of ids and times.
+
+    ConfigurationError: it has an option that only forecasts take.
+    """
+    if source.query is not None:
+        raise ConfigurationError(
+            "a risk federation takes no query: of a database it reads the table or view `outcomes`, and the "
+            "one with each modality's name"
+        )
+    data = RiskData(source.place, places, source.series or "unique_id", source.time or "ds")
+    return own_settings(source).applied(data)
+
+
+def own_settings(source: Source) -> OwnSettings:
+    """Return the column settings beside a member's outcomes; InvalidValueError: they are malformed."""
+    return OwnSettings.of(RiskData(source.place, {}))
+
+
+def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:
+    """Return `risk_data` for predictions: attributes without a file of their own are in that of outcomes."""
+    own = own_encoding(basis.encodings)
+    return risk_data(source, places if own is None else {own.name: source.place, **places})
+
+
+def own_cohort(source: Source, places: Places, basis: RiskBasis, work: Work) -> Cohort:
+    """Read a member's cases; its outcomes may stand in a column of another name than the founder's."""
+    own = own_encoding(basis.encodings)
+    own_settings(source).require_known(
+        [one.name for one in basis.encodings if one is not own or one.name in places]
+    )
+    return read_cohort(
+        risk_data(source, places), replace(basis, outcome=source.target or basis.outcome), work
+    )
+
+
+def cohort_in_words(
+    cohort: Cohort, places: Places, basis: RiskBasis, *, hidden: bool = False
+) -> Iterator[str]:
+    """Yield what a member has and lacks, and whether its events are too few for an open update."""
+    yield f"{len(cohort)} cases with {cohort.events} events"
+    yield from cohort.notes
+    own = own_encoding(basis.encodings)
+    for at, name in enumerate(basis.modalities):
+        is_in_outcomes = own is not None and name == own.name and cohort.design.present[:, at].any()
+        if name not in places and not is_in_outcomes:
+            yield f"this member lacks the modality {name!r}; if you have it, add --modality {name}=FILE"
+    if not hidden and (short := shortage(cohort, basis)):
+        yield short
+
+
+class CohortFiles:
+    """Returns the member's cases when it is called: the same object, or error, until a file has changed.
+
+    A withdrawal takes effect at once, also while the files cannot be read.
+    """
+
+    def __init__(
+        self,
+        source: Source,
+        places: Places,
+        basis: RiskBasis,
+        work: Work,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._read_cohort = partial(own_cohort, source, places, basis, work)
+        self._withdrawn, self._left_out = work.withdrawn, work.withdrawn()
+        self._clock, self._began = clock, clock()
+        self._places = source.place, *places.values()
+        self._read = self._seen = self._stamp()
+        self._seen_at = clock()
+        self._cohort = self._read_cohort()
+        self._error: LedgerFedError | None = None
+
+    def __call__(self) -> Cohort:
+        now, stamp = self._clock(), self._stamp()
+        if (withdrawn := self._withdrawn()) != self._left_out:
+            self._left_out, self._read = withdrawn, []
+            if (gone := withdrawn.among(self._cohort.cases.units)).any():
+                self._cohort = self._cohort[~gone]
+            return self._cohort
+        if stamp != self._seen:
+            self._seen, self._seen_at = stamp, now
+        elif stamp != self._read and now >= self._seen_at + SETTLED_SECONDS:
+            self._read, self._error = stamp, None
+            try:
+                self._cohort = self._read_cohort()
+            except LedgerFedError as error:
+                self._error = error
+        if self._error is not None:
+            raise self._error.with_traceback(None)
+        return self._cohort
+
+    def _stamp(self) -> list[object]:
+        period = (self._clock() - self._began) // SERVER_SECONDS
+        return [[file_stamp(file) for file in files_of(place)] or period for place in self._places]
+
+
+def told_files(
+    home: Path, source: Source, places: Places, basis: RiskBasis, tell: Reporter, *, hidden: bool = False
+) -> CohortFiles:
+    """Read a member's files for its node, and say once what they hold; `hidden` is for secure sums."""
+    files = CohortFiles(source, places, basis, work_in(home, tell))
+    for line in cohort_in_words(files(), places, basis, hidden=hidden):
+        tell.once("table", line)
+    return files

@@ -1,0 +1,121 @@
+"""Makes the basis of a risk federation from the founder's plan and files, once.
+
+The basis is kept in the founder's directory with the settings that it was made from. New rows do not change
+it. Other settings do until the federation is founded, and never afterwards.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import asdict, replace
+from pathlib import Path
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.files import write_whole
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.modalities.encoder import Work
+from ledgerfed.protocol.privacy import SECURE_SUM
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.founding import propose_basis
+from ledgerfed.risk.options import RiskOptions
+from ledgerfed.risk.units import FEWEST_VALUES
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.storage.directory import BASIS, founded
+from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.tasks.risk.cohort_files import risk_data
+from ledgerfed.tasks.risk.settings import RiskPlan
+
+
+def proposed(
+    founder: Founder, work: Work, *, publish: bool = True, from_entry: bool = True
+) -> tuple[RiskBasis, tuple[str, ...]]:
+    """Return the basis that the founder's files give now, and notes on it.
+
+    With secure sums, it has only public ranges, unless the plan says `publish_units`.
+    `risk.founding.survey` explains `from_entry`.
+    Raises:
+        InvalidValueError: the files cannot be used; or units are missing, and `publish` is false.
+        ConfigurationError: an encoder has other weights than the founder's settings name.
+    """
+    plan, modalities = asdict(founder.plan or RiskPlan()), founder.modalities
+    coarse = not plan.pop("publish_units") and founder.decisions.privacy is not None
+    options = RiskOptions(
+        outcome=founder.decisions.target,
+        encoders={name: one.chosen for name, one in modalities.items()},
+        units={name: one.units for name, one in modalities.items() if one.units},
+        **plan,
+    )
+    data = risk_data(founder.source, founder.places)
+    basis, notes = propose_basis(
+        data, options, work, publish_units=publish, coarse=coarse, from_entry=from_entry
+    )
+    for encoding in basis.encodings:
+        modalities[encoding.name].require_weights(encoding)
+    return basis, tuple(notes)
+
+
+def ranges_in_words(basis: RiskBasis, *, summed: int = 0) -> Iterator[str]:
+    """Yield what a basis with public ranges discloses; the totals take `summed` patients of each member."""
+    example = next(column for column in basis.columns if column.coarse)
+    centre, scale = float(example.centre), float(example.scale)
+    yield (
+        "your means and spreads are published only as ranges, such as for "
+        f"{example.label!r}: a mean between {centre - scale / 2:.10g} and {centre + scale / 2:.10g}, and a "
+        f"standard deviation between {scale / 2:.10g} and {2 * scale:.10g}. `ledgerfed config show` "
+        "lists them"
+    )
+    logarithms = {(c.modality, c.feature) for c in basis.columns if c.log_shift is not None}
+    yield (
+        f"members also learn which features you have {FEWEST_VALUES} or more values of, not all equal; the "
+        "names of variables and categories, and whether less than a quarter or more than three quarters of "
+        f"your cases are in each category; and which features are skewed ({len(logarithms)}, which enter by "
+        "their logarithm), with the median of each to a factor of two. `units` by hand for every variable "
+        "disclose only the names"
+    )
+    if summed:
+        yield (
+            f"the first secure sum refines the ranges into shared units, from {summed} patients or machines "
+            "of each member; the model is not trained on those"
+        )
+
+
+def shown_basis(home: Path, founder: Founder, tell: Reporter) -> RiskBasis:
+    """Return the basis that `ledgerfed up` would publish, if the founder allows it; nothing is kept."""
+    return _kept(home, founder) or proposed(founder, work_in(home if home.is_dir() else None, tell))[0]
+
+
+def settled_basis(home: Path, founder: Founder, tell: Reporter) -> RiskBasis:
+    """Return the federation's basis; the first time, make and keep it. Raises what `proposed` raises."""
+    file, kept = founded(home), _kept(home, founder)
+    if file is not None and file.config.risk is not None:
+        if kept is None and (home / BASIS).exists():
+            tell("note", "the model's settings have changed since the founding; those of the founding hold")
+        return file.config.risk
+    if kept is not None:
+        return kept
+    publish = founder.plan is not None and founder.plan.publish_units
+    basis, notes = proposed(founder, work_in(home, tell), publish=publish)
+    for note in notes:
+        tell.once("table", note)
+    document = {"settings": _settings(founder), "basis": basis.document()}
+    write_whole(home / BASIS, json.dumps(document, indent=1).encode(), private=True)
+    return basis
+
+
+def _kept(home: Path, founder: Founder) -> RiskBasis | None:
+    """Return the basis that was made from these settings; None if there is none, or it is damaged."""
+    with suppress(FileNotFoundError, ValueError, KeyError, TypeError, InvalidValueError):
+        document = json.loads((home / BASIS).read_bytes())
+        if document["settings"] == _settings(founder):
+            return RiskBasis.from_document(document["basis"])
+    return None
+
+
+def _settings(founder: Founder) -> str:
+    """Return all that the basis follows from, but for the files."""
+    modalities = {name: asdict(replace(one, data="")) for name, one in founder.modalities.items()}
+    plan = asdict(founder.plan or RiskPlan())
+    mode = [] if founder.decisions.privacy is None else [SECURE_SUM]
+    return json.dumps([founder.decisions.target, plan, modalities, *mode], sort_keys=True, default=str)

@@ -1,0 +1,337 @@
+"""What the directory of a risk node holds for its member: risks, odds ratios and the rounds behind them."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from ledgerfed.consensus.newton.totals import basis_in_force, is_totals
+from ledgerfed.errors import LedgerFedError, NotFoundError
+from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.hashing import from_hex, to_hex
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.model import GlobalModel, adopt_model
+from ledgerfed.protocol.network_basis import NETWORK
+from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.privacy import SecureSum
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.own_weight import own_weight
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.storage.directory import is_risk, product_in, require_own_data
+from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.store import BlobStore
+from ledgerfed.tasks.forecast.member import FILE, Member, MemberData, open_node, refusals, remembered
+from ledgerfed.tasks.network.member import NetworkMember, open_network
+from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from ledgerfed.measures.defences import Defences
+    from ledgerfed.modalities.source import Data
+    from ledgerfed.risk.cohort import Cohort
+    from ledgerfed.risk.predict import Predictions
+    from ledgerfed.tasks.transformer.risk_member import TransformerRiskMember
+
+__all__ = ["Certified", "RiskMember", "is_risk", "open_any_risk", "open_member", "open_risk"]
+_OF_SUMS: Final = ("round", "model", "batch", "sum", "members", "cases", "step", "converged", "without")
+
+
+def open_member(directory: str | Path) -> Member | RiskMember | TransformerRiskMember | NetworkMember:
+    """Open a node's directory, whether the node runs or not.
+
+    A risk federation's gives a `RiskMember`, or with the Transformer a `TransformerRiskMember`; that of
+    members with their own clients a `NetworkMember`.
+    Raises:
+        NotFoundError: no node has run there.
+        ConfigurationError: the directory's record is damaged.
+    """
+    if product_in(directory) == NETWORK:
+        return open_network(directory)
+    return open_any_risk(directory) if is_risk(directory) else open_node(directory)
+
+
+def open_any_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember | TransformerRiskMember:
+    """Open the directory of a risk node; NotFoundError: no node has run there, or one with another task."""
+    require_own_data(directory)
+    if Path(directory).is_dir() and not (Path(directory) / FILE).exists():
+        raise NotFoundError(
+            f"{directory} has no risk model yet: it comes with the first round of a node that `ledgerfed up` "
+            "or `ledgerfed join` has started; --dir names another directory"
+        )
+    remembered(Path(directory))
+    if not is_risk(directory):
+        raise NotFoundError(f"the federation of {directory} forecasts; use `ledgerfed forecast`")
+    if read_federation_file(Path(directory) / FOUNDED).config.network is None:
+        return RiskMember(Path(directory), tell)
+    from ledgerfed.tasks.transformer.risk_member import TransformerRiskMember
+
+    return TransformerRiskMember(Path(directory), tell)
+
+
+def open_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember:
+    """Open the directory of a node with the linear risk task; NotFoundError: it is none."""
+    member = open_any_risk(directory, tell)
+    if not isinstance(member, RiskMember):
+        raise NotFoundError(
+            f"the federation of {directory} trains the Transformer, whose risks come from `ledgerfed predict`"
+        )
+    return member
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Certified:
+    """A certified model; `weight` is that of the member's own update in it, from 0 to 1."""
+
+    round: int
+    model: GlobalModel
+    fit: Fit
+    weight: float
+
+
+@dataclass(frozen=True)
+class RiskMember(Withdrawing):
+    """A member's risks, the odds ratios and the rounds behind them; made by `ledgerfed.open`.
+
+    Each call reads the member's files and the last certified model again; `tell` hears of long work.
+    Before the first certified round, those that need a model raise NotFoundError.
+    """
+
+    directory: Path
+    tell: Reporter | None = field(default=None, repr=False)
+
+    @property
+    def data(self) -> MemberData:
+        """Where the member's files are, and which rounds its node has seen."""
+        return remembered(self.directory)
+
+    @property
+    def basis(self) -> RiskBasis:
+        """The outcome, encoders and columns of the shared model, with the shared units that are in force."""
+        return basis_in_force(self._config, self._last() if self._founding.has_ranges else None)
+
+    @property
+    def privacy(self) -> SecureSum | None:
+        """The terms of the federation's secure sums; None if its updates are open."""
+        return self._config.privacy
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Messages on what of the member's files is used, and the `model_notes` once there is a model."""
+        from ledgerfed.tasks.risk.cohort_files import cohort_in_words
+
+        cohort, last = self.cohort(), self._last()
+        of_files = cohort_in_words(cohort, self.data.modalities, self.basis, hidden=self.privacy is not None)
+        return (*of_files, *(self.model_notes(cohort) if last and last.fit else ()))
+
+    def model_notes(self, cohort: Cohort | None = None) -> tuple[str, ...]:
+        """Return what weights, masks, limits and the ridge did to the model, and to the member's `cohort`."""
+        from ledgerfed.measures.defence_notes import notes_on
+        from ledgerfed.risk.own_defences import notes_on_own
+
+        done, name = self._defences(), self._names()
+        own = () if cohort is None else notes_on_own(done, cohort, self.data.index)
+        return (*notes_on(done, lambda node: repr(name(node))), *own)
+
+    def cases(self) -> pd.DataFrame:
+        """Return each member's `cases`, those that it `sent`, as how many they `counted`, and `why` fewer.
+
+        They are what the members declare; with secure sums, the ledger has none of them.
+        """
+        from ledgerfed.risk.case_table import member_table
+
+        return member_table(self._defences(), self._names())
+
+    def cohort(self) -> Cohort:
+        """Read the member's cases with their outcomes."""
+        from ledgerfed.risk.totals import in_units
+        from ledgerfed.tasks.risk.cohort_files import own_cohort
+
+        data, work = self.data, work_in(self.directory, self.tell)
+        # as the node does, so that the same variables count as being in other units
+        return in_units(own_cohort(data.source, data.modalities, self._founding, work), self.basis)
+
+    def manifests(self) -> tuple[Manifest, ...]:
+        """Return the manifests of the certified rounds, oldest first."""
+        return tuple(Manifest.from_bytes(self._blob(digest)) for digest in self.data.manifests.values())
+
+    def certified(self, number: int | None = None) -> Certified:
+        """Return the model of a certified round, by default the last; NotFoundError: it is not here."""
+        if number is not None:
+            return self._of_round(number)
+        last = self._last()
+        if last is not None and is_totals(last):
+            raise NotFoundError(
+                f"there is no model yet: round {last.round} opened the totals for the shared units; the "
+                "first risks come with the next sum"
+            )
+        if last is None or last.fit is None:
+            raise NotFoundError("no round has been certified yet; the first risks come with the first model")
+        return self._with_model(last, last.fit)
+
+    def predictions(
+        self,
+        cases: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        level: float = 95,
+        last: Certified | None = None,
+    ) -> Predictions:
+        """Return what `predict` does with its notes beside it, by the model `last` if one is given."""
+        from ledgerfed.risk.predict import Predictions, Predictor, traced
+        from ledgerfed.risk.since_entry import OwnLog
+        from ledgerfed.tasks.risk.cohort_files import own_settings, own_tables
+
+        last, data, own, notes = last or self.certified(), self.data, None, []
+        try:
+            own = self.cohort()
+        except LedgerFedError as error:
+            notes.append(
+                f"the risks are the shared model's alone, without the member's own outcomes: {error}"
+            )
+        tables = own_tables(data.source, data.modalities, self._founding)
+        if unused := [name for name in data.modalities if modalities and name not in modalities]:
+            notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
+        settings = own_settings(data.source)
+        found = Predictor.of(self.basis, last.model, last.fit, own, last.weight).predict(
+            settings.cases(self._founding, cases),
+            settings.each(modalities) if modalities else tables.modalities,
+            level=level,
+            work=work_in(self.directory, self.tell),
+            id_col=tables.id_col,
+            time_col=tables.time_col,
+            log=None if own is None else OwnLog.of(self.basis, tables, has_same_ids=not modalities),
+        )
+        return Predictions(traced(found.frame, last.round, to_hex(last.model.hash())), (*notes, *found.notes))
+
+    def predict(
+        self,
+        cases: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        level: float = 95,
+        round: int | None = None,  # noqa: A002 (the ledger's word)
+    ) -> pd.DataFrame:
+        """Return each case's risk, its interval, each modality's contribution in log odds, and the reasons.
+
+        `doubts` names values far from the model's range; `round` and `model` say which model answered.
+        Without `cases`, they are all units at their newest times. Without `modalities`, the member's own
+        files are read. Warns of what was not used. `round` chooses that round's global model in place of
+        the last; the personal part is fitted to the member's outcomes as they are now.
+        """
+        found = self.predictions(cases, modalities, level, self.certified(round))
+        for note in found.notes:
+            warnings.warn(note, stacklevel=2)
+        return found.frame
+
+    def coefficients(self, level: float = 95) -> pd.DataFrame:
+        """Return the odds ratios of the shared model, with their confidence intervals.
+
+        One that would mislead is NaN, and `withheld` says why.
+        """
+        import pandas as pd
+
+        return pd.DataFrame(map(asdict, self._defences().terms(level)))
+
+    def compare(self) -> pd.DataFrame:
+        """Return the member's local model against the federated one, on its own held-out units."""
+        from ledgerfed.risk.personal import own_comparison
+
+        last = self.certified()
+        return own_comparison(self.cohort(), self.basis, last.model, last.weight)
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds: model, admitted and refused members, cases, and convergence.
+
+        `step` is the root mean square of the coefficients' moves, in standard errors. With secure sums, no
+        update is admitted or refused by its values. The columns are then `round`, `model`, `batch`, what the
+        `sum` held, its number of `members`, the `cases` that they declare for the batch, `step`, `converged`,
+        and the members that it is `without`.
+        """
+        import pandas as pd
+
+        names = self._file().names
+        if self.privacy is not None:
+            return pd.DataFrame(_sum_rows(self.manifests(), names, self.privacy), columns=_OF_SUMS)
+        rows = [
+            (
+                *(one.round, to_hex(one.model), sum(verdict.admitted for verdict in one.verdicts)),
+                "; ".join(refusals(one, names)),
+                *(one.fit.cases, one.fit.events, (one.fit.step / ONE) ** 0.5, one.fit.converged),
+            )
+            for one in self.manifests()
+            if one.fit is not None
+        ]
+        columns = ["round", "model", "admitted", "refused", "cases", "events", "step", "converged"]
+        return pd.DataFrame(rows, columns=columns)
+
+    @cached_property
+    def _config(self) -> FederationConfig:
+        """The configuration, for what no epoch changes."""
+        config = self._file().config
+        if config.risk is None:
+            raise NotFoundError(f"the federation of {self.directory} forecasts; use `ledgerfed forecast`")
+        return config
+
+    @property
+    def _founding(self) -> RiskBasis:
+        return basis_in_force(self._config, None)
+
+    def _defences(self) -> Defences:
+        from ledgerfed.measures.defences import Defences
+
+        last, blobs = self.certified(), BlobStore(self.directory / "blobs")
+        manifest = Manifest.from_bytes(self._blob(self.data.manifests[str(last.round)]))
+        return Defences.published(self._config, self.basis, manifest, last.model, blobs.get)
+
+    def _names(self) -> Callable[[int], str]:
+        names = self._file().names
+        return lambda node: names[node] if node < len(names) else f"member {node}"
+
+    def _of_round(self, number: int) -> Certified:
+        from ledgerfed.risk.predict import require_round
+
+        fitted = {one.round: (one, one.fit) for one in self.manifests() if one.fit is not None}
+        require_round(number, fitted)
+        try:
+            return self._with_model(*fitted[number])
+        except NotFoundError as error:
+            raise NotFoundError(
+                f"the model of round {number} is not in {self.directory}; a backup holds only the last "
+                "model, so choose a later round or ask a member that has this one"
+            ) from error
+
+    def _with_model(self, manifest: Manifest, fit: Fit) -> Certified:
+        so_far = [manifest] if manifest.sums is None else self.manifests()[::-1]
+        weight = own_weight((m for m in so_far if m.round <= manifest.round), self.data.index, self.privacy)
+        model = adopt_model(self._blob(to_hex(manifest.model)), manifest.model)
+        return Certified(manifest.round, model, fit, weight)
+
+    def _last(self) -> Manifest | None:
+        data = self.data
+        return Manifest.from_bytes(self._blob(data.manifests[str(data.round)])) if data.manifests else None
+
+    def _file(self) -> FederationFile:
+        return read_federation_file(self.directory / FOUNDED)
+
+    def _blob(self, digest: str) -> bytes:
+        return BlobStore(self.directory / "blobs").get(from_hex("a hash", digest, 32))
+
+
+def _sum_rows(
+    manifests: Sequence[Manifest], names: Sequence[str], privacy: SecureSum
+) -> Iterator[tuple[object, ...]]:
+    """Yield the values of `_OF_SUMS` for each sum; with noise, the declared cases are a constant."""
+    for one in manifests:
+        if (sums := one.sums) is not None:
+            without = (v.index for v in one.verdicts if v.index not in sums.roster and v.index < len(names))
+            yield (
+                *(one.round, to_hex(one.model), sums.batch, "shared units" if is_totals(one) else "model"),
+                *(len(sums.roster), None if privacy.noise else sums.cases),
+                *((None, False) if one.fit is None else ((one.fit.step / ONE) ** 0.5, one.fit.converged)),
+                ", ".join(names[index] for index in without),
+            )

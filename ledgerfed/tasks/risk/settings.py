@@ -1,0 +1,124 @@
+"""What the founder of a risk federation decides.
+
+`RiskPlan` is what the founder writes, and stays on its machine. The basis follows from the plan and the
+founder's files, and travels to partners in `RiskDecisions`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields, replace
+from math import log2
+from typing import Any, ClassVar, Final
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.membership.defaults import WINDOWS
+from ledgerfed.membership.secure_settings import SecureSettings
+from ledgerfed.membership.settings import Terms
+from ledgerfed.network.links import DEGREE, FULL
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.network_basis import NETWORK
+from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
+from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
+from ledgerfed.tasks.risk.noise_defaults import with_noise
+from ledgerfed.tasks.risk.sum_defaults import with_risk_sums
+
+FORECAST, RISK = "forecast", "risk"
+_KINDS: Final = {bool: "true or false", int: "a whole number from 1 on", str: "a text"}
+
+
+@dataclass(frozen=True, slots=True)
+class RiskPlan:
+    """The model that the founder asks for; the fields are those of `risk.options.RiskOptions`.
+
+    With `publish_units`, the centres and scales of the founder's features become public.
+    """
+
+    horizon: str = ""
+    every: str = ""
+    ridge: str = AUTO
+    site_intercepts: bool = False
+    nonlinear: bool = True
+    min_events: int = 5
+    min_units: int = 2
+    publish_units: bool = False
+
+    def __post_init__(self) -> None:
+        for field in fields(self):
+            value, kind = getattr(self, field.name), type(field.default)
+            if type(value) is not kind or (type(value) is int and value < 1):
+                raise InvalidValueError(f"{field.name} is {_KINDS[kind]}, got {value!r}")
+
+    @classmethod
+    def taken_from(cls, document: dict[str, Any]) -> RiskPlan:
+        """Return the plan in a file's settings, and remove its keys; a number may stand for its text."""
+        given = {field.name: document.pop(field.name) for field in fields(cls) if field.name in document}
+        numbers = [name for name in ("horizon", "every", "ridge") if type(given.get(name)) in (int, float)]
+        return cls(**given | {name: str(given[name]) for name in numbers})
+
+
+@dataclass(frozen=True, slots=True)
+class RiskDecisions(Terms):
+    """The decisions that partners receive; `basis` is None until the founder's node has made it."""
+
+    CONSTANTS: ClassVar = {"task": RISK}
+    name: str
+    target: str
+    members: int
+    basis: RiskBasis | None = None
+    most: int = 64
+    topology: str = FULL
+    degree: int = DEGREE
+    anchor_every: int = 0
+    anchor_chain: str = ""
+    fork_depth: int = WINDOWS.challenge
+    closed: bool = False
+    leaves_on_chain: bool = False
+    privacy: SecureSettings | None = None
+
+    def __post_init__(self) -> None:
+        self.require_terms()
+
+    def require_basis(self) -> RiskBasis:
+        """Return the basis; ConfigurationError: there is none yet."""
+        if self.basis is None:
+            raise ConfigurationError(f"{self.name!r} has no basis yet; the founder's `ledgerfed up` makes it")
+        return self.basis
+
+    def configuration(self, members: int, block_seconds: float) -> FederationConfig:
+        """Return the configuration for `members` founding members on a chain with this block time."""
+        basis, wanted = self.require_basis(), self.privacy
+        config = self.applied(risk_configuration(self.name, basis, members), block_seconds)
+        if wanted is None:
+            return config
+        usual = risk_privacy(basis, wanted.cases or 1, wanted.patients, wanted.batches)
+        if units := wanted.patients or wanted.cases:
+            return with_risk_sums(config, wanted, usual, [units] * members)
+        config = wanted.applied(config, usual)
+        if wanted.epsilon is None:
+            return config
+        from ledgerfed.risk.noise import noise_terms
+
+        noise = noise_terms(float(wanted.epsilon), None if wanted.delta is None else float(wanted.delta))
+        return with_noise(config, noise, members, wanted.min_members)
+
+    def sized(self, cases: int, patients: int, events: int) -> RiskDecisions:
+        """Return the decisions with the founder's numbers, as powers of two, where secure sums need them.
+
+        Its `events` only decide how many batches there are.
+        """
+        wanted = self.privacy
+        if wanted is None or wanted.epsilon is not None:
+            return self
+        expected = self.members * events * (wanted.cases or cases) // max(1, cases)
+        cases, patients = (1 << round(log2(max(1, count))) for count in (cases, patients))
+        patients = wanted.patients or max(1, (wanted.cases or cases) * patients // cases)
+        cases = wanted.cases or cases
+        batches = risk_privacy(self.require_basis(), cases, patients, wanted.batches, expected).batches
+        return replace(self, privacy=replace(wanted, cases=cases, patients=patients, batches=batches))
+
+
+def require_task(task: object) -> str:
+    """Return the name of a task; InvalidValueError: there is no such task."""
+    if task not in (FORECAST, RISK, NETWORK):
+        raise InvalidValueError(f'task is "{FORECAST}", "{RISK}" or "{NETWORK}", got {task!r}')
+    return str(task)

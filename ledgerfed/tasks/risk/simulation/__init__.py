@@ -1,0 +1,1 @@
+"""`ledgerfed.simulate_risk`: a risk federation on one machine."""

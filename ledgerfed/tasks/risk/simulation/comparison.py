@@ -1,0 +1,117 @@
+"""Compares local, federated and centralized risk models on cases that none of them was trained on.
+
+A gain is that in log loss over the member's local model. A sentence names one only where its confidence
+interval excludes zero (`measures.gain`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ledgerfed.errors import FitError, InvalidValueError
+from ledgerfed.limits import some_of
+from ledgerfed.measures.gain import Gain, Losses, gain_over_units, standing_out
+from ledgerfed.risk.cohort import FOLDS, Cohort
+from ledgerfed.risk.measuring import WEIGHTED, Measured, ends_early
+from ledgerfed.risk.totals import in_units
+from ledgerfed.series.arrays import Floats
+from ledgerfed.tasks.risk.simulation.federation import FEDERATED, LOCAL, MODELS, Attack, RiskFederation
+from ledgerfed.tasks.risk.simulation.shortage import for_fold
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class HeldOut:
+    """Each member's test cases, and the `risks` [MODELS, cases] of models that were not trained on them."""
+
+    tests: Mapping[str, Cohort]
+    risks: Mapping[str, Floats]
+
+    def table(self) -> pd.DataFrame:
+        """Return a row for each member and model; an event log's figures are weighted for censoring."""
+        import pandas as pd
+
+        return pd.DataFrame(
+            {"member": name, **row}
+            for name, test in self._measured().items()
+            for row in test.compared(self._by_model(name), LOCAL)
+        )
+
+    def losses(self) -> dict[str, Losses]:
+        """Return the log losses of each member that has a case which can be measured."""
+        measured = self._measured().items()
+        return {name: test.losses(self._by_model(name)) for name, test in measured if test.known.any()}
+
+    def gain(self, other: str = LOCAL) -> Gain:
+        """Return the members' mean gain of the federated model over another of MODELS."""
+        return gain_over_units([*self._with_both_outcomes().values()], FEDERATED, other)
+
+    def summary(self) -> list[str]:
+        """Return sentences on the mean gain from joining, and on the members whose own gain is shown."""
+        counting = self._with_both_outcomes()
+        each = {name: gain_over_units([own], FEDERATED, LOCAL) for name, own in counting.items()}
+        mean = f"{self.gain().of_joining('the log loss is')}, on average over {len(each)} members"
+        if others := [name for name in self.losses() if name not in counting]:
+            mean += f"; without {some_of(others)}, whose cases have only one outcome"
+        return [mean, *standing_out(each), *[WEIGHTED] * self._is_weighted]
+
+    def _with_both_outcomes(self) -> dict[str, Losses]:
+        """Return the losses of those members, if any: without an event, the lower risk always wins."""
+        losses = self.losses()
+        mixed = {
+            n: own for n, own in losses.items() if np.any(own.events) and np.any(own.events != own.counts)
+        }
+        return mixed or losses
+
+    @property
+    def _is_weighted(self) -> bool:
+        return any(map(ends_early, self.tests.values()))
+
+    def _measured(self) -> dict[str, Measured]:
+        weighted = self._is_weighted
+        return {name: Measured.of(test, weighted=weighted) for name, test in self.tests.items()}
+
+    def _by_model(self, member: str) -> dict[str, Floats]:
+        return dict(zip(MODELS, self.risks[member], strict=True))
+
+
+def on_test_cases(federation: RiskFederation, tests: Mapping[str, Cohort]) -> HeldOut:
+    """Return the risks of each member's models on its test cases."""
+    return HeldOut(
+        tests,
+        {name: federation.risks(name, test.design, test.cases.since_entry) for name, test in tests.items()},
+    )
+
+
+def cross_validated(
+    federation: RiskFederation, attacks: Mapping[str, Attack], on_progress: Callable[[str], None]
+) -> HeldOut:
+    """Return the risks from FOLDS federations, each trained without a fold of every member's units.
+
+    Members take turns with their first folds, so that those with two machines do not all lose one at once.
+    Raises:
+        InvalidValueError: without a fold, too few members may send an update.
+    """
+    cohorts = federation.cohorts
+    folds = {name: (cohort.fold + k) % FOLDS for k, (name, cohort) in enumerate(cohorts.items())}
+    risks = {name: np.zeros((len(MODELS), len(cohort))) for name, cohort in cohorts.items()}
+    for k in range(FOLDS):
+        rest = {name: cohort[folds[name] != k] for name, cohort in cohorts.items()}
+        basis = federation.basis if federation.secure else for_fold(federation.basis, rest)
+        try:
+            trained = RiskFederation.train(basis, rest, attacks, lambda _: None, secure=federation.secure)
+        except (InvalidValueError, FitError) as error:
+            raise InvalidValueError(
+                f"a fifth of the units cannot be held out ({error}); give compare() outcomes of other units"
+            ) from error
+        for name, cohort in cohorts.items():
+            held = in_units(cohort[folds[name] == k], trained.basis)
+            risks[name][:, folds[name] == k] = trained.risks(name, held.design, held.cases.since_entry)
+        on_progress(f"fold {k + 1} of {FOLDS} is measured")
+    return HeldOut(cohorts, risks)

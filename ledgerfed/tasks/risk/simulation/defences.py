@@ -1,0 +1,135 @@
+"""What the defences did to a simulated risk model; with everybody's rows, it is known exactly."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.measures import counted_cases as why
+from ledgerfed.measures.counted_cases import MemberCases, published_cases
+from ledgerfed.measures.defences import Defences
+from ledgerfed.measures.estimable import CASES_PER_COLUMN, ColumnFacts, centred
+from ledgerfed.measures.metrics import auroc
+from ledgerfed.protocol.column_mark import EVENTS, NON_EVENTS, Values, read_mark
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.column_marks import at_limit, column_marks
+from ledgerfed.risk.disclosure import shortage
+from ledgerfed.risk.likelihood import RiskRows
+from ledgerfed.risk.masking import masked
+from ledgerfed.risk.shared_model import in_floats
+from ledgerfed.risk.units import Design, modality_of_columns
+from ledgerfed.series.arrays import Floats
+from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.simulation.federation import RiskFederation
+from ledgerfed.tasks.risk.simulation.rounds import NAME, Given
+
+NEARLY_SEPARATED: Final = 0.98
+"""From this AUROC on its own cases, a model's columns are tried for complete separation."""
+
+
+def defences_of(federation: RiskFederation) -> Defences:
+    """Return what was done to the federation's last model."""
+    basis, rounds, cohorts = federation.basis, federation.rounds, [*federation.cohorts.values()]
+    config, last = federation.secure or risk_configuration(NAME, basis, len(cohorts)), rounds.decided[-1]
+    fitted = [task.cohort or own for own, task in zip(cohorts, federation.tasks.values(), strict=True)]
+    if federation.secure is None:
+        said = zip(published_cases(config, last), cohorts, fitted, strict=True)
+        members = tuple(_in_round(*member, basis) for member in said)
+    else:
+        members = tuple(_in_sums(node, own, rounds.given.get(node, ())) for node, own in enumerate(cohorts))
+    counts = [(cohorts[m.node], fitted[m.node]) for m in members if m.counted != 0]
+    facts = _facts(basis, counts, in_floats(rounds.model).theta, is_masked=federation.secure is None)
+    return Defences(config, basis, last, rounds.model, rounds.fit, members, facts)
+
+
+def _in_round(said: MemberCases, own: Cohort, fitted: Cohort, basis: RiskBasis) -> MemberCases:
+    reasons = said.reasons
+    if why.SENT_NOTHING in reasons and shortage(own, basis):
+        reasons = (why.TOO_FEW_EVENTS,)
+    elif said.sent and len(fitted) < len(own):
+        reasons += (why.RARE_VALUES,)
+    return replace(said, cases=len(own), events=own.events, reasons=reasons)
+
+
+def _in_sums(node: int, own: Cohort, given: Sequence[Given]) -> MemberCases:
+    batches = [one for one in given if not one.for_units]
+    if not batches:
+        return MemberCases(node, len(own), own.events, 0, 0.0, (why.SENT_NOTHING,))
+    if any(one.weight is None for one in batches):
+        return MemberCases(node, len(own), own.events)
+    sent, for_units = sum(one.cases for one in batches), len(batches) < len(given)
+    reasons = {
+        why.BOUNDS: sum(one.weight or 0 for one in batches) < 0.995 * sent,
+        why.FIRST_BATCH: any(one.kept < 1 for one in batches),
+        why.FOR_UNITS: for_units,
+        why.UNSENT: sent < len(own) and not for_units,
+    }
+    counted = sum((one.weight or 0) * one.kept for one in batches)
+    return MemberCases(node, len(own), own.events, sent, counted, tuple(filter(reasons.get, reasons)))
+
+
+def _facts(
+    basis: RiskBasis, members: Sequence[tuple[Cohort, Cohort]], theta: Floats, *, is_masked: bool
+) -> ColumnFacts:
+    """Return the facts of the members that count, each with all its cases and those that it fitted."""
+    sent = [masked(fitted.design, basis) if is_masked else fitted.design for _, fitted in members]
+    hidden = np.array([*_hidden(basis, members, sent)])
+    design, rows = _pooled(basis, sent, [fitted for _, fitted in members])
+    marks = np.array([*map(read_mark, column_marks(design, rows, basis, 1))])
+    sides = marks[:, 1:]
+    if hidden.any():  # masking can hide a separation, and make one
+        true = _pooled(basis, [own.design for own, _ in members], [own for own, _ in members])
+        unmasked = np.array([*map(read_mark, column_marks(*true, basis, 1))])[:, 1:]
+        sides = np.where(np.isin(unmasked, (EVENTS, NON_EVENTS)).any(1, keepdims=True), unmasked, sides)
+    has = design.present[:, modality_of_columns(basis)].T
+    usual = (x[own] for x, own in zip(design.X.T, has, strict=True))
+    shown = np.array([(x != np.median(x)).sum() if len(x) else 0 for x in usual], np.float64)
+    with_ones = np.c_[design.X, np.ones(len(design.X))]
+    return ColumnFacts(
+        is_exact=True,
+        hidden=hidden.sum(0),
+        masking=np.count_nonzero(hidden, axis=0),
+        shown=shown,
+        cut=at_limit(design.X, basis).sum(0),
+        mostly_cut=marks[:, 0] == Values.MOSTLY_CUT,
+        sides=sides,
+        products=centred(with_ones.T @ with_ones, len(basis.columns)),
+        together=() if (np.sort(sides) == (NON_EVENTS, EVENTS)).all(1).any() else _separating(rows, theta),
+    )
+
+
+def _hidden(
+    basis: RiskBasis, members: Sequence[tuple[Cohort, Cohort]], sent: Sequence[Design]
+) -> Iterator[Floats]:
+    """Yield for each member how many values [p] are recoded, or were left out with their cases for it."""
+    for (own, fitted), design in zip(members, sent, strict=True):
+        recoded = (design.X != fitted.design.X).sum(0)
+        if len(fitted) < len(own):
+            recoded = np.maximum(recoded, (masked(own.design, basis).X != own.design.X).sum(0))
+        yield recoded
+
+
+def _pooled(
+    basis: RiskBasis, designs: Sequence[Design], cohorts: Sequence[Cohort]
+) -> tuple[Design, RiskRows]:
+    design = Design(np.vstack([one.X for one in designs]), np.vstack([one.present for one in designs]))
+    rows = [cohort.rows(basis) for cohort in cohorts]
+    events, at_risk = np.vstack([one.events for one in rows]), np.vstack([one.at_risk for one in rows])
+    return design, RiskRows(design.X, events, at_risk)
+
+
+def _separating(rows: RiskRows, theta: Floats) -> tuple[int, ...]:
+    """Return the columns that together divide all events from all non-events; few cases always allow it."""
+    y = np.asarray(rows.events.any(1), np.float64)
+    if min(y.sum(), (1 - y).sum()) < CASES_PER_COLUMN * rows.X.shape[1]:
+        return ()
+    if auroc(y, rows.log_odds(theta)[:, 0]) < NEARLY_SEPARATED:
+        return ()
+    slopes = RiskRows.of(rows.X, y, np.ones(len(y)), 1).fit(1e-6)[:-1]
+    scores, sizes = rows.X @ slopes, np.abs(slopes) * rows.X.std(0)
+    is_separated = scores[y == 1].min() > scores[y == 0].max()
+    return tuple(np.flatnonzero(sizes > sizes.max() / 10).tolist()) if is_separated else ()

@@ -1,0 +1,174 @@
+"""A simulated risk federation on given cohorts, and the three models that its members could predict with."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+
+from ledgerfed.consensus.newton.totals import basis_in_force
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.baseline import intercept_terms
+from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.disclosure import shortage
+from ledgerfed.risk.imputation import completed
+from ledgerfed.risk.likelihood import RiskRows, risk_of
+from ledgerfed.risk.local import LocalFit, fit_alone
+from ledgerfed.risk.newton import newton_step
+from ledgerfed.risk.noise_task import NoisySums
+from ledgerfed.risk.own_weight import own_weight
+from ledgerfed.risk.predict import Predictor, require_round
+from ledgerfed.risk.rare_cases import without_rare
+from ledgerfed.risk.ridge import choose_ridge, first_ridge
+from ledgerfed.risk.shared_model import SharedModel, penalty_matrix, solved, total
+from ledgerfed.risk.sum_choice import sums_of
+from ledgerfed.risk.sum_task import RiskSums
+from ledgerfed.risk.task import MOST_ROUNDS, RiskTask
+from ledgerfed.risk.totals import in_units
+from ledgerfed.risk.units import Design
+from ledgerfed.series.arrays import Floats
+from ledgerfed.tasks.risk.defaults import risk_configuration
+from ledgerfed.tasks.risk.simulation.rounds import NAME, RiskRounds, play_risk
+from ledgerfed.tasks.risk.simulation.shortage import require_senders
+from ledgerfed.tasks.risk.simulation.sums import play_sums
+from ledgerfed.training.sum_task import SumTask
+from ledgerfed.training.task import Task
+
+Attack = Callable[[Any], Any]
+"""Turns a member's honest task, a `RiskTask` or a `SumTask`, into what it does as a Byzantine member."""
+LOCAL, FEDERATED, CENTRALIZED = "local", "federated", "centralized"
+MODELS: Final = (LOCAL, FEDERATED, CENTRALIZED)
+SETTLED: Final = 1e-4
+
+
+def flip_labels(honest: RiskTask | RiskSums | NoisySums) -> Task | SumTask:
+    """Train on reversed outcomes."""
+    if isinstance(honest, RiskTask):
+        return RiskTask(honest.cohort and honest.cohort.flipped(), honest.basis, is_honest=False)
+    flipped = honest.read().flipped()
+    return replace(honest, read=lambda: flipped)
+
+
+ATTACKS: Final[Mapping[str, Attack]] = {"flip": flip_labels}
+
+
+@dataclass(frozen=True, eq=False)
+class RiskFederation:
+    """Members by name with their cohorts and honest tasks, and the result of their rounds.
+
+    Under secure sums, `secure` is the configuration, and basis and cohorts are in the units in force.
+    """
+
+    basis: RiskBasis
+    cohorts: Mapping[str, Cohort]
+    tasks: Mapping[str, RiskTask]
+    rounds: RiskRounds
+    secure: FederationConfig | None = None
+    _predictors: dict[str | None, Predictor] = field(default_factory=dict)
+
+    @classmethod
+    def train(
+        cls,
+        basis: RiskBasis,
+        cohorts: Mapping[str, Cohort],
+        attacks: Mapping[str, Attack],
+        on_progress: Callable[[str], None],
+        workspace: Path | None = None,
+        secure: FederationConfig | None = None,
+    ) -> RiskFederation:
+        """Run the rounds, or the sums of a `secure` configuration; InvalidValueError: too few may send."""
+        if secure is not None:
+            return cls._from_sums(secure, cohorts, attacks, on_progress, workspace)
+        require_senders(basis, cohorts)
+        config = risk_configuration(NAME, basis, len(cohorts))
+        tasks = {name: RiskTask(without_rare(cohort, config), basis) for name, cohort in cohorts.items()}
+        played = {name: attacks[name](task) if name in attacks else task for name, task in tasks.items()}
+        return cls(basis, cohorts, tasks, play_risk(basis, played, on_progress, workspace))
+
+    @classmethod
+    def _from_sums(
+        cls,
+        config: FederationConfig,
+        cohorts: Mapping[str, Cohort],
+        attacks: Mapping[str, Attack],
+        on_progress: Callable[[str], None],
+        workspace: Path | None,
+    ) -> RiskFederation:
+        def task(name: str) -> SumTask:
+            cohort = in_units(cohorts[name], basis_in_force(config, None))
+            honest = sums_of(config, lambda: cohort, name.encode())  # a public secret: runs repeat
+            return attacks[name](honest) if name in attacks else honest
+
+        rounds = play_sums(config, {name: task(name) for name in cohorts}, on_progress, workspace)
+        basis = basis_in_force(config, rounds.decided[-1])
+        cohorts = {name: in_units(cohort, basis) for name, cohort in cohorts.items()}
+        return cls(basis, cohorts, {name: RiskTask(c, basis) for name, c in cohorts.items()}, rounds, config)
+
+    def after_round(self, number: int) -> RiskFederation:
+        """Return the federation with the model of an earlier round; NotFoundError: it has none such."""
+        rounds = self.rounds
+        models = {model.hash(): model for model in (*rounds.models, rounds.model)}
+        kept = {m.round: (models[m.model], m.fit) for m in rounds.decided if m.fit and m.model in models}
+        require_round(number, kept)
+        (model, fit), decided = kept[number], tuple(m for m in rounds.decided if m.round <= number)
+        return replace(self, rounds=replace(rounds, model=model, fit=fit, decided=decided), _predictors={})
+
+    def predictor(self, member: str | None) -> Predictor:
+        """Return what a member predicts with; for None, the global model."""
+        if member not in self._predictors:
+            shared = self.basis, self.rounds.model, self.rounds.fit
+            if member is None:
+                self._predictors[member] = Predictor.of(*shared)
+            else:
+                privacy = self.secure.privacy if self.secure else None
+                weight = own_weight(self.rounds.decided[::-1], [*self.cohorts].index(member), privacy)
+                self._predictors[member] = Predictor.of(
+                    *shared, self.cohorts[member], weight, self._local(member)
+                )
+        return self._predictors[member]
+
+    def risks(self, member: str, design: Design, since_entry: Floats | None = None) -> Floats:
+        """Return the risks [MODELS, n] that a member would give these cases."""
+        pooled, cases, parts = self._pooled, len(design.X), self.basis.parts
+        terms = intercept_terms(self.basis, since_entry, cases)
+
+        def linear(X: Floats, theta: Floats) -> Floats:
+            return risk_of(RiskRows.of(X, np.zeros(cases), np.ones(cases), parts, terms).log_odds(theta))
+
+        central = linear(completed(design, self.basis, pooled.precision), pooled.theta)
+        return np.array(
+            [
+                linear(design.X, self._local(member).theta),
+                self.predictor(member).risk(design, since_entry),
+                central,
+            ]
+        )
+
+    def _local(self, member: str) -> LocalFit:
+        cohort, task = self.cohorts[member], self.tasks[member]
+        is_same = task.cohort is cohort and not shortage(cohort, self.basis)
+        return task.local if is_same else fit_alone(cohort, self.basis)
+
+    @cached_property
+    def _pooled(self) -> SharedModel:
+        """The same model on everybody's true rows in one place, without limits, weights or rounding."""
+        basis, ridge, effect = self.basis, first_ridge(self.basis), self.rounds.fit.design_effect / ONE
+        model, theta = SharedModel(np.zeros(basis.width), np.eye(basis.width)), None
+        for done in range(MOST_ROUNDS):
+            rows = (c.rows(basis, completed(c.design, basis, model.precision)) for c in self.cohorts.values())
+            steps = [
+                newton_step(own, basis, theta, units=1) for own in rows
+            ]  # one unit: no intercept of its own
+            ridge, whole = choose_ridge(steps, basis, ridge, effect, done), total(steps)
+            precision = whole.information + penalty_matrix(basis, ridge)
+            theta = solved(precision, whole.moment)
+            move, model = theta - model.theta, SharedModel(theta, precision)
+            if move @ precision @ move < SETTLED * basis.width:
+                break
+        return model

@@ -1,0 +1,55 @@
+"""What a simulation does where too few members have the events that an open update needs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.defaults import MAX_COMMITTEE
+from ledgerfed.modalities.labels import listed
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.cohort import FOLDS, Cohort
+from ledgerfed.risk.disclosure import shortage
+from ledgerfed.tasks.risk.defaults import fewest_steps
+
+
+def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:
+    """Raise InvalidValueError if too few members may send; it names the settings with which enough may."""
+    if _are_enough(basis, cohorts):
+        return
+    short = [name for name, cohort in cohorts.items() if shortage(cohort, basis)]
+    remedy = "give more outcomes"
+    if laxer := next((one for one in _laxer(basis, 1, 1) if _are_enough(one, cohorts)), None):
+        lower = f"--min-events {laxer.min_events} (min_events={laxer.min_events})"
+        if laxer.min_units < basis.min_units:
+            lower = f"min_events={laxer.min_events} and min_units={laxer.min_units} in Python"
+        remedy = f"or, if an update may disclose so few cases, {lower}"
+    raise InvalidValueError(
+        f"{len(cohorts) - len(short)} of {len(cohorts)} members have {basis.min_events} events and as many "
+        f"non-events from {basis.min_units} patients or machines each, and a round needs {_needed(cohorts)}; "
+        f"too few are at {listed(short)}. Use --privacy secure-sum, whose members need no events; {remedy}"
+    )
+
+
+def for_fold(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> RiskBasis:
+    """Return the basis for `cohorts` without a fold; if too few may send then, its limits shrink too."""
+    least = (max(1, limit * (FOLDS - 1) // FOLDS) for limit in (basis.min_events, basis.min_units))
+    return next((one for one in _laxer(basis, *least) if _are_enough(one, cohorts)), basis)
+
+
+def _laxer(basis: RiskBasis, events: int, units: int) -> Iterator[RiskBasis]:
+    """Yield the basis, and then with lower limits, down to so many `events` and `units`."""
+    yield basis
+    limit = basis.min_events
+    while (limit := limit - max(1, limit // 32)) >= events:
+        yield replace(basis, min_events=limit, min_units=max(units, min(basis.min_units, limit)))
+    yield replace(basis, min_events=events, min_units=units)
+
+
+def _are_enough(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> bool:
+    return sum(shortage(cohort, basis) is None for cohort in cohorts.values()) >= _needed(cohorts)
+
+
+def _needed(cohorts: Mapping[str, Cohort]) -> int:
+    return fewest_steps(min(len(cohorts), MAX_COMMITTEE))

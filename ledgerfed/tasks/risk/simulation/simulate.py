@@ -1,0 +1,362 @@
+"""`ledgerfed.simulate_risk`: a risk federation on one machine, from one table of everybody's outcomes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import asdict, dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Final
+
+import numpy as np
+import pandas as pd
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.measures.defence_notes import Grave, notes_on
+from ledgerfed.measures.defences import Defences
+from ledgerfed.measures.odds_ratios import normal_quantile
+from ledgerfed.modalities.labels import counted
+from ledgerfed.modalities.read import Data
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.case_table import member_table
+from ledgerfed.risk.checks import leaks
+from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.data import RiskData, notes_of
+from ledgerfed.risk.disclosure import shortage
+from ledgerfed.risk.follow_up import follow_up_notes
+from ledgerfed.risk.founding import as_pinned, basis_of, survey
+from ledgerfed.risk.one_table import Names, chosen_modality, joined, own_columns, roles_of, with_own_columns
+from ledgerfed.risk.options import RiskOptions
+from ledgerfed.risk.own_settings import OwnSettings
+from ledgerfed.risk.predict import doubts, traced
+from ledgerfed.risk.site_differences import under_other_names, with_other_codes
+from ledgerfed.risk.units import design_of
+from ledgerfed.tasks.forecast.simulation.played import absences
+from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
+from ledgerfed.tasks.risk.simulation.defences import defences_of
+from ledgerfed.tasks.risk.simulation.federation import ATTACKS, Attack, RiskFederation
+from ledgerfed.tasks.risk.simulation.sites import (
+    Progress,
+    Sites,
+    encoded_of,
+    member_cohort,
+    members_of,
+    one_thread,
+    warn,
+)
+from ledgerfed.tasks.risk.simulation.sums import Hidden
+
+SHOWN: Final = 8
+WITH_WHY: Final = 3
+
+
+@one_thread()
+def simulate_risk(
+    outcomes: Data,
+    modalities: Mapping[str, Data] | None = None,
+    member_col: str = "member",
+    *,
+    outcome: str = "y",
+    id_col: str = "unique_id",
+    time_col: str = "ds",
+    horizon: Any = "",
+    every: Any = "",
+    ridge: str | float = AUTO,
+    site_intercepts: bool = False,
+    nonlinear: bool = True,
+    min_events: int = 5,
+    min_units: int = 2,
+    encoders: Mapping[str, Mapping[str, Any]] | None = None,
+    units: Mapping[str, Mapping[str, tuple[float, float]]] | None = None,
+    attacks: Mapping[Any, str | Attack] | None = None,
+    cache: str | Path | None = None,
+    workspace: str | Path | None = None,
+    on_progress: Callable[[str], None] | None = None,
+    privacy: str | None = None,
+    epsilon: float | None = None,
+    delta: float | None = None,
+    publish_units: bool | None = None,
+    predictors: Names = None,
+    ignore: Names = None,
+    categories: Names = None,
+    columns: Mapping[str, Any] | None = None,
+) -> RiskSimulation:
+    """Train a risk model among the members that `member_col` names, with the rounds that real nodes run.
+
+    Args:
+        outcomes: `unique_id`, `ds` (the time of the prediction), `y` (0 or 1) and the member. With a
+            `horizon` it is an event log: `y` is 1 for an event at `ds`, 0 for the end of observation.
+        modalities: tables by name; a member or a case may lack any of them. Without modalities, the other
+            columns of `outcomes` are the predictors, and the table needs no ids.
+        predictors, ignore, categories: the columns of `outcomes` to use, not to use, and to take for codes.
+        columns: column settings by table, such as {"labs": {"hgb": {"name": "hb"}}}; those under "members"
+            and a member's name are for its rows alone (`risk.own_settings`).
+        attacks: Byzantine members by name; "flip" reverses a member's outcomes.
+        cache: a folder for the encodings of recordings and images.
+        workspace: a new directory; the rounds then run on a chain in it, to be served and audited.
+        on_progress: is told each step; by default a terminal shows them.
+        privacy: "open", the default, or "secure-sum": only the sum of the members' updates is opened.
+        epsilon, delta: differential privacy for each patient or machine, on top of secure sums.
+        publish_units: whether the founder publishes its means and spreads; by default only with open
+            updates. Otherwise secure sums start from coarse ranges, and open updates need `units`.
+
+    `risk.options.RiskOptions` explains the other arguments, docs/risk.md the method. The member with the most
+    cases is the founder, whose units are shared. Whatever is doubtful in the input is a warning and a note.
+    Raises:
+        InvalidValueError: the input cannot be used, or too few members have events enough.
+    """
+    chosen = outcome, horizon or "", every or "", ridge, site_intercepts, nonlinear, min_events, min_units
+    encoders = with_own_columns(encoders or {}, own_columns(modalities, predictors, ignore, categories))
+    options, shown = RiskOptions(*chosen, encoders, units or {}), Progress(on_progress, cache)
+    hidden = Hidden.chosen(privacy, epsilon, delta)
+    if not isinstance(publish_units, bool | None):
+        raise InvalidValueError(f"publish_units is true or false, got {publish_units!r}")
+    data = RiskData(outcomes, {} if modalities is None else modalities, id_col, time_col)
+    settings = OwnSettings.of(data, columns, member_col)
+    settings.require_known(data.modalities)
+    data = joined(
+        settings.applied(data), chosen_modality(encoders), roles_of(data, outcome, horizon, member_col)
+    )
+    with shown.work() as work:
+        found = survey(data, options, work, member_col)
+    members = members_of(found.outcomes, member_col, on_ledger=bool(workspace))
+    sources = sorted(members.values(), key=lambda cases: -cases.sum())
+    if hidden is None:
+        basis, left_out = basis_of(found, [] if publish_units is False else sources)
+    else:
+        basis, left_out = basis_of(found, sources, coarse=not publish_units)
+    found = as_pinned(found, basis)
+    cohorts = {name: member_cohort(basis, found, name, cases) for name, cases in members.items()}
+    origins = {name: table.origin for name, table in found.tables.items()}
+    doubtful = [
+        *found.outcomes.notes,
+        *found.notes,
+        *follow_up_notes(basis, found.outcomes, found.encoded, origins),
+        *leaks(found.outcomes, found.encoded, origins),
+        *under_other_names(found.encoded, origins, members),
+        *with_other_codes(found.encoded, origins, members),
+        *_about(cohorts),
+    ]
+    warn(doubtful)
+    hostile, home = _attacks(attacks or {}, cohorts), Path(workspace) if workspace else None
+    secure = hidden.configuration(basis, cohorts) if hidden else None
+    with shown.steps() as tell:
+        federation = RiskFederation.train(basis, cohorts, hostile, tell, home, secure)
+    done, names = defences_of(federation), [*cohorts]
+    changes = notes_on(done, lambda node: repr(names[node]))
+    of_rounds = (*federation.rounds.notes, *_sat_out(federation))
+    warn((*of_rounds, *(line for line in changes if isinstance(line, Grave))))
+    notes = (
+        *doubtful,
+        *notes_of(found.encoded),
+        *left_out,
+        *_lacking(cohorts, basis),
+        *of_rounds,
+        *map(str, changes),
+    )
+    return RiskSimulation(
+        federation, Sites(federation.basis, cohorts, data, member_col, shown, settings), hostile, notes, done
+    )
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class RiskSimulation:
+    """A trained risk federation; made by `simulate_risk`. `notes` say what changed or dropped any data."""
+
+    _federation: RiskFederation
+    _sites: Sites
+    _attacks: Mapping[str, Attack]
+    notes: tuple[str, ...]
+    _done: Defences | None = None
+
+    def __repr__(self) -> str:
+        rounds = self._federation.rounds
+        counts = f"{rounds.fit.events} events in {rounds.fit.cases} cases, " if rounds.fit.cases else ""
+        return (
+            f"<risk federation of {len(self.members)} members: {counts}{self.basis.width} columns, "
+            f"{len(rounds.decided)} rounds>"
+        )
+
+    @property
+    def members(self) -> tuple[str, ...]:
+        """The members' names."""
+        return tuple(self._federation.cohorts)
+
+    @property
+    def basis(self) -> RiskBasis:
+        """The encoders and the columns in shared units, as the ledger pins them."""
+        return self._federation.basis
+
+    @property
+    def trained(self) -> RiskFederation:
+        """The members' cases, and the rounds as they were played."""
+        return self._federation
+
+    @property
+    def model_hash(self) -> str:
+        """The hash of the last certified model."""
+        return to_hex(self._federation.rounds.model.hash())
+
+    @one_thread()
+    def predict(
+        self,
+        cases: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        level: float = 95,
+        round: int | None = None,  # noqa: A002 (the ledger's word)
+    ) -> pd.DataFrame:
+        """Return a row for each case, in their order: risk, its interval, contributions and reasons.
+
+        A case with a member gets that member's personal model, any other the global one. Without `cases`,
+        every unit is predicted at its newest time; without `modalities`, those of the training are read.
+        `risk.predict.Predictor.columns` explains the columns; `round` chooses that round's model in place of
+        the last; a simulation in a `workspace` has only the last.
+        """
+        federation = self._federation if round is None else self._federation.after_round(round)
+        normal_quantile(level)
+        tables, asked, encoded, members, frame = self._sites.encoded(cases, modalities)
+        warn(doubts(self.basis, tables, encoded))
+        parts = []
+        for member, chosen in self._sites.by_member(members, len(frame)):
+            columns = federation.predictor(member).columns(
+                encoded_of(encoded, chosen), int(chosen.sum()), level, asked[chosen].since_entry
+            )
+            parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)))
+        if members is not None:
+            frame = frame.assign(**{self._sites.member_col: members})
+        found = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
+        rounds = federation.rounds
+        return traced(frame.assign(**found), rounds.decided[-1].round, to_hex(rounds.model.hash()))
+
+    def compare(
+        self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None
+    ) -> pd.DataFrame:
+        """Return AUROC, AUPRC, log loss and calibration by member, for local, federated and centralized.
+
+        They are measured on `outcomes` of other units; if these name no member, every member is measured on
+        all of them, without the modalities that it lacks. By default the whole federation is cross-validated
+        in five folds, by unit. `gain` is how much lower the log loss is than the local model's, in per cent,
+        with its 95 % confidence interval from `gain-lo-95` to `gain-hi-95`.
+        """
+        return self.held_out(outcomes, modalities).table()
+
+    def summary(
+        self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None
+    ) -> list[str]:
+        """Return sentences on the gain from joining, measured as by `compare`."""
+        return self.held_out(outcomes, modalities).summary()
+
+    @one_thread()
+    def held_out(self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None) -> HeldOut:
+        """Return the risks that `compare` measures."""
+        federation, basis = self._federation, self.basis
+        if outcomes is None:
+            return self._cross_validated
+        _, found, encoded = self._sites.tested(outcomes, modalities)
+        everybody = Cohort(found.cases, design_of(basis, encoded, len(found.y)), found.y, found.followed)
+        if found.members is None:
+            tests = {name: everybody.as_seen_by(own, basis) for name, own in federation.cohorts.items()}
+        else:
+            tests = {
+                name: everybody[own]
+                for name, own in self._sites.by_member(found.members, len(found.y))
+                if name
+            }
+        return on_test_cases(federation, tests)
+
+    def coefficients(self, level: float = 95) -> pd.DataFrame:
+        """Return the global model's odds ratios with confidence intervals (`measures.odds_ratios`).
+
+        One that would mislead is NaN, and `withheld` says why.
+        """
+        return pd.DataFrame(map(asdict, self._defences.terms(level)))
+
+    def cases(self) -> pd.DataFrame:
+        """Return each member's `cases`, those that it `sent`, as how many they `counted`, and `why` fewer."""
+        return member_table(self._defences, self.members.__getitem__)
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds: admitted and refused updates, the step's size, the model's hash."""
+        return pd.DataFrame(
+            {
+                "round": manifest.round,
+                "admitted": sum(verdict.admitted for verdict in manifest.verdicts),
+                "refused": "; ".join(
+                    f"{self.members[v.index]} {v.reason.words}" for v in manifest.verdicts if not v.admitted
+                ),
+                "step": manifest.fit.step / ONE if manifest.fit else 0.0,
+                "converged": manifest.fit is not None and manifest.fit.converged,
+                "model": to_hex(manifest.model),
+            }
+            for manifest in self._federation.rounds.decided
+        )
+
+    def verdicts(self) -> pd.DataFrame:
+        """Return every round's verdict on every member, with the weight of its update from 0 to 1."""
+        return pd.DataFrame(
+            {
+                "round": m.round,
+                "member": self.members[v.index],
+                "reason": v.reason.value,
+                "weight": v.weight / ONE,
+            }
+            for m in self._federation.rounds.decided
+            for v in m.verdicts
+        )
+
+    def features(
+        self, cases: Data | None = None, modalities: Mapping[str, Data] | None = None
+    ) -> pd.DataFrame:
+        """Return what the encoders make of the cases, as recorded and NaN where unknown, for other models."""
+        _, _, encoded, _, frame = self._sites.encoded(cases, modalities)
+        names = [f"{name}/{feature.name}" for name, found in encoded.items() for feature in found.features]
+        values = np.hstack([found.values for found in encoded.values()])
+        return pd.concat([frame, pd.DataFrame(values, index=frame.index, columns=names)], axis=1)
+
+    @property
+    def _defences(self) -> Defences:
+        return self._done or defences_of(self._federation)
+
+    @cached_property
+    def _cross_validated(self) -> HeldOut:
+        with self._sites.progress.steps() as tell:
+            return cross_validated(self._federation, self._attacks, tell)
+
+
+def _about(cohorts: Mapping[str, Cohort]) -> Iterator[str]:
+    for name, cohort in cohorts.items():
+        yield from cohort.notes
+        if empty := int((~cohort.design.present.any(1)).sum()):
+            yield f"{name!r} has {empty} cases without any data by their time; check their ids and ds"
+
+
+def _sat_out(federation: RiskFederation) -> Iterator[str]:
+    """Yield why members sent no step, for a few; those with too few events have a line together."""
+    short = [not federation.secure and shortage(c, federation.basis) for c in federation.cohorts.values()]
+    sat_out = [one for one in federation.rounds.sat_out if not short[one.index]]
+    members = [*dict.fromkeys(one.index for one in sat_out)]
+    yield from absences(
+        [*federation.cohorts], (one for one in sat_out if one.index in members[:WITH_WHY]), ()
+    )
+    if members[WITH_WHY:]:
+        yield f"{counted(len(members) - WITH_WHY, 'further member')} sat out; `verdicts()` has the rounds"
+
+
+def _lacking(cohorts: Mapping[str, Cohort], basis: RiskBasis) -> Iterator[str]:
+    for m, modality in enumerate(basis.modalities):
+        if names := [name for name, cohort in cohorts.items() if not cohort.design.present[:, m].any()]:
+            shown = ", ".join(names[:SHOWN]) + (", …" if len(names) > SHOWN else "")
+            yield f"{len(names)} members lack {modality!r}, and predict without it: {shown}"
+
+
+def _attacks(named: Mapping[Any, str | Attack], cohorts: Mapping[str, Cohort]) -> dict[str, Attack]:
+    for member, attack in named.items():
+        if str(member) not in cohorts:
+            raise InvalidValueError(
+                f"attacks: {member!r} is no member; name one such as {next(iter(cohorts))!r}"
+            )
+        if isinstance(attack, str) and attack not in ATTACKS:
+            raise InvalidValueError(f"attacks: there is no attack {attack!r}; choose {', '.join(ATTACKS)}")
+    return {str(member): ATTACKS[a] if isinstance(a, str) else a for member, a in named.items()}

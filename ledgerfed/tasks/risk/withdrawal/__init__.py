@@ -1,0 +1,1 @@
+"""Takes a patient or machine out of a risk federation."""

@@ -1,0 +1,233 @@
+"""Finds what a federation's history has of a withdrawn patient or machine.
+
+Rules:
+- the evidence is the certified manifests, and the journal's record of what stood behind each update or sum;
+- an update or a sum of this member that the journal does not know, as after a restore, may have had anybody;
+- with open updates, the first model without a unit is that of `risk.refit`. Secure sums and a Transformer's
+  weights add up over the rounds, so they never lose one.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from pathlib import Path
+from typing import Final, Protocol
+
+from ledgerfed.consensus.newton.totals import is_totals
+from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
+from ledgerfed.modalities.withdrawn import Withdrawn
+from ledgerfed.node.secure.spending import SPENT, Spending
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.hashing import EMPTY, from_hex, to_hex
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
+from ledgerfed.risk.behind import Behind
+from ledgerfed.risk.refit import first_refit, has_update_of, last_with
+from ledgerfed.risk.sum_choice import units_of
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.storage.directory import JOINED
+from ledgerfed.store import BlobStore, open_store
+from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tasks.risk.learner import CASES
+from ledgerfed.tasks.risk.withdrawal.record import Entry
+from ledgerfed.tasks.withdrawal import State, Withdrawal
+
+_ELSEWHERE: Final = "on all members' nodes and in audit bundles"
+_RESTORED: Final = "this directory was restored, and its node has yet to learn what it sent after the backup"
+
+
+class RiskNode(Protocol):
+    """A member's directory in a risk federation, with the linear model or the Transformer."""
+
+    @property
+    def directory(self) -> Path:
+        """Where the node keeps its files."""
+
+    @property
+    def tell(self) -> Reporter | None:
+        """Who hears of long work."""
+
+    @property
+    def data(self) -> MemberData:
+        """Where the member's files are, and which rounds its node has seen by now."""
+
+    @property
+    def basis(self) -> RiskBasis:
+        """The outcome, encoders and columns of the shared model."""
+
+
+@dataclass(frozen=True)
+class History:
+    """What a directory knows now of its member's updates; `withdrawn` has the salt of the entries' marks."""
+
+    member: RiskNode
+    withdrawn: Withdrawn
+
+    def has_sent(self, entry: Entry) -> bool:
+        """Return whether the journal names a unit."""
+        return bool(self._updates_with(entry) or self._spendings_with(entry))
+
+    def of(self, entry: Entry) -> Withdrawal:
+        """Return the state of a withdrawal, and what remains of its unit."""
+        config, blank = self._config, Withdrawal(entry.mark[:8], entry.at, State.WAITING, "")
+        if config.network is not None:
+            found = _in_transformer(blank)
+        else:
+            found = self._in_updates(entry, blank) if config.privacy is None else self._in_sums(entry, blank)
+        return replace(found, remains=(*found.remains, *self._besides(entry)))
+
+    def _in_updates(self, entry: Entry, blank: Withdrawal) -> Withdrawal:
+        manifests, index, known = self._manifests, self.member.data.index, self._units
+        unknown = {one.round for one in manifests if has_update_of(one, index)} - known.keys()
+        rounds = tuple(sorted(self._updates_with(entry) | unknown))
+        remains = [
+            f"this member's updates of {_spans(rounds)} {'may have' if unknown else 'have'} it. They and the "
+            f"models made from them stay {_ELSEWHERE}, and whoever has its record can tell that it was there"
+        ]
+        found = replace(blank, rounds=rounds, remains=tuple(remains) if rounds else ())
+        newest = max(known, default=0)
+        if self._journal.is_behind:
+            return replace(found, summary=_RESTORED)
+        if newest in rounds and newest > (manifests[-1].round if manifests else 0):
+            said = f"the update for round {newest} was committed before, and has it; a refit follows"
+            return replace(found, summary=said)
+        last = last_with(manifests, index, rounds.__contains__)
+        if last is None and manifests and self._config.predecessor is not None:
+            last = manifests[0]  # it began from the model of an earlier contract
+        if last is None:
+            said = "no certified model has had it under this id, and none will"
+            return replace(found, state=State.NEVER_IN, summary=said)
+        if (first := first_refit(manifests, last)) is None:
+            said = (
+                f"the model of round {last.round} has it, and no converged refit without it is certified yet"
+            )
+            return replace(found, summary=said)
+        model = to_hex(first.model)
+        said = f"the first model without it is that of round {first.round}, {model}"
+        tuned = "the ridge penalties were first tuned with it, and change only if others predict better"
+        return replace(
+            found,
+            state=State.OUT,
+            summary=said,
+            first_round=first.round,
+            first_model=model,
+            remains=(*found.remains, *[tuned] * (self.member.basis.ridge == AUTO)),
+        )
+
+    def _in_sums(self, entry: Entry, blank: Withdrawal) -> Withdrawal:
+        index, batches = self.member.data.index, {one.batch for one in self._spendings_with(entry)}
+        own = {one.sums.batch: one for one in self._manifests if one.sums and index in one.sums.roster}
+        is_lacking = (
+            self._journal.is_behind
+            or any(one.entry == EMPTY for one in self._spendings)
+            or own.keys() - {one.batch for one in self._spendings}
+        )
+        if sums := [manifest for batch, manifest in own.items() if batch in batches]:
+            part = "the shared units" if is_totals(sums[0]) else "the model"
+            said = (
+                f"it was in the sum of round {sums[0].round}, and stays in {part}: each patient enters one "
+                "sum, and the fit is one pass. Only a new federation gives a model without it"
+            )
+            found = replace(blank, state=State.STAYS, summary=said, rounds=(sums[0].round,))
+        elif is_lacking:
+            said = "this directory was restored or replaced, and cannot tell whether an earlier sum had it"
+            found = replace(blank, state=State.MAY_STAY, summary=f"{said}; no further one will")
+        elif batches:
+            said = f"it was dealt for batch {min(batches)}, whose sum is under way or was given up"
+            found = replace(blank, state=State.MAY_STAY, summary=f"{said}; no further one will have it")
+        else:
+            said = "no sum has had it under this id, and none will"
+            return replace(blank, state=State.NEVER_IN, summary=said)
+        noise = None if self._config.privacy is None else self._config.privacy.noise
+        bound = (
+            "A sum is not anonymous"
+            if noise is None
+            else f"What they show of it is bounded by epsilon = {noise.epsilon}, with delta = {noise.delta}"
+        )
+        return replace(found, remains=(f"every sum and every model stay {_ELSEWHERE}. {bound}",))
+
+    def _besides(self, entry: Entry) -> Iterator[str]:
+        if not (self.member.directory / JOINED).exists():
+            yield (
+                "if it was in the founder's files at the founding, it had a part in the shared units "
+                "(rounded means and spreads, or their ranges) and the list of categories, which are final"
+            )
+        if self.has_sent(entry):
+            kept = "hashes of its id and values" if self._config.privacy is None else "its id"
+            yield f"this node's journal and its backups keep {kept}, by which later updates are limited"
+
+    def _updates_with(self, entry: Entry) -> set[int]:
+        marks = {entry.mark, *entry.spellings}
+        return {number for number, units in self._units.items() if not marks.isdisjoint(units)}
+
+    def _spendings_with(self, entry: Entry) -> list[Spending]:
+        """Return the batches that a unit was dealt in; a record of doubt names every unit, and no batch."""
+        dealt = (one for one in self._spendings if one.entry != EMPTY)
+        alone = replace(self.withdrawn, marks=frozenset([entry.mark]))
+        return [one for one in dealt if alone.among(units_of(self._config, one.subjects)).any()]
+
+    @cached_property
+    def _units(self) -> dict[int, set[str]]:
+        """The marks of the units behind the member's updates, by round."""
+        found, marks = defaultdict[int, set[str]](set), dict[bytes, set[str]]()
+        for number, record in self._journal.cases:
+            if record not in marks:
+                units = {case.unit for case in Behind.from_bytes(record).cases}
+                marks[record] = {*map(self.withdrawn.mark_of_hash, units)}
+            found[number] |= marks[record]
+        return found
+
+    @cached_property
+    def _spendings(self) -> list[Spending]:
+        return [Spending.from_bytes(record) for _, record in self._journal.spent]
+
+    @cached_property
+    def _journal(self) -> _Journal:
+        self._manifests  # noqa: B018 (first, so that the journal has the update of each)
+        with open_store(self.member.directory) as store:
+            cases, spent = (store.journal.steps(self._file.federation, f"{step}:") for step in (CASES, SPENT))
+            return _Journal(cases, spent, store.journal.awaits_start())
+
+    @cached_property
+    def _manifests(self) -> Sequence[Manifest]:
+        if self._config.network is not None:
+            return ()
+        blobs, digests = BlobStore(self.member.directory / "blobs"), self.member.data.manifests.values()
+        return [Manifest.from_bytes(blobs.get(from_hex("a hash", digest, 32))) for digest in digests]
+
+    @cached_property
+    def _file(self) -> FederationFile:
+        return read_federation_file(self.member.directory / FOUNDED)
+
+    @property
+    def _config(self) -> FederationConfig:
+        return self._file.config
+
+
+@dataclass(frozen=True, slots=True)
+class _Journal:
+    """The journal's records, each with its round; one that `is_behind` is restored and has not been used."""
+
+    cases: Sequence[tuple[int, bytes]]
+    spent: Sequence[tuple[int, bytes]]
+    is_behind: bool
+
+
+def _in_transformer(blank: Withdrawal) -> Withdrawal:
+    said = (
+        "training that begins from now on lacks it. What earlier rounds learnt from it stays in the "
+        "Transformer's weights; only a new federation gives a model without it"
+    )
+    remains = f"earlier updates and weights stay {_ELSEWHERE}, and can give training examples back"
+    return replace(blank, state=State.MAY_STAY, summary=said, remains=(remains,))
+
+
+def _spans(rounds: Sequence[int]) -> str:
+    """Return such as "rounds 1 to 4, 7"."""
+    firsts = [number for number in rounds if number - 1 not in rounds]
+    lasts = [number for number in rounds if number + 1 not in rounds]
+    spans = (str(a) if a == b else f"{a} to {b}" for a, b in zip(firsts, lasts, strict=True))
+    return f"round{'s' * (len(rounds) > 1)} {', '.join(spans)}"

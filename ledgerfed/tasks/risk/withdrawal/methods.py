@@ -1,0 +1,33 @@
+"""The methods by which a member of a risk federation withdraws patients or machines in Python."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ledgerfed.tasks.withdrawal import WAIT_SECONDS, Withdrawal
+
+if TYPE_CHECKING:
+    from ledgerfed.tasks.risk.withdrawal.history import RiskNode
+
+
+class Withdrawing:
+    """The methods for withdrawals of a `RiskNode`; they import what they need when called."""
+
+    def withdraw(self: RiskNode, *ids: str | int, wait: float = WAIT_SECONDS) -> tuple[Withdrawal, ...]:
+        """Keep patients or machines out of training and predictions, and erase their cached encodings.
+
+        The member's files are not changed. While its node runs, this waits so many seconds at most for the
+        first model without them. A second call with an id gives its state.
+        Raises:
+            NotFoundError: no file has an id, and no update had it; nobody is withdrawn then.
+            ConfigurationError: the member's table has no ids, or the record of withdrawals is damaged.
+        """
+        from ledgerfed.tasks.risk.withdrawal.erasing import withdraw
+
+        return withdraw(self, ids, wait)
+
+    def withdrawals(self: RiskNode) -> tuple[Withdrawal, ...]:
+        """Return all withdrawals with their present states, oldest first."""
+        from ledgerfed.tasks.risk.withdrawal.erasing import withdrawals
+
+        return withdrawals(self)

@@ -1,0 +1,67 @@
+"""What the built-in Transformer needs of a member's directory, for forecasts and for risks.
+
+The basis says which of the two it is (`tasks.network.settings.inputs_of`). It names no code: the two
+modules are fixed here, and neither imports PyTorch before its client is made.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from importlib import import_module
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final, Protocol, cast
+
+from ledgerfed.tasks.risk.settings import FORECAST, RISK
+
+if TYPE_CHECKING:
+    from ledgerfed.membership.settings_file import Founder
+    from ledgerfed.node import NodeAgent, Progress
+    from ledgerfed.protocol.manifest import Manifest
+    from ledgerfed.runtime.progress import Reporter
+    from ledgerfed.tasks.forecast.member import MemberData
+
+_MODULES: Final = {
+    FORECAST: "ledgerfed.tasks.transformer.forecast",
+    RISK: "ledgerfed.tasks.transformer.risk",
+}
+
+
+class Keeper(Protocol):
+    """Keeps the results of rounds in a node's directory, and says how each round went."""
+
+    def after_round(self, manifest: Manifest, /) -> None:
+        """Take a certified round, whose documents are here."""
+
+    def look(self, agent: NodeAgent, /) -> None:
+        """Do what is due between rounds."""
+
+
+class Builtin(Protocol):
+    """The functions of either module; `home` is the member's directory, and paths in `data` are absolute."""
+
+    def describe(self, home: Path, founder: Founder, tell: Reporter) -> str:
+        """Return the basis's `builtin`: a JSON object whose key `task` is "forecast" or "risk".
+
+        `founder` has the settings of that linear task.
+        """
+
+    def check(self, home: Path, builtin: str, data: MemberData, tell: Reporter) -> None:
+        """Say what of a member's files is used; raise a LedgerFedError if they do not fit."""
+
+    def worker(self, home: Path, builtin: str, data: MemberData) -> tuple[str, Mapping[str, Any]]:
+        """Return the spec and the options of the member's `WorkerClient`; the founder's gives the genesis."""
+
+    def keeper(
+        self,
+        home: Path,
+        data: MemberData,
+        names: Callable[[], dict[int, str]],
+        tell: Callable[[Progress], None],
+        say: Reporter,
+    ) -> Keeper:
+        """Return what keeps the member's record, which `data` continues, from round to round."""
+
+
+def builtin_for(task: str) -> Builtin:
+    """Return the Transformer for the inputs of a linear task."""
+    return cast("Builtin", import_module(_MODULES[task]))

@@ -1,0 +1,152 @@
+"""What the directory of a node that trains the Transformer for risks holds for its member."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ledgerfed.errors import LedgerFedError, NotFoundError
+from ledgerfed.neural.risk_ensemble import Ensemble, comparison
+from ledgerfed.neural.risk_inputs import Examples, RiskNetwork, with_waveforms
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.checks import without
+from ledgerfed.risk.data import encode_asked
+from ledgerfed.risk.doubtful_values import checked_values
+from ledgerfed.risk.predict import Predictions, asked_cases, doubts, require_round, traced
+from ledgerfed.risk.units import design_of
+from ledgerfed.risk.withdrawn_cases import for_prediction
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.tasks.forecast.member import MemberData, remembered
+from ledgerfed.tasks.network.member import NetworkMember, certified_in, open_network
+from ledgerfed.tasks.risk.cohort_files import cohort_in_words, own_cohort, own_settings, risk_data
+from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from ledgerfed.modalities.source import Data
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Blended:
+    """A member's `ensemble` with the `model` of a certified `round`, and `notes` on its making."""
+
+    round: int
+    model: str
+    ensemble: Ensemble
+    notes: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class TransformerRiskMember(Withdrawing):
+    """A member's risks from the Transformer and its own linear model; made by `ledgerfed.open`.
+
+    Each call reads the member's files and the last certified model again; `tell` hears of long work. Those
+    that need a model raise NotFoundError before the first round. None needs PyTorch.
+    """
+
+    directory: Path
+    tell: Reporter | None = field(default=None, repr=False)
+
+    @property
+    def data(self) -> MemberData:
+        """Where the member's files are, and which rounds its node has seen."""
+        return remembered(self.directory)
+
+    @property
+    def basis(self) -> RiskBasis:
+        """The outcome, the encoders and the shared units of the features."""
+        return self._network.linear
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Messages on what of the member's files is used, and what is not."""
+        return tuple(cohort_in_words(self._examples().cohort, self.data.modalities, self.basis, hidden=True))
+
+    def blended(self, number: int | None = None) -> Blended:
+        """Return the ensemble with a round's model, by default the last; NotFoundError: it is not here.
+
+        If the outcomes cannot be read, it is the Transformer alone, with a note.
+        """
+        number = self._weights.last_round() if number is None else number
+        require_round(number, certified_in(self.directory))
+        vector = np.concatenate([tensor.ravel() for tensor in self._weights.parameters(number)])
+        model = to_hex(self._weights.model(number).hash())
+        try:
+            own = self._examples()
+        except LedgerFedError as error:
+            note = f"the member's own outcomes are not used: {error}"
+            return Blended(number, model, Ensemble(self._network, vector), (note,))
+        return Blended(number, model, Ensemble.of(own, vector))
+
+    def predictions(
+        self,
+        cases: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        last: Blended | None = None,
+    ) -> Predictions:
+        """Return what `predict` does with its notes beside it, by the ensemble `last` if one is given."""
+        last, data, work = last or self.blended(), self.data, work_in(self.directory, self.tell)
+        own, notes = risk_data(data.source, data.modalities), [*last.notes]
+        if unused := [name for name in data.modalities if modalities and name not in modalities]:
+            notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
+        given = own_settings(data.source).each(modalities) if modalities else own.modalities
+        tables, asked, frame = asked_cases(cases, given, own.id_col, own.time_col)
+        tables, asked, frame, left_out = for_prediction(tables, asked, frame, work.withdrawn())
+        encoded = encode_asked(self.basis.encodings, tables, asked, work, given.keys())
+        design = design_of(self.basis, without(encoded, last.ensemble.left_out), len(asked))
+        columns = last.ensemble.columns(design, self._network.waveforms(tables, asked, work))
+        checked = checked_values(self.basis, encoded, len(asked), last.ensemble.left_out)
+        frame = traced(frame.assign(**columns, **checked), last.round, last.model)
+        return Predictions(frame, (*notes, *doubts(self.basis, tables, encoded), *left_out))
+
+    def predict(
+        self,
+        cases: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        round: int | None = None,  # noqa: A002 (the ledger's word)
+    ) -> pd.DataFrame:
+        """Return each case's `risk`, beside `risk-transformer`, `risk-linear` and the Transformer's `weight`.
+
+        Without `cases`, they are all units at their newest times. Without `modalities`, the member's own
+        files are read. Warns of what was not used. `round` chooses that round's model in place of the last.
+        """
+        found = self.predictions(cases, modalities, self.blended(round))
+        for note in found.notes:
+            warnings.warn(note, stacklevel=2)
+        return found.frame
+
+    def compare(self, last: Blended | None = None) -> pd.DataFrame:
+        """Return the linear model, the Transformer and their ensemble on the member's held-out cases.
+
+        The ensemble's weight was chosen on these cases, which flatters it. NotFoundError: there are none.
+        """
+        last = last or self.blended()
+        if (held := last.ensemble.held_out_risks()) is None:
+            raise NotFoundError(last.notes[0] if last.notes else last.ensemble.in_words())
+        return comparison(*held)
+
+    def rounds(self) -> pd.DataFrame:
+        """Return the certified rounds: the model, and the admitted and refused members."""
+        return self._weights.rounds()
+
+    def _examples(self) -> Examples:
+        data, work = self.data, work_in(self.directory, self.tell)
+        cohort = own_cohort(data.source, data.modalities, self.basis, work)
+        return with_waveforms(self._network, cohort, risk_data(data.source, data.modalities), work)
+
+    @cached_property
+    def _weights(self) -> NetworkMember:
+        return open_network(self.directory)
+
+    @cached_property
+    def _network(self) -> RiskNetwork:
+        return RiskNetwork.from_text(self._weights.basis.builtin or "")

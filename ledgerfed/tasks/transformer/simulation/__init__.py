@@ -1,0 +1,1 @@
+"""The built-in Transformer's federations on one machine."""

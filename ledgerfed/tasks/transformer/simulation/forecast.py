@@ -1,0 +1,164 @@
+"""Trains the Transformer on the given panels, in memory, by the functions that nodes use.
+
+A member whose rows are too few is left out with a note, and still forecasts with the network.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
+from ledgerfed.exchange import Basis
+from ledgerfed.forecasting.network import Shared, linear_part
+from ledgerfed.forecasting.training.update import UpdateMaker
+from ledgerfed.membership.defaults import fewest_updates
+from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.neural.clients import ClientLearner, found
+from ledgerfed.neural.export import write_safetensors
+from ledgerfed.neural.forecast_model import ForecastTransformer
+from ledgerfed.neural.forecast_plan import ForecastPlan, plan_for
+from ledgerfed.neural.forecast_windows import Windows, trainable
+from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
+from ledgerfed.neural.schedule import Schedule
+from ledgerfed.neural.task import NetworkTask
+from ledgerfed.neural.vectors import read_model
+from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.series import Panel
+from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
+from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
+from ledgerfed.tasks.forecast.simulation.played import Played, absences
+from ledgerfed.tasks.forecast.simulation.rounds import NAME
+from ledgerfed.tasks.network.defaults import network_config
+
+ROUNDS: Final = 20
+
+
+@dataclass(frozen=True, eq=False, kw_only=True)
+class PlayedNetwork(Played):
+    """Rounds whose `model` names the shards of a Transformer; `basis` has the inputs of its `plan`."""
+
+    plan: ForecastPlan
+    network: NetworkBasis
+    read: ReadShard
+
+    @property
+    def shared(self) -> Shared:
+        """The last certified Transformer; without a certified round, a model that nobody trained."""
+        if not self.decided:
+            return linear_part(None, self.basis)
+        return ForecastTransformer(self.plan, read_model(self.network, self.model, self.read))
+
+    def save(self, path: Path) -> None:
+        """Write the last certified weights as safetensors; InvalidValueError: there are none."""
+        if not self.decided:
+            raise InvalidValueError("no round was certified, so there are no weights to save; see the notes")
+        write_safetensors(path, self.network, self.model, self.read, round_number=self.decided[-1].round)
+
+
+def play_transformer(
+    panels: Sequence[Panel],
+    basis: Basis,
+    ahead: int,
+    attacks: Mapping[int, UpdateMaker],
+    rounds: int,
+    on_progress: Callable[[str], None],
+    *,
+    steps: int,
+    owners: Sequence[str],
+    families: Mapping[str, str],
+    schedule: Schedule,
+) -> PlayedNetwork:
+    """Return the Transformer for `steps` rows after so many `rounds`; the arguments are those of `play`.
+
+    Raises:
+        ConfigurationError: PyTorch is not installed.
+        InvalidValueError: the network would be too large.
+    """
+    from ledgerfed.neural.forecast_client import ForecastClient
+
+    seen: dict[str, list[Panel]] = {member: [] for member in owners}
+    for member, panel in zip(owners, panels, strict=True):
+        seen[member] += [panel.head(len(panel) - ahead)] if len(panel) > ahead else []
+    counts = [int((~np.isnan(panel.target)).sum()) for own in seen.values() for panel in own]
+    plan = plan_for(basis, steps, int(np.median(counts or [0])))
+    able, notes = _who_trains(plan, seen)
+
+    def client(member: str, seed: int) -> ForecastClient:
+        return ForecastClient(plan, lambda _: able[member], schedule, seed)
+
+    network, shards = found(client("", 0), builtin=plan.text())
+    learners: list[Learner] = [
+        _attacking(ClientLearner(client(member, place), network), attacks.get(place))
+        for place, member in enumerate(seen)
+        if member in able
+    ]
+    learners += [_Absent()] * (FEWEST_MEMBERS - len(able))
+    config, store = network_config(NAME, network, len(learners)), MemoryShards(shards)
+    run = TaskRun(config, [NetworkTask(config, learner, store) for learner in learners], store)
+    outcomes = []
+    for number in range(1, 1 + rounds * (len(able) >= fewest_updates(FEWEST_MEMBERS))):
+        outcomes.append(run.play())
+        on_progress(f"round {number} is over")
+    names, sat_out = tuple(able), tuple(one for one in run.sat_out if one.index < len(able))
+    return PlayedNetwork(
+        names,
+        tuple(panel for member, panel in zip(owners, panels, strict=True) if member in able),
+        ahead,
+        basis,
+        run.models[-1],
+        tuple(outcome.manifest() for outcome in outcomes if not isinstance(outcome, RoundAbortedError)),
+        tuple(str(outcome) for outcome in outcomes if isinstance(outcome, RoundAbortedError)),
+        families,
+        (*notes, *absences(names, sat_out, ())) if rounds else (),
+        sat_out,
+        plan=plan,
+        network=network,
+        read=store.get,
+    )
+
+
+def _who_trains(
+    plan: ForecastPlan, members: Mapping[str, Sequence[Panel]]
+) -> tuple[dict[str, Windows], list[str]]:
+    able, notes = {}, []
+    for member, panels in members.items():
+        try:
+            able[member] = trainable(plan, panels)
+        except InvalidValueError as error:
+            notes.append(f"{member!r} is left out of training: {error}")
+    return able, notes
+
+
+def _attacking(learner: Learner, attack: UpdateMaker | None) -> Learner:
+    return _Flipping(learner, attack.factor) if isinstance(attack, SignFlip) else learner
+
+
+@dataclass(frozen=True, slots=True)
+class _Flipping:
+    """A member that sends its difference times -`factor`."""
+
+    honest: Learner
+    factor: float
+
+    def train(self, vector: Vector, round_number: int) -> Trained:
+        trained = self.honest.train(vector, round_number)
+        return Trained(vector - np.float32(self.factor) * (trained.vector - vector), trained.examples)
+
+    def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
+        return self.honest.evaluate(vector, round_number)
+
+
+class _Absent:
+    """The seat of a member without rows to train on."""
+
+    def train(self, _vector: Vector, _round_number: int, /) -> Trained:
+        raise FitError("it has too few rows")
+
+    def evaluate(self, _vector: Vector, _round_number: int, /) -> Evaluated:
+        raise FitError("it has too few rows")

@@ -1,0 +1,300 @@
+"""`ledgerfed.simulate_risk_transformer`: members train the built-in Transformer for risks on one machine."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+import pandas as pd
+
+from ledgerfed.errors import InvalidValueError, RoundAbortedError
+from ledgerfed.limits import checked_count
+from ledgerfed.measures.lighter_updates import lighter_updates
+from ledgerfed.modalities.read import Data
+from ledgerfed.neural.clients import ClientLearner, found
+from ledgerfed.neural.export import write_safetensors
+from ledgerfed.neural.learner import Learner, Vector
+from ledgerfed.neural.risk_ensemble import TRANSFORMER, Ensemble, comparison
+from ledgerfed.neural.risk_inputs import Examples, RiskNetwork, selected
+from ledgerfed.neural.task import NetworkTask
+from ledgerfed.neural.vectors import read_model
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.score import ONE
+from ledgerfed.risk.checks import leaks, without
+from ledgerfed.risk.cohort import Cohort
+from ledgerfed.risk.data import RiskData, notes_of
+from ledgerfed.risk.doubtful_values import checked_values
+from ledgerfed.risk.founding import as_pinned, basis_of, survey
+from ledgerfed.risk.options import RiskOptions
+from ledgerfed.risk.predict import doubts, require_round, traced
+from ledgerfed.risk.units import design_of
+from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
+from ledgerfed.tasks.forecast.simulation.played import absences
+from ledgerfed.tasks.forecast.simulation.rounds import NAME
+from ledgerfed.tasks.network.defaults import network_config
+from ledgerfed.tasks.risk.simulation.sites import (
+    Progress,
+    Sites,
+    encoded_of,
+    member_cohort,
+    members_of,
+    one_thread,
+    warn,
+)
+
+if TYPE_CHECKING:
+    from ledgerfed.neural.risk_client import RiskClient
+
+ROUNDS: Final = 40
+ALONE: Final = "transformer alone"
+
+
+@one_thread()
+def simulate_risk_transformer(
+    outcomes: Data,
+    modalities: Mapping[str, Data],
+    member_col: str = "member",
+    *,
+    rounds: int = ROUNDS,
+    rule: str | None = None,
+    options: Mapping[str, Any] | None = None,
+    outcome: str = "y",
+    id_col: str = "unique_id",
+    time_col: str = "ds",
+    horizon: Any = "",
+    every: Any = "",
+    encoders: Mapping[str, Mapping[str, Any]] | None = None,
+    units: Mapping[str, Mapping[str, tuple[float, float]]] | None = None,
+    cache: str | Path | None = None,
+    on_progress: Callable[[str], None] | None = None,
+) -> RiskTransformerSimulation:
+    """Train the Transformer among the members that `member_col` names, with the rounds that real nodes run.
+
+    `rule` names the aggregation rule, and `options` has `steps`, `batch_size` or `learning_rate`. The other
+    arguments are those of `simulate_risk`; docs/transformer.md explains the method.
+    Raises:
+        ConfigurationError: PyTorch is not installed.
+        InvalidValueError: the input cannot be used, or no round is certified.
+    """
+    from ledgerfed.neural.risk_client import SCHEDULE, RiskClient
+
+    checked_count("rounds", rounds)
+    schedule, shown = SCHEDULE.chosen(options or {}), Progress(on_progress, cache)
+    chosen = RiskOptions(outcome, horizon or "", every or "", encoders=encoders or {}, units=units or {})
+    data = RiskData(outcomes, modalities, id_col, time_col)
+    with shown.work() as work:
+        read = survey(data, chosen, work, member_col, from_entry=False)
+        members = members_of(read.outcomes, member_col)
+        linear, left_out = basis_of(read, sorted(members.values(), key=lambda cases: -cases.sum()))
+        read, network = as_pinned(read, linear), RiskNetwork.of(linear)
+        waveforms = network.waveforms(read.tables, read.outcomes.cases, work)
+    cohorts = {name: member_cohort(linear, read, name, cases) for name, cases in members.items()}
+    examples = {
+        name: Examples(network, cohorts[name], selected(waveforms, members[name])) for name in members
+    }
+    origins = {name: table.origin for name, table in read.tables.items()}
+    doubtful = [*read.outcomes.notes, *leaks(read.outcomes, read.encoded, origins)]
+    doubtful += [note for cohort in cohorts.values() for note in cohort.notes]
+    warn(doubtful)
+
+    def client(own: Examples, seed: int) -> RiskClient:
+        return RiskClient(network, lambda _: own, schedule, seed)
+
+    clients = {name: client(own, seed) for seed, (name, own) in enumerate(examples.items())}
+    with shown.steps() as tell:
+        played = _play(network, clients, rounds, rule, tell)
+    warn(played.notes)
+    notes = (*doubtful, *notes_of(read.encoded), *left_out, *played.notes)
+    notes += lighter_updates(played.decided, lambda index: repr([*played.learners][index]))
+    return RiskTransformerSimulation(
+        network, examples, Sites(linear, cohorts, data, member_col, shown), played, notes
+    )
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _Played:
+    """The members' `learners`, their `run`, the manifests of its certified rounds, and notes on the rest."""
+
+    basis: NetworkBasis
+    learners: Mapping[str, Learner]
+    run: TaskRun
+    decided: tuple[Manifest, ...]
+    notes: tuple[str, ...]
+
+    def vector(self, position: int | None = None) -> Vector:
+        """Return the weights of one of the run's models, by default of the last that was `decided`."""
+        models = self.run.models
+        certified = (model for model in models if model.hash() == self.decided[-1].model)
+        return read_model(
+            self.basis, next(certified) if position is None else models[position], self.run.store.get
+        )
+
+    def until(self, number: int) -> _Played:
+        """Return the rounds up to this one; NotFoundError: it was not certified."""
+        require_round(number, [one.round for one in self.decided])
+        return replace(self, decided=tuple(one for one in self.decided if one.round <= number))
+
+
+def _play(
+    network: RiskNetwork,
+    clients: Mapping[str, RiskClient],
+    rounds: int,
+    rule: str | None,
+    tell: Callable[[str], None],
+) -> _Played:
+    basis, shards = found(next(iter(clients.values())), builtin=network.text())
+    config, store = network_config(NAME, basis, len(clients), rule=rule), MemoryShards(shards)
+    learners = {name: ClientLearner(client, basis) for name, client in clients.items()}
+    run = TaskRun(config, [NetworkTask(config, learner, store) for learner in learners.values()], store)
+    decided, aborted = [], []
+    for number in range(1, rounds + 1):
+        if isinstance(outcome := run.play(), RoundAbortedError):
+            aborted.append(f"round {number}: {outcome}")
+        else:
+            decided.append(outcome.manifest())
+        tell(f"round {number} of {rounds} is over")
+    notes = (*absences([*clients], run.sat_out, ()), *aborted)
+    if not decided:
+        raise InvalidValueError(f"no round was certified; {notes[0]}")
+    return _Played(basis, learners, run, tuple(decided), notes)
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class RiskTransformerSimulation:
+    """A trained Transformer; made by `simulate_risk_transformer`. `notes` say what was not used as given."""
+
+    network: RiskNetwork
+    _examples: Mapping[str, Examples]
+    _sites: Sites
+    _played: _Played
+    notes: tuple[str, ...]
+    _ensembles: dict[str | None, Ensemble] = field(default_factory=dict)
+
+    def __repr__(self) -> str:
+        return (
+            f"<risk federation of {len(self.members)} members: a Transformer with "
+            f"{self.network.architecture.weights:,} weights, {len(self._played.decided)} rounds>"
+        )
+
+    @property
+    def members(self) -> tuple[str, ...]:
+        """The members' names."""
+        return tuple(self._examples)
+
+    @one_thread()
+    def predict(
+        self,
+        cases: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        round: int | None = None,  # noqa: A002 (the ledger's word)
+    ) -> pd.DataFrame:
+        """Return each case's `risk`, beside `risk-transformer`, `risk-linear` and the Transformer's `weight`.
+
+        A case with a member gets that member's ensemble, any other the Transformer alone. Without `cases`,
+        every unit is predicted at its newest time; without `modalities`, those of the training are read.
+        `round` chooses that round's model in place of the last.
+        """
+        if round is not None:
+            return replace(self, _played=self._played.until(round), _ensembles={}).predict(cases, modalities)
+        sites, parts = self._sites, []
+        tables, asked, encoded, members, frame = sites.encoded(cases, modalities)
+        warn(doubts(sites.basis, tables, encoded))
+        with sites.progress.work() as work:
+            waveforms = self.network.waveforms(tables, asked, work)
+        for member, chosen in sites.by_member(members, len(frame)):
+            ensemble, own, count = self._ensemble(member), encoded_of(encoded, chosen), int(chosen.sum())
+            design = design_of(sites.basis, without(own, ensemble.left_out), count)
+            columns = ensemble.columns(design, selected(waveforms, chosen))
+            checked = checked_values(sites.basis, own, count, ensemble.left_out)
+            parts.append(pd.DataFrame(columns, index=np.flatnonzero(chosen)).assign(**checked))
+        if members is not None:
+            frame = frame.assign(**{sites.member_col: members})
+        joined = {name: column.to_numpy() for name, column in pd.concat(parts).sort_index().items()}
+        last = self._played.decided[-1]
+        return traced(frame.assign(**joined), last.round, to_hex(last.model))
+
+    @one_thread()
+    def compare(
+        self,
+        outcomes: Data | None = None,
+        modalities: Mapping[str, Data] | None = None,
+        *,
+        alone: bool = False,
+    ) -> pd.DataFrame:
+        """Return measures by member for its own `linear` model, the `transformer` and their `ensemble`.
+
+        They are measured on `outcomes` of other units; if these name no member, every member is measured on
+        all of them. By default each is measured on its held-out cases, on which its ensemble's weight was
+        chosen. With `alone`, each member also trains the network by itself, for as many steps. `gain` is in
+        log loss over the linear model, as in `RiskSimulation.compare`.
+        """
+        tables = []
+        for name, test in self._tests(outcomes, modalities).items():
+            ensemble, inputs = self._ensemble(name), (test.cohort.design, test.waveforms)
+            held = ensemble.held_out_risks() if outcomes is None else None
+            risks = ensemble.risks(*inputs) if held is None else held[1]
+            if alone:
+                risks[ALONE] = Ensemble(self.network, self._alone(name)).risks(*inputs)[TRANSFORMER]
+            tables.append(comparison(test.cohort, risks).assign(member=name))
+        if not tables:
+            raise InvalidValueError("no member has a case to be measured on; give outcomes of other units")
+        table = pd.concat(tables, ignore_index=True)
+        return table[["member", *table.columns[:-1]]]
+
+    @one_thread()
+    def weights(self) -> pd.DataFrame:
+        """Return the Transformer's `weight` in each member's risks, and the held-out cases behind it."""
+        rows = []
+        for name in self.members:
+            ensemble = self._ensemble(name)
+            cases, events = (len(held.cohort), held.cohort.events) if (held := ensemble.held) else (0, 0)
+            rows.append((name, ensemble.weight, cases, events, "unit" if ensemble.by_unit else "time"))
+        return pd.DataFrame(rows, columns=["member", "weight", "cases", "events", "split"])
+
+    def verdicts(self) -> pd.DataFrame:
+        """Return every certified round's verdict on every member, with its update's weight from 0 to 1."""
+        rows = [
+            (one.round, self.members[v.index], v.reason.value, v.weight / ONE, to_hex(one.model))
+            for one in self._played.decided
+            for v in one.verdicts
+        ]
+        return pd.DataFrame(rows, columns=["round", "member", "reason", "weight", "model"])
+
+    def save(self, path: str | os.PathLike[str]) -> None:
+        """Write the last certified weights as safetensors."""
+        played, number = self._played, self._played.decided[-1].round
+        write_safetensors(
+            Path(path), played.basis, played.run.models[-1], played.run.store.get, round_number=number
+        )
+
+    def _ensemble(self, member: str | None) -> Ensemble:
+        if member not in self._ensembles:
+            vector, own = self._played.vector(), self._examples.get(member or "")
+            self._ensembles[member] = Ensemble.of(own, vector) if own else Ensemble(self.network, vector)
+        return self._ensembles[member]
+
+    def _alone(self, member: str) -> Vector:
+        vector = self._played.vector(0)
+        with self._sites.progress.steps() as tell:
+            for number in range(1, self._played.run.round + 1):
+                vector = self._played.learners[member].train(vector, number).vector
+                tell(f"{member} alone: round {number} is over")
+        return vector
+
+    def _tests(self, outcomes: Data | None, modalities: Mapping[str, Data] | None) -> dict[str, Examples]:
+        if outcomes is None:
+            return {name: held for name in self.members if (held := self._ensemble(name).held)}
+        sites = self._sites
+        tables, read, encoded = sites.tested(outcomes, modalities)
+        cohort = Cohort(read.cases, design_of(sites.basis, encoded, len(read)), read.y, read.followed)
+        with sites.progress.work() as work:
+            everybody = Examples(self.network, cohort, self.network.waveforms(tables, read.cases, work))
+        if read.members is None:
+            return dict.fromkeys(self.members, everybody)
+        return {name: everybody[own] for name, own in sites.by_member(read.members, len(read)) if name}

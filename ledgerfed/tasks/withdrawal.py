@@ -1,0 +1,73 @@
+"""A withdrawn patient or machine as its member is told of it, and the federations that withdraw none."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.protocol.network_basis import NETWORK
+from ledgerfed.runtime.storage.directory import product_in
+
+WAIT_SECONDS: Final = 300.0
+_REMEDIES: Final = {
+    NETWORK: "its members' own clients read the data; remove the examples from your client's. What the "
+    "network has learnt from them stays in its weights",
+    "forecast": "it forecasts; remove the series from your table, and delete the forecasts that you stored "
+    "of it. Its earlier updates and the models made from them stay in the history",
+}
+
+
+class State(StrEnum):
+    """What the certified rounds and the member's journal show of a withdrawn patient or machine."""
+
+    WAITING = "waiting"
+    OUT = "out"
+    NEVER_IN = "never-in"
+    STAYS = "stays"
+    MAY_STAY = "may-stay"
+
+
+@dataclass(frozen=True, slots=True)
+class Withdrawal:
+    """A withdrawal's `state`, the same in a `summary`, and what `remains` of the unit in the history.
+
+    `reference` names it in place of the id, which is not stored; `id` is None unless the caller gave it.
+    `first_round` and `first_model` are those of the first refit without the unit, once its state is "out".
+    `rounds` are those in which an update or a sum had it, or may have. `files` are the member's tables that
+    still have rows of it, under these `spellings`. `notes` say what was erased, and what is left to do.
+    """
+
+    reference: str
+    withdrawn_at: str
+    state: State
+    summary: str
+    first_round: int | None = None
+    first_model: str | None = None
+    rounds: tuple[int, ...] = ()
+    remains: tuple[str, ...] = ()
+    id: str | None = None
+    spellings: tuple[str, ...] = ()
+    files: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
+
+
+def require_withdrawals(home: Path) -> None:
+    """Raise ConfigurationError with the remedy if a directory's federation predicts no risks."""
+    if (product := product_in(home)) in _REMEDIES:
+        raise ConfigurationError(
+            f"nobody can be withdrawn from the federation of {home}: {_REMEDIES[product]}"
+        )
+
+
+class WithoutWithdrawals:
+    """What a member of a federation that predicts no risks answers to a withdrawal."""
+
+    directory: Path
+
+    def withdraw(self, *ids: str | int, wait: float = WAIT_SECONDS) -> None:
+        """Raise ConfigurationError, which says how to take the data out by hand."""
+        del ids, wait
+        require_withdrawals(self.directory)
