@@ -34,12 +34,12 @@ from ledgerfed.forecasting.forecaster import Forecaster, OwnModels
 from ledgerfed.forecasting.parallel import one_thread
 from ledgerfed.forecasting.training.update import UpdateMaker
 from ledgerfed.forecasting.views import shared_view
-from ledgerfed.membership.defaults import BATCHES
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
+from ledgerfed.tasks.forecast.defaults import BATCHES
 from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.backtest import backtest

@@ -21,12 +21,12 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.information import RIDGE
 from ledgerfed.forecasting.training.batches import next_batch
 from ledgerfed.forecasting.training.sums import _CAPS, ForecastSums
-from ledgerfed.membership.defaults import configuration, forecast_privacy
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
+from ledgerfed.tasks.forecast.defaults import configuration, forecast_privacy
 from ledgerfed.training.bounded_update import Whitening
 from ledgerfed.training.sum_task import SumTask
 

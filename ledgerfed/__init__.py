@@ -67,7 +67,7 @@ _HOME = {
     "load_liver": "datasets.liver.load_liver",
     "load_transformer": "neural.forecast_model.load_transformer",
     "load_transit": "datasets.load_transit",
-    "open": "tasks.risk.member.open_member",
+    "open": "runtime.results.open_member",
     "open_store": "store.open_store",
     "run_rounds": "node.run_rounds",
     "simulate": "tasks.forecast.simulation.simulate.simulate",

@@ -18,6 +18,7 @@ from ledgerfed.neural.torch_client import TorchClient
 from ledgerfed.node import NodeAgent, Ports, run_rounds
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
 from ledgerfed.runtime.progress import NodeEvent
+from ledgerfed.runtime.results import open_member
 from ledgerfed.series import Panel, split
 from ledgerfed.series.panel import Modality
 from ledgerfed.store import open_store
@@ -25,7 +26,7 @@ from ledgerfed.tasks.forecast.member import Member
 from ledgerfed.tasks.forecast.simulation.simulate import Simulation, simulate
 from ledgerfed.tasks.network.member import NetworkMember
 from ledgerfed.tasks.network.simulation.simulate import NetworkSimulation, simulate_network
-from ledgerfed.tasks.risk.member import RiskMember, open_member
+from ledgerfed.tasks.risk.member import RiskMember
 from ledgerfed.tasks.risk.simulation.simulate import RiskSimulation, simulate_risk
 from ledgerfed.tasks.transformer.simulation.risk import RiskTransformerSimulation, simulate_risk_transformer
 

@@ -21,7 +21,7 @@ from ledgerfed.cli.app import EPILOG, app
 from ledgerfed.membership.modality_tables import ModalitySettings
 from ledgerfed.membership.settings_file import Founder, write_founder
 from ledgerfed.protocol.encoding import Encoding
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
 ROOT: Final = Path(__file__).resolve().parents[1]

@@ -38,7 +38,6 @@ from ledgerfed.forecasting.training.local import (
     windows,
 )
 from ledgerfed.forecasting.training.update import make_update
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.models import load_family
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
@@ -46,6 +45,7 @@ from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import HOUR
+from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.min_cohort import BLUR, blurred
 from studies.cases.bases import ALL_CHANNELS
 from studies.honest_panels import hourly, panels

@@ -34,8 +34,8 @@ from ledgerfed.risk.totals import in_units
 from ledgerfed.runtime.node import BATCHES
 from ledgerfed.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.runtime.storage.member_record import remembered
 from ledgerfed.store import BlobStore, open_store
-from ledgerfed.tasks.forecast.member import remembered
 from ledgerfed.tasks.risk.cohort_files import own_cohort
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import SumStart

@@ -86,8 +86,8 @@ class OwnRisks:
 
     def _present(self, number: int | None) -> _Snapshot:
         """Return the snapshot of a round; those of the last model and of one chosen round are kept."""
-        from ledgerfed.runtime.storage.directory import require_own_data
-        from ledgerfed.tasks.forecast.member import FILE
+        from ledgerfed.runtime.storage.member_record import FILE
+        from ledgerfed.tasks.products import require_own_data
         from ledgerfed.tasks.risk.member import open_risk
 
         if not (self._directory / FILE).exists():

@@ -282,7 +282,7 @@ def shown_address(address: bytes) -> str | None:
 
 def _lines(config: FederationConfig) -> list[str]:
     from ledgerfed.membership.secure_settings import promises
-    from ledgerfed.tasks.network.settings import task_of
+    from ledgerfed.tasks.products import task_of
 
     windows, anchors = config.windows, config.anchors
     anchored = f"after every {anchors.every} rounds, on chain {anchors.chain_id}" if anchors else ""
@@ -316,7 +316,7 @@ def _of_network(config: FederationConfig) -> list[str]:
 def _of_forecasts(config: FederationConfig, members: str) -> list[str]:
     from ledgerfed.exchange.basis import VARIATION, Basis
     from ledgerfed.exchange.observed import observed_in
-    from ledgerfed.membership.settings import VARIATION_IS_TOLD
+    from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD
 
     basis = Basis.from_bytes(config.basis)
     observed = ", ".join(map(str, observed_in(basis)))

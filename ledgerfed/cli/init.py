@@ -84,9 +84,9 @@ def init(
     Example: ledgerfed init north.csv --target riders --client transformer
     """
     from ledgerfed.commands.init import write_task_settings
+    from ledgerfed.commands.init_options import Wanted
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.runtime.init_options import Wanted
-    from ledgerfed.tables.member import Source
+    from ledgerfed.tables.source import Source
     from ledgerfed.tasks.network.settings import NetworkPlan
 
     source = Source(table, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)

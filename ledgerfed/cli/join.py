@@ -79,7 +79,7 @@ def join(
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.runtime.equipment import Run
     from ledgerfed.runtime.partner import Partner, run_partner
-    from ledgerfed.tables.member import Source
+    from ledgerfed.tables.source import Source
 
     place = data if table is None else table
     if (place is None and client is None) or None not in (data, table):

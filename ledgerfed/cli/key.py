@@ -8,7 +8,8 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
-from ledgerfed.runtime.storage.directory import founded, own_signer, product_in
+from ledgerfed.runtime.storage.directory import founded, own_signer
+from ledgerfed.tasks.products import product_in
 
 key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
 _READ = {"risk": "risks", "network": "network"}
@@ -44,7 +45,7 @@ def reader(
     """
     from ledgerfed_api.readers import admit, dismiss
 
-    from ledgerfed.tasks.forecast.member import remembered
+    from ledgerfed.runtime.storage.member_record import remembered
 
     if founded(directory) is None:
         remembered(directory)  # it is a node's directory

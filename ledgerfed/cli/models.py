@@ -114,8 +114,8 @@ def models(
     node = directory or here or options.DEFAULT_NODE
     if export is not None:
         from ledgerfed.files import require_spared
-        from ledgerfed.runtime.storage.directory import is_risk
         from ledgerfed.runtime.storage.inputs import node_inputs
+        from ledgerfed.tasks.products import is_risk
 
         require_spared(node_inputs(node), [export])
         if is_risk(node) and not is_network(node):

@@ -101,7 +101,8 @@ def simulate(
         _refuse_at_once(files or (), _steps(horizon), target, time, series, member_col, members, ignore)
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.membership.secure_settings import require_mode
-    from ledgerfed.tasks.risk.settings import FORECAST, RISK, require_task
+    from ledgerfed.membership.task import require_task
+    from ledgerfed.protocol.task import FORECAST, RISK
 
     mode = require_mode("open" if privacy is None else privacy)
     places = named_places(modality)

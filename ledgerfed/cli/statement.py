@@ -53,7 +53,7 @@ def sign(
 
     Example: ledgerfed statement sign statement.toml --dir ledgerfed-node
     """
-    from ledgerfed.tasks.forecast.member import STATEMENT
+    from ledgerfed.runtime.storage.member_record import STATEMENT
 
     path = directory / STATEMENT
     require_spared([file], [path], "keep your answers under another name")
@@ -162,8 +162,8 @@ def show(
     """
     from ledgerfed.audit.statements import statements_in
     from ledgerfed.runtime.storage.audit_export import read_directory
+    from ledgerfed.runtime.storage.member_record import STATEMENT
     from ledgerfed.store.names import read_names
-    from ledgerfed.tasks.forecast.member import STATEMENT
 
     found, names = statements_in(read_directory(directory, rpc)), read_names(directory)
     own = _read(directory / STATEMENT) if (directory / STATEMENT).exists() else None
@@ -187,8 +187,9 @@ def read_answers(file: Path) -> dict[str, str]:
 def _measured(directory: Path) -> str:
     """Return how good a node's forecasts or risks were, in a sentence; empty if it has none or too few."""
     from ledgerfed.forecasting.accuracy import accuracy_in_words
+    from ledgerfed.runtime.results import open_member
     from ledgerfed.tasks.forecast.member import Member
-    from ledgerfed.tasks.risk.member import RiskMember, open_member
+    from ledgerfed.tasks.risk.member import RiskMember
 
     try:
         member = open_member(directory)

@@ -23,7 +23,7 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
     """
     from ledgerfed.membership.secure_settings import mode_of
     from ledgerfed.runtime.health.status import read_status
-    from ledgerfed.tasks.network.settings import task_of
+    from ledgerfed.tasks.products import task_of
 
     found = read_status(directory)
     node = found.node

@@ -94,7 +94,7 @@ def up(
         raise ConfigurationError("--private and --listen are for a member's own node; leave out --simulate")
     if simulate is not None:
         from ledgerfed.cli.up_simulated import run_simulated
-        from ledgerfed.tables.member import Source
+        from ledgerfed.tables.source import Source
 
         home = SIMULATED if directory == options.DEFAULT_NODE else directory
         source = Source(simulate, target, time, series, None, keep_unusual, *own)

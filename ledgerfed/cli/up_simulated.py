@@ -27,7 +27,6 @@ from ledgerfed.cli.progress import PLAIN
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.files import require_spared, write_whole
 from ledgerfed.membership.invitees import GuestBook, invited
-from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
 from ledgerfed.membership.table_options import checked_source
 from ledgerfed.runtime.members.inviting import founders_url
@@ -36,12 +35,13 @@ from ledgerfed.runtime.storage.directory import FOUNDER_PORTS, JOINED, free_port
 from ledgerfed.runtime.storage.inputs import require_table_spared
 from ledgerfed.series.zones import Zone
 from ledgerfed.store.directory_version import require_known
-from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import Survey, survey
 from ledgerfed.tables.read import files_of, read_dated
 from ledgerfed.tables.schema import lay_out, long_rows
 from ledgerfed.tables.series_rows import LongRows
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.first_settings import decide
+from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.forecast.table_extent import SHRUNK
 
 MOST_PROCESSES: Final = 16

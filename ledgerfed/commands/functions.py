@@ -17,20 +17,20 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.commands.init import write_task_settings
+from ledgerfed.commands.init_options import Wanted
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.invitation import Invitation
 from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.runtime.control import Control, Stopped
 from ledgerfed.runtime.equipment import Run
-from ledgerfed.runtime.init_options import Wanted
 from ledgerfed.runtime.members.admission import approve_partners
 from ledgerfed.runtime.members.inviting import invite_partners
 from ledgerfed.runtime.partner import Partner, run_partner
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent
 from ledgerfed.runtime.start import start_node
 from ledgerfed.runtime.storage.directory import DEFAULT_FILE, DEFAULT_NODE, make_private
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.settings import NetworkPlan
 
 LOOK_SECONDS: Final = 0.2

@@ -8,29 +8,33 @@ from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from ledgerfed.commands.init_options import Wanted
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.training.batches import rows_before
 from ledgerfed.forecasting.training.reading import survey_with
+from ledgerfed.membership.first_names import name_after, own_name
 from ledgerfed.membership.modality_tables import ModalitySettings, Places, resolved_places
 from ledgerfed.membership.secure_defaults import HOLDERS
 from ledgerfed.membership.secure_settings import PRICE, SecureSettings, promises, require_mode
-from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.membership.settings_file import Founder, write_founder
 from ledgerfed.membership.table_options import checked_source
+from ledgerfed.membership.task import require_task
 from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
-from ledgerfed.runtime.init_options import Wanted, Written, about_units, known_as, require_writable
+from ledgerfed.protocol.task import RISK
+from ledgerfed.runtime.init_options import Written, about_units, known_as, require_writable
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import BLOCK_SECONDS, FOUNDER_PORTS, free_ports
 from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import Survey
-from ledgerfed.tasks.forecast.first_settings import FEWEST_PEOPLE, are_people, decide, name_after, own_name
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.first_settings import FEWEST_PEOPLE, are_people, decide
 from ledgerfed.tasks.forecast.log_transform import in_logarithms
+from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.tasks.network.settings import NetworkPlan
-from ledgerfed.tasks.risk.settings import RISK, RiskDecisions, RiskPlan, require_task
+from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
 
 
 def write_task_settings(

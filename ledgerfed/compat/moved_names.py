@@ -17,8 +17,9 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "cli.audit": {"runtime.storage.audit_export": "read_directory"},
     "cli.config": {"runtime.members.owner": "owned"},
     "cli.init": {
+        "membership.first_names": "COMMON",
         "series.frequency": "DAY WEEK",
-        "tasks.forecast.first_settings": "COMMON FEWEST_PEOPLE PEOPLE decide horizon",
+        "tasks.forecast.first_settings": "FEWEST_PEOPLE PEOPLE decide horizon",
     },
     "cli.join": {"runtime.partner": "ASK_SECONDS"},
     "datasets": {
@@ -45,8 +46,10 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "outbox": "OutboxEntry OutboxRow=OutboxEntry OutboxState OutboxStore",
         "replay.events": "BlockHeader",
     },
+    "membership.defaults": {"tasks.forecast.defaults": "configuration forecast_privacy BATCHES"},
     "membership.epochs": {"compat.python.seating": "Seating with_members"},
     "membership.owner_limits": {"compat.python.membership": "imposed"},
+    "membership.settings": {"tasks.forecast.settings": "Decisions VARIATION_IS_TOLD LONGEST_STEP"},
     "models": {"models.family": "Iterated family_names"},
     "network": {"compat.python.network": "Fault deliver"},
     "node.context": {
@@ -56,9 +59,13 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "node.trainer": {"forecasting.training.update": "TrainingContext UpdateMaker honest_update"},
     "observer": {"observer.finality": "parse_finality=Finality.from_text"},
+    "runtime.init_options": {"commands.init_options": "Wanted"},
+    "runtime.progress": {"tasks.forecast.own_table": "tell_table"},
+    "runtime.task": {"runtime.task": "Keeper=Recorder"},
     "series": {
         "series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",
         "series.standardise": "TARGET channel_column",
     },
+    "tables.member": {"tables.source": "Source"},
 }
 """For each module, where its released names are today; `old=new` where a name has changed."""

@@ -35,12 +35,12 @@ from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.training.local import LocalModel
 from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
 from ledgerfed.ledger.keys import demo_key
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Split, Window, split
 from ledgerfed.series.frequency import HOUR
 from ledgerfed.simulation.federation import Member
+from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.tasks.forecast.simulation.backtest import MODELS, backtest
 

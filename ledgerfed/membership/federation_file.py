@@ -24,10 +24,10 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash, require_hash, require_range, to_hex
+from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.protocol.versions import FEDERATION_FILE
 from ledgerfed.store import names
-from ledgerfed.tasks.network.settings import product_of
-from ledgerfed.tasks.risk.settings import FORECAST, RISK
+from ledgerfed.tasks.products import product_of
 
 if TYPE_CHECKING:
     from ledgerfed.network.zenoh_transport import ZenohTransport

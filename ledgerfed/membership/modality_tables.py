@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.protocol.encoding import BOUNDS, Encoding
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 
 Places = Mapping[str, str]
 """Maps the name of a modality to a member's own file, or database URL."""

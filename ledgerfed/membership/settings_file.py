@@ -30,15 +30,17 @@ from ledgerfed.membership.modality_tables import (
 )
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.secure_settings import AUTO, OF_RISK, SETTINGS, SecureSettings, mode_of
-from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.membership.table_options import OPTIONS, checked_source
+from ledgerfed.membership.task import require_task
 from ledgerfed.network import Links
 from ledgerfed.network.links import contact
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.network_basis import NETWORK
+from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.series.frequency import Frequency, Rule
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.tasks.network.lines import client_text, network_text, own_client
 from ledgerfed.tasks.network.settings import (
     NO_SECURE_SUMS,
@@ -47,7 +49,7 @@ from ledgerfed.tasks.network.settings import (
     NetworkDecisions,
     NetworkPlan,
 )
-from ledgerfed.tasks.risk.settings import FORECAST, RISK, RiskDecisions, RiskPlan, require_task
+from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
 
 NO_TABLE: Final = Source("")
 """The source of a member that trains a client of its own."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 
 OF_SERIES: Final = ("sheet", "freq", "agg", "timezone", "country")
 """The fields of a `Source` that only forecasts use."""

@@ -29,6 +29,7 @@ from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.rule import BY_COORDINATE, NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.task import TaskId, implied_task
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.vector import VECTOR
 from ledgerfed.protocol.versions import (
@@ -173,6 +174,7 @@ class FederationConfig(Document):
     the committee holds their shares. With an `exchange` of vectors, the task is to train a network: `basis`
     is a `NetworkBasis`, `width` the number of its values, and `training` is set. `rules` is the version of
     the rules, from 7 on; without it, the first one that allows the configuration decides (`least_rules`).
+    `task` is set unless the task follows from the rest (`protocol.task`).
     """
 
     CONSTANTS: ClassVar = {"protocol": PROTOCOL}
@@ -197,6 +199,7 @@ class FederationConfig(Document):
     privacy: SecureSum | None = None
     training: Training | None = None
     rules: _Named | None = None
+    task: TaskId | None = None
 
     def __post_init__(self) -> None:
         if type(self.exchange) is str:
@@ -204,6 +207,8 @@ class FederationConfig(Document):
         Document.__post_init__(self)
         if not 0 < len(self.name) <= 64:
             raise InvalidValueError(f"the name of a federation has 1 to 64 characters, got {self.name!r}")
+        if self.task is not None and self.rules is None:
+            raise InvalidValueError(f"a configuration that names its task names rules {RULES_7.version}")
         if (self.training is None) == (self.exchange is Exchange.VECTOR):
             raise InvalidValueError("the configuration of a network has `training`, and no other has")
         if self.training is None:
@@ -281,6 +286,15 @@ class FederationConfig(Document):
             return RULES_4.version
         usual = self.aggregation.is_default and self.exchange is EXCHANGE and self.predecessor is None
         return (RULES_2 if usual else RULES_3).version
+
+    @property
+    def task_name(self) -> str:
+        """The name of the task that members run."""
+        if self.task is not None:
+            return self.task.name
+        network = self.network
+        has_builtin_model = network is not None and network.builtin is not None
+        return implied_task(self.exchange, has_builtin_model=has_builtin_model)
 
     @property
     def risk(self) -> RiskBasis | None:
@@ -477,7 +491,7 @@ def _lags_of(basis: bytes, width: int) -> tuple[int, ...]:
 
 
 _USUAL: Mapping[str, Any] = {"min_series": 1} | dict.fromkeys(
-    ("anchors", "predecessor", "privacy", "training", "rules")
+    ("anchors", "predecessor", "privacy", "training", "rules", "task")
 )
 """Fields that a document has only if their value is another one."""
 _USUAL_GATES: Mapping[str, Any] = {"misfit_limit": 0}
@@ -495,4 +509,5 @@ _FIXED = (
     "predecessor",
     "privacy",
     "rules",
+    "task",
 )

@@ -10,6 +10,7 @@ Rules:
 
 from __future__ import annotations
 
+import dataclasses
 import re
 from collections.abc import Callable, Collection, Mapping
 from enum import Enum
@@ -102,10 +103,10 @@ def in_words(record: type) -> str:
     return re.sub("(?<=[a-z])(?=[A-Z])", " ", record.__name__.strip("_")).lower()
 
 
+@cache
 def field_names(record: type[Any]) -> tuple[str, ...]:
     """Return the names of a dataclass's fields, in order."""
-    names: tuple[str, ...] = record.__match_args__
-    return names
+    return tuple(field.name for field in dataclasses.fields(record))
 
 
 def without_unset(document: Mapping[str, Any], optional: Collection[str]) -> dict[str, Any]:

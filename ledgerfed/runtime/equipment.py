@@ -20,7 +20,7 @@ from ledgerfed.network import Links
 from ledgerfed.node.task import TaskMaker
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import Startup, own_signer
-from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.tasks.forecast.own_table import OwnTable
 
 

@@ -28,7 +28,8 @@ from ledgerfed.runtime.storage.directory import (
 )
 from ledgerfed.runtime.storage.inputs import require_table_spared
 from ledgerfed.tasks.forecast.founding import told_founder
-from ledgerfed.tasks.network.settings import AnyDecisions, NetworkDecisions, product_of, task_of
+from ledgerfed.tasks.network.settings import AnyDecisions, NetworkDecisions
+from ledgerfed.tasks.products import product_of, task_of
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
 

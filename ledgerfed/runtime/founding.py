@@ -19,7 +19,6 @@ from ledgerfed.ledger.deployment import KEPT, creation_payload, deploy
 from ledgerfed.ledger.funding import fund_unpaid, unpaid
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.federation_file import (
     FOUNDED,
     FederationFile,
@@ -41,6 +40,7 @@ from ledgerfed.runtime.storage.directory import (
     NODE_PORT,
     own_signer,
 )
+from ledgerfed.tasks.forecast.defaults import configuration
 
 PACE: Final = "block.seconds"
 LOOK_SECONDS: Final = 0.5

@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 
 from ledgerfed.files import require_spared
 from ledgerfed.membership.modality_tables import Places
-from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_file import Founder, require_new
-from ledgerfed.tables.member import Source
+from ledgerfed.released import keep_released
 from ledgerfed.tables.read import files_of
-from ledgerfed.tasks.network.settings import NetworkPlan
-from ledgerfed.tasks.risk.settings import FORECAST
+from ledgerfed.tables.source import Source
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,29 +20,6 @@ class Written:
     founder: Founder
     table_notes: tuple[str, ...]
     choices: tuple[str, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class Wanted:
-    """The options of `init` that choose task and model; `horizon` and `publish_units` are `RiskPlan`'s.
-
-    With a `client`, members train a network by the `plan`; the Transformer reads the files of the `task`.
-    `predictors`, `ignore` and `categories` name columns of a table of outcomes (`risk.one_table`).
-    """
-
-    task: str = FORECAST
-    modalities: Places = field(default_factory=dict)
-    horizon: str | None = None
-    publish_units: bool = False
-    family: str | None = None
-    privacy: str | None = None
-    epsilon: float | None = None
-    client: OwnClient = field(default_factory=OwnClient)
-    plan: NetworkPlan = field(default_factory=NetworkPlan)
-    predictors: Sequence[str] = ()
-    ignore: Sequence[str] = ()
-    categories: Sequence[str] = ()
-    min_events: int | None = None
 
 
 def require_writable(file: Path, source: Source, places: Places) -> None:
@@ -69,3 +43,6 @@ def about_units(file: Path, *, published: bool) -> str:
         f"members need shared units: {what}. `ledgerfed config show` lists them; set `publish_units = true` "
         f"in {file} to publish them"
     )
+
+
+keep_released(__name__)

@@ -44,13 +44,13 @@ from ledgerfed.runtime.members.roster import Roster
 from ledgerfed.runtime.progress import Reporter, tell_privacy
 from ledgerfed.runtime.running import Again, Duty, Look, Running
 from ledgerfed.runtime.storage.directory import Startup
+from ledgerfed.runtime.storage.member_record import continued, signed_statement
+from ledgerfed.runtime.task import Recorder
 from ledgerfed.store import Store, open_store
 from ledgerfed.store.kept_history import KeptHistory
 from ledgerfed.tasks.forecast.local_data import WatchedRows
-from ledgerfed.tasks.forecast.member import continued, signed_statement
 from ledgerfed.tasks.forecast.refresh import Renewing
 from ledgerfed.tasks.risk.record import RiskRecord
-from ledgerfed.tasks.transformer.inputs import Keeper
 
 if TYPE_CHECKING:
     from ledgerfed.risk.cohort import Cohort
@@ -300,7 +300,7 @@ def _keeper(
     names: Callable[[], dict[int, str]],
     tell: Callable[[Progress], None],
     say: Reporter,
-) -> Keeper | None:
+) -> Recorder | None:
     """Return what keeps the results of rounds in the directory; None for a node that keeps none."""
     if own.data is None:
         return None

@@ -23,7 +23,6 @@ from ledgerfed.membership.join_server import APPROVED
 from ledgerfed.membership.modality_tables import Places, require_among, resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.secure_settings import refusal_of_open, require_as_shown
-from ledgerfed.membership.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.membership.table_options import checked_source
 from ledgerfed.membership.terms import MemberTerms
 from ledgerfed.network import Links, Peer
@@ -34,7 +33,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.node import run_node
-from ledgerfed.runtime.progress import Reporter, tell_privacy, tell_table
+from ledgerfed.runtime.progress import Reporter, tell_privacy
 from ledgerfed.runtime.storage.directory import (
     BLOCK_SECONDS,
     JOINED,
@@ -51,10 +50,12 @@ from ledgerfed.runtime.storage.directory import (
 )
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.runtime.storage.inputs import require_table_spared
+from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.store.privacy import keep_private
-from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import require_magnitude
-from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.own_table import tell_table
+from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.tasks.network.settings import AnyDecisions, NetworkDecisions, model_in_words
 from ledgerfed.tasks.risk.settings import RiskDecisions
 

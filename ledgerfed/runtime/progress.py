@@ -7,11 +7,12 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, Protocol
 
+from ledgerfed.released import keep_released
+
 if TYPE_CHECKING:
     from ledgerfed.node import Progress
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.manifest import Manifest
-    from ledgerfed.tables.member import MemberRows
 
 
 class Reporter(Protocol):
@@ -70,17 +71,6 @@ def tell_step(tell: Reporter, step: Progress) -> None:
     tell(step.step, step.detail, round=step.round, node=step.index, gas=step.gas)
 
 
-def tell_table(tell: Reporter, rows: MemberRows, min_series: int) -> None:
-    """Say what of a member's table is used, and whether it has series enough to send anything."""
-    from ledgerfed.modalities.same_ids import count_different
-    from ledgerfed.tasks.forecast.min_cohort import shortage
-
-    for note in rows.notes:
-        tell("table", note)
-    if short := shortage(count_different(panel.name for panel in rows.panels), min_series):
-        tell("table", short)
-
-
 def tell_privacy(tell: Reporter, config: FederationConfig) -> None:
     """Say once who learns what of this member's updates."""
     from ledgerfed.membership.secure_settings import mode_of, promises
@@ -95,3 +85,6 @@ def round_in_words(manifest: Manifest, names: Mapping[int, str]) -> Iterator[str
     for verdict in manifest.verdicts:
         if not verdict.admitted and verdict.index in names:
             yield f"without {names[verdict.index]}: it {verdict.reason.words}"
+
+
+keep_released(__name__)

@@ -13,23 +13,17 @@ from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_file import Founder, read_founder
 from ledgerfed.network.peer import peer_url
+from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.partner import with_client
 from ledgerfed.runtime.storage.closing import settle_founders_privacy
-from ledgerfed.runtime.storage.directory import (
-    CHAIN_PORT,
-    held,
-    product_in,
-    remember,
-    remembered,
-    require_key_kept,
-)
+from ledgerfed.runtime.storage.directory import CHAIN_PORT, held, remember, remembered, require_key_kept
 from ledgerfed.runtime.storage.inputs import require_table_spared
 from ledgerfed.store.chain_place import OWN_CHAIN, read_place, remembered_chain
 from ledgerfed.store.privacy import keep_private
-from ledgerfed.tasks.risk.settings import FORECAST, RISK
+from ledgerfed.tasks.products import product_in
 
 
 def start_node(

@@ -19,27 +19,25 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from pathlib import Path
 from typing import Final
 
 import numpy as np
 
-from ledgerfed.errors import InvalidValueError, NotFoundError
+from ledgerfed.errors import NotFoundError
 from ledgerfed.exchange.basis import PAST, Basis
 from ledgerfed.exchange.observed import observed_in
-from ledgerfed.limits import some_of
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
+from ledgerfed.released import keep_released
 from ledgerfed.series.panel import Panel
 from ledgerfed.tables.faulty_rows import without_faulty_rows
 from ledgerfed.tables.holidays import tells_of_holidays
 from ledgerfed.tables.level_columns import agreed_levels, with_indicators
 from ledgerfed.tables.panels import Covariate, Wanted, to_panels
 from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY
-from ledgerfed.tables.read import read_dated
-from ledgerfed.tables.schema import Layout, lay_out, long_rows
-from ledgerfed.tables.series_rows import LongRows, SeriesRows
+from ledgerfed.tables.schema import Layout, lay_out
+from ledgerfed.tables.series_rows import SeriesRows
+from ledgerfed.tables.source import Source
 from ledgerfed.tables.table import Kind, Table
-from ledgerfed.tables.timing import Timing
 
 ROWS_PER_COLUMN: Final = SAMPLES_PER_COLUMN + 1
 """The rows that a series needs for each column of the shared model, of which a fifth is held out."""
@@ -48,53 +46,6 @@ _SHOWN: Final = 8
 
 Channel = tuple[str, str]
 """A modality and one of its channels."""
-
-
-@dataclass(frozen=True, slots=True)
-class Source:
-    """The location of a member's rows, and the roles of its columns.
-
-    `place` is the path of a table, or a database URL with a `query`. `target`, `time` and `series` name
-    columns of the table; those that are None are found. `series` = `columns` means that each column of
-    numbers is a series (`tables.schema`). With `keep_unusual`, values that look like typing errors are used
-    (`tables.outliers`). `sheet` names the sheet of a workbook. For the other fields, see `tables.timing`.
-    """
-
-    place: str
-    target: str | None = None
-    time: str | None = None
-    series: str | None = None
-    query: str | None = None
-    keep_unusual: bool = False
-    freq: str | None = None
-    agg: str | None = None
-    timezone: str | None = None
-    country: str | None = None
-    sheet: str | None = None
-
-    @property
-    def timing(self) -> Timing:
-        """What the member says about the table's times."""
-        return Timing(self.freq, self.agg, self.timezone, self.country)
-
-    def read(self) -> Table:
-        """Return the table; NotFoundError, InvalidValueError: there is none, or it cannot be read."""
-        named = (self.target, self.series)
-        return read_dated(self.place, self.query, sheet=self.sheet, time=self.time, named=named)
-
-    def rows(self, table: Table, layout: Layout, columns: Sequence[str]) -> LongRows:
-        """Return the table's rows with these other columns; InvalidValueError: it has no value to use."""
-        rows = long_rows(table, layout, columns, zoned=self.timezone is not None)
-        if np.isnan(rows.target).all():
-            raise InvalidValueError(f"{table.place} has no value in {some_of(layout.targets)}")
-        return rows
-
-    def resolved(self) -> Source:
-        """Return the source with an absolute path, of a table or of a SQLite file."""
-        before, sqlite, path = self.place.rpartition("sqlite:///")
-        if not self.place or ("://" in self.place and not (sqlite and path)):
-            return self
-        return replace(self, place=f"{before}{sqlite}{Path(path).resolve()}")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -269,3 +220,6 @@ def _unknown_ahead(
         f"{', '.join(sorted(missing))}: no values for the rows to come, forecasts take the usual value; "
         f"fill them in there, with an empty {target!r}",
     )
+
+
+keep_released(__name__)

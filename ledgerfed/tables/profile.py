@@ -25,10 +25,11 @@ from ledgerfed.tables.faulty_rows import without_faulty_rows
 from ledgerfed.tables.holidays import are_marks, counted, is_flag, marks, tells_of_holidays
 from ledgerfed.tables.level_columns import own_levels, with_indicators
 from ledgerfed.tables.levels import MOST_LEVELS, Levels
-from ledgerfed.tables.member import MemberRows, Source, usage
+from ledgerfed.tables.member import MemberRows, usage
 from ledgerfed.tables.panels import KNOWN, Covariate, Wanted, all_covariates, to_panels
 from ledgerfed.tables.schema import Layout, lay_out
 from ledgerfed.tables.series_rows import SeriesRows
+from ledgerfed.tables.source import Source
 from ledgerfed.tables.table import Kind, Table
 
 _FAR: Final = 2.0

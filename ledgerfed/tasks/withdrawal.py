@@ -9,7 +9,7 @@ from typing import Final
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.protocol.network_basis import NETWORK
-from ledgerfed.runtime.storage.directory import product_in
+from ledgerfed.tasks.products import product_in
 
 WAIT_SECONDS: Final = 300.0
 _REMEDIES: Final = {

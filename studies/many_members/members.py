@@ -14,13 +14,13 @@ from ledgerfed.evaluation.attacks.scores import Favouring
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, prepare_and_fit
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.series.frequency import DAY
+from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 from studies.honest_panels import WEEKDAYS, noise, panels
 

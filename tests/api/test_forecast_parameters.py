@@ -16,8 +16,9 @@ from support.node_processes import called
 
 from ledgerfed.forecasting.accuracy import newest_forecasts
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.runtime.storage.member_record import remembered
 from ledgerfed.store import open_store
-from ledgerfed.tasks.forecast.member import Member, remembered
+from ledgerfed.tasks.forecast.member import Member
 
 
 @pytest.fixture(scope="module")

@@ -26,8 +26,8 @@ import ledgerfed as lf
 from ledgerfed.modalities.window import WindowStatistics
 from ledgerfed.observer import Finality, observe
 from ledgerfed.protocol.newton import MAGIC
+from ledgerfed.runtime.storage.member_record import remembered
 from ledgerfed.store import open_store
-from ledgerfed.tasks.forecast.member import remembered
 
 OF_FORECASTS = re.compile(r"forecast|\blags?\b|drift", re.IGNORECASE)
 PAGES = ("/", "/model", "/risks", "/rounds", "/rounds/1", "/rounds/2", "/members/4", "/trail", "/docs")

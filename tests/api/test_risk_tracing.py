@@ -17,8 +17,8 @@ from support.risk_walk import LABS, converged_walk, index
 import ledgerfed as lf
 from ledgerfed.errors import NotFoundError
 from ledgerfed.risk.predict import traced
+from ledgerfed.runtime.storage.member_record import remembered
 from ledgerfed.store import open_store
-from ledgerfed.tasks.forecast.member import remembered
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")
 DOUBT = "lactate.last 37 is outside the expected -4 to 8 and was cut to 8"

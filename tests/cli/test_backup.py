@@ -25,13 +25,13 @@ from ledgerfed.network import Links
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.runtime.storage.backup_cipher import PIECE_BYTES
 from ledgerfed.runtime.storage.directory import JOINED, Startup, own_signer, remember, remembered
+from ledgerfed.runtime.storage.member_record import MemberData
+from ledgerfed.runtime.storage.member_record import remembered as member_data
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
 from ledgerfed.store.last_backup import last_backup
 from ledgerfed.store.privacy import keep_private
-from ledgerfed.tables.member import Source
-from ledgerfed.tasks.forecast.member import MemberData
-from ledgerfed.tasks.forecast.member import remembered as member_data
+from ledgerfed.tables.source import Source
 
 FEDERATION = Federation(31337, b"\x11" * 20)
 STARTUP = Startup("http://chain:8545", "old.example:9100", Source("/data/south.csv"), 1, 7, Links("ring"))

@@ -10,7 +10,7 @@ from support.waiting import until
 
 import ledgerfed as lf
 from ledgerfed.forecasting.accuracy import newest_forecasts
-from ledgerfed.tasks.forecast.member import FILE
+from ledgerfed.runtime.storage.member_record import FILE
 
 pytestmark = pytest.mark.integration
 NAMES = ("north", "south", "east", "west")

@@ -18,7 +18,7 @@ from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.join_server import Host, reception
 from ledgerfed.membership.settings_file import Founder, write_founder
 from ledgerfed.runtime.storage.directory import held, own_signer
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 
 pytestmark = pytest.mark.integration
 TUTORIAL = Path(__file__).parents[2] / "docs" / "tutorial"

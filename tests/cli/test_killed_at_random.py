@@ -29,7 +29,7 @@ from support.ports import reserved_port
 from support.waiting import PATIENCE
 
 from ledgerfed.errors import NotFoundError
-from ledgerfed.tasks.forecast.member import remembered
+from ledgerfed.runtime.storage.member_record import remembered
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 

@@ -18,8 +18,8 @@ from ledgerfed.membership.settings_file import NO_TABLE, read_founder
 from ledgerfed.network import Links
 from ledgerfed.protocol.score import ONE
 from ledgerfed.runtime.storage.directory import Startup, remember, remembered
-from ledgerfed.tables.member import Source
-from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.runtime.storage.member_record import MemberData
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.own_learners import require_suitable
 from ledgerfed.tasks.network.settings import NetworkDecisions, NetworkPlan, share_of
 

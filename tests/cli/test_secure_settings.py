@@ -24,7 +24,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.runtime.members.owner import require_next_epoch
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.runtime.storage.directory import Startup, own_signer, remember
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.founding import shown_basis
 from ledgerfed.tasks.risk.settings import RiskDecisions
 

@@ -18,7 +18,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.statement import MemberStatement
 from ledgerfed.runtime.storage.directory import KEY, own_signer
-from ledgerfed.tasks.forecast.member import signed_statement
+from ledgerfed.runtime.storage.member_record import signed_statement
 
 MEMBERS = ("North", "South", "East", "West")
 

@@ -12,12 +12,13 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.own_error import FROM_BASE, TWINS, apart_from_base, with_own_error
 from ledgerfed.forecasting.training.local import prepare_and_fit, until
 from ledgerfed.forecasting.training.task import ForecastTask
-from ledgerfed.membership.defaults import GATES, configuration
+from ledgerfed.membership.defaults import GATES
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import Frequency
 from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.attacks import FreeRider
 
 WEEK = np.array([100, 105, 110, 110, 130, 70, 50.0])

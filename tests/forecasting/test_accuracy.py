@@ -13,7 +13,8 @@ from ledgerfed.forecasting.accuracy import LEVELS, accuracy, keep, kept
 from ledgerfed.forecasting.result import Forecast
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.series.frequency import Frequency
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import read_member
+from ledgerfed.tables.source import Source
 
 ROWS, AHEAD = 60, 6
 BERLIN = {"periods": ROWS, "tz": "Europe/Berlin"}

@@ -11,10 +11,10 @@ import ledgerfed as lf
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.frame import for_people
 from ledgerfed.forecasting.predict import forecast, forecast_all
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.closed_days import ClosedDays, closed_weekdays
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.defaults import configuration
 
 MONDAY, SUNDAY = 0, 6
 BASIS = shared_columns("y", "", DAY, 300, logarithm=True)

@@ -13,9 +13,9 @@ from ledgerfed.forecasting.cold_start import BY_SHARED, shared_paths
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.training.local import until
 from ledgerfed.forecasting.views import shared_view
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import KNOWN, read_series
+from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.rounds import play
 
 DAYS = 200

@@ -15,10 +15,10 @@ from ledgerfed.forecasting.diagnostics import moved
 from ledgerfed.forecasting.predict import forecast, forecast_all
 from ledgerfed.forecasting.training.local import prepare_and_fit, until
 from ledgerfed.forecasting.training.update import make_update
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.series import Modality, Panel
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.series.zones import Zone
+from ledgerfed.tasks.forecast.defaults import configuration
 
 ROWS, STEPS = 400, 6
 GAPS = {

@@ -7,8 +7,8 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.training.local import until
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.series import Panel
+from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.rounds import play
 
 KNOWN, AHEAD = 14 * 24, 24

@@ -12,11 +12,11 @@ from ledgerfed.forecasting.plugins import NONE
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.restating import restated
 from ledgerfed.forecasting.unusual_days import usual_days
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.series import Modality, Panel
 from ledgerfed.series.bounds import bounds
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.tables.public_holidays import CALENDAR, PUBLIC_HOLIDAY
+from ledgerfed.tasks.forecast.defaults import configuration
 
 MONTH = Frequency(1, Rule.MONTHS).period
 WEEKDAYS = np.array([1, 1.02, 1.04, 1.06, 1.2, 0.8, 0.6])

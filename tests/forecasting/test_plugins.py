@@ -13,9 +13,9 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.plugins import NONE, VARIABLE, AddedModels, added_models
 from ledgerfed.forecasting.predict import forecast_all
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.defaults import configuration
 
 BASIS = shared_columns("y", "", DAY, 100)
 GENESIS = configuration("test", BASIS, 4).genesis_model()

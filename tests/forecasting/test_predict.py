@@ -22,13 +22,14 @@ from ledgerfed.forecasting.accuracy import (
 )
 from ledgerfed.forecasting.diagnostics import moved
 from ledgerfed.forecasting.predict import forecast, forecast_all
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import KNOWN, read_series
-from ledgerfed.tables.member import MemberRows, Source, read_member
+from ledgerfed.tables.member import MemberRows, read_member
 from ledgerfed.tables.series_rows import SeriesRows
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.defaults import configuration
 
 DAYS = 200
 BASIS = shared_columns("y", "", DAY, DAYS)

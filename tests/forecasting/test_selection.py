@@ -13,9 +13,9 @@ from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.training.local import prepare_and_fit, until
 from ledgerfed.forecasting.unusual_days import with_usual_days
 from ledgerfed.forecasting.validation import unseen_errors, weights
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import DAY, HOUR
+from ledgerfed.tasks.forecast.defaults import configuration
 
 
 def series(values, period=DAY):

@@ -9,9 +9,9 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.autoregression import without_explosion
 from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.forecasting.training.local import until
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.defaults import configuration
 
 DAYS, AHEAD = 200, 28
 BASIS = shared_columns("y", "", DAY, DAYS)

@@ -14,10 +14,10 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting import zero_shot as pretrained
 from ledgerfed.forecasting.plugins import NONE, AddedModels
 from ledgerfed.forecasting.predict import forecast_all
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.models.chronos import MEDIAN, QUANTILES, Chronos
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.defaults import configuration
 
 WEIGHTS = Path(__file__).parent.parent / "models/chronos/model.safetensors"
 BASIS = shared_columns("y", "", DAY, 100)

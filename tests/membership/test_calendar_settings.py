@@ -14,14 +14,15 @@ from support.monthly_tables import monthly
 import ledgerfed as lf
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.exchange import Basis
-from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
 from ledgerfed.network import Links
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.runtime.storage.directory import JOINED, remember, remembered, startup_of
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import read_member
 from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.settings import Decisions
 
 pytestmark = pytest.mark.integration  # `init` looks for free ports
 NEW_KEYS = {"rule", "country", "yearly"}

@@ -9,11 +9,11 @@ from node.conftest import configuration
 
 from ledgerfed.membership.consent import UNKNOWN, Consent, TermsFile
 from ledgerfed.membership.secure_defaults import with_privacy
-from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.replay.epochs import Epoch
+from ledgerfed.tasks.forecast.settings import Decisions
 
 SEVEN = tuple(range(7))
 CONFIG = with_privacy(configuration(depth=4, committee=SEVEN, min_updates=6), SecureSum())

@@ -6,10 +6,10 @@ from support.dry_runs import dry_rounds
 
 from ledgerfed.exchange.features import FARTHEST, shared_columns
 from ledgerfed.forecasting.training.local import prepare_and_fit
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import DAY, WEEK
+from ledgerfed.tasks.forecast.defaults import configuration
 
 
 @pytest.mark.parametrize("members", [4, 7, 40, 1000])

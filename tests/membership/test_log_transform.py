@@ -14,9 +14,9 @@ from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.forecaster import trained
 from ledgerfed.forecasting.predict import forecast
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.simulation.rounds import play
 

@@ -10,9 +10,10 @@ from support.founding_settings import DECISIONS
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.defaults import WINDOWS
-from ledgerfed.membership.settings import MOST_FOUNDERS, MOST_MEMBERS, Decisions, windows
+from ledgerfed.membership.settings import MOST_FOUNDERS, MOST_MEMBERS, windows
 from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.settings import Decisions
 
 FOUNDER = Founder(DECISIONS, "north", Source("north.csv", "visits"), "clinic.example", 9100)
 

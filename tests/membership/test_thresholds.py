@@ -7,7 +7,8 @@ import pytest
 
 from ledgerfed.evaluation.demo import SCENARIOS, demo_config
 from ledgerfed.exchange.own_error import MOST_FOR_NOISE
-from ledgerfed.membership.defaults import GATES, configuration
+from ledgerfed.membership.defaults import GATES
+from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.thresholds import derived, twin_distance
 
 

@@ -20,7 +20,7 @@ from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.join_client import ask
 from ledgerfed.membership.join_server import Host
 from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 
 pytestmark = pytest.mark.integration
 FOUNDER, SECRET, KEY = demo_key(8, 0), bytes(16), "s3cretK3y"

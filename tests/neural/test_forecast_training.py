@@ -16,7 +16,7 @@ from ledgerfed.neural.clients import ClientLearner
 from ledgerfed.neural.forecast_model import load_transformer
 from ledgerfed.neural.inference import outputs
 from ledgerfed.neural.worker import WorkerClient
-from ledgerfed.tasks.forecast.member import remembered
+from ledgerfed.runtime.storage.member_record import remembered
 from ledgerfed.tasks.transformer.forecast import worker
 
 pytestmark = [pytest.mark.slow, pytest.mark.torch]

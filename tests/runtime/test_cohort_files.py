@@ -9,7 +9,7 @@ from ledgerfed.errors import LedgerFedError
 from ledgerfed.modalities.encoder import Work
 from ledgerfed.risk.founding import propose_basis
 from ledgerfed.risk.options import RiskOptions
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.cohort_files import SETTLED_SECONDS, CohortFiles, risk_data
 
 

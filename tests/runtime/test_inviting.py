@@ -36,7 +36,7 @@ from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.runtime.storage.directory import Startup, founded, own_signer, remember
 from ledgerfed.store.chain_place import remember_chain
 from ledgerfed.store.privacy import is_private, keep_private
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 
 pytestmark = pytest.mark.integration
 NEWCOMER = Peer(demo_key(8, 9).address)

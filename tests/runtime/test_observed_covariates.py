@@ -23,7 +23,6 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership import join_client
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.invitation import Invitation
-from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.models import load_family
 from ledgerfed.network import Links, Peer
@@ -31,12 +30,13 @@ from ledgerfed.protocol.model import encode_model
 from ledgerfed.runtime.equipment import Equipment
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.runtime.storage.directory import own_signer, remember, startup_of
+from ledgerfed.runtime.storage.member_record import continued
 from ledgerfed.simulation.dry_run import NOWHERE, DryRun
 from ledgerfed.store import BlobStore
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast import refresh as forecast_refresh
 from ledgerfed.tasks.forecast.founding import told_founder, with_encodings
-from ledgerfed.tasks.forecast.member import continued
+from ledgerfed.tasks.forecast.settings import Decisions
 
 pytestmark = pytest.mark.integration  # `init` looks for free ports
 FILE = Path("federation.toml")

@@ -8,7 +8,7 @@ from support.daily_series import daily
 
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.protocol.canonical import canonical_json
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.own_table import FRESH_SECONDS, OwnTable
 
 BASIS = canonical_json(shared_columns("y", "", 86_400, 100).document())

@@ -24,10 +24,10 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.risk.sum_task import RiskSums
 from ledgerfed.runtime.progress import CallbackReporter
+from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.store import BlobStore
-from ledgerfed.tables.member import Source
-from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.cohort_files import own_cohort
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.founding import ranges_in_words, settled_basis

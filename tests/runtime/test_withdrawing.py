@@ -34,11 +34,11 @@ from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.sum_choice import sums_of
 from ledgerfed.risk.task import RiskTask
 from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.simulation.dry_run import TaskRun
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.store import open_store
-from ledgerfed.tables.member import Source
-from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.risk.cohort_files import CohortFiles, own_cohort, risk_data
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy

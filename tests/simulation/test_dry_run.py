@@ -11,11 +11,11 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.random_effects import claimed_share
 from ledgerfed.forecasting.training.local import fit_local, prepare, prepare_and_fit
 from ledgerfed.forecasting.training.update import inform
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.models import load_family
 from ledgerfed.protocol.score import ONE
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.defaults import configuration
 
 
 def test_only_the_committee_scores():

@@ -15,7 +15,7 @@ from ledgerfed.risk.data import RiskData
 from ledgerfed.risk.founding import propose_basis, survey
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import Predictor
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.cohort_files import CohortFiles, own_cohort
 
 pytestmark = pytest.mark.filterwarnings("ignore::UserWarning")

@@ -18,10 +18,10 @@ from ledgerfed.neural.vectors import model_shards
 from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.network_basis import SCALE, SHARD_SIZE, NetworkBasis, Tensor
+from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.series.frequency import DAY
 from ledgerfed.store import BlobStore
-from ledgerfed.tables.member import Source
-from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.training.self_check import NOWHERE
 

@@ -17,10 +17,10 @@ from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_
 from ledgerfed.network.peer import Peer
 from ledgerfed.observer import Finality, observe
 from ledgerfed.protocol.manifest import Reason
+from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.store import Store
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.kept_models import keep_models
-from ledgerfed.tasks.forecast.member import MemberData
 from support.simulated_federation import FIRST_BLOCK, SimulatedFederation
 
 NAMES: Final = ("North", "West <b>&</b> Co", "East", "South")

@@ -1,6 +1,6 @@
 """What the founders of a federation of clinics decide."""
 
-from ledgerfed.membership.settings import Decisions
+from ledgerfed.tasks.forecast.settings import Decisions
 
 DECISIONS = Decisions(
     name="visits",

@@ -27,8 +27,8 @@ from ledgerfed.network.tls import TlsKey
 from ledgerfed.runtime.control import Pause
 from ledgerfed.runtime.founding import found
 from ledgerfed.runtime.storage.directory import NODE_PORT, Startup, own_signer, remember
-from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import survey
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.first_settings import decide
 from support.command_line import PROGRAM, Ended
 from support.daily_series import NAMES, daily

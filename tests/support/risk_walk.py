@@ -27,9 +27,9 @@ from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.newton import NewtonUpdate, RiskBin, Summary, Validation
 from ledgerfed.protocol.risk_basis import Column, RiskBasis
 from ledgerfed.protocol.score import NOT_HELD, ONE, ScoreVector
+from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.store import Store
-from ledgerfed.tables.member import Source
-from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from support.audited_federation import Walk
 from support.simulated_federation import FIRST_BLOCK

@@ -10,10 +10,11 @@ import ledgerfed as lf
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.series.frequency import DAY
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import read_member
 from ledgerfed.tables.missing_codes import coded
 from ledgerfed.tables.outliers import far_away, without_unusual
 from ledgerfed.tables.series_rows import SeriesRows
+from ledgerfed.tables.source import Source
 
 WEEK = np.array([100.0, 105, 110, 110, 130, 70, 50])
 

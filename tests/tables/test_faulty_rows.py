@@ -7,9 +7,10 @@ import pytest
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.series.frequency import DAY
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import read_member
 from ledgerfed.tables.profile import survey
 from ledgerfed.tables.simulation_files import read_files
+from ledgerfed.tables.source import Source
 
 DAYS = pd.date_range("2025-01-06", periods=30).strftime("%Y-%m-%d")
 

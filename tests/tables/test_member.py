@@ -13,7 +13,8 @@ from ledgerfed.errors import InvalidValueError, NotFoundError
 from ledgerfed.exchange.basis import ANY, Basis, ChannelTerm
 from ledgerfed.forecasting.training.local import prepare
 from ledgerfed.series import split
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import read_member
+from ledgerfed.tables.source import Source
 
 
 def read(tmp_path, rows, basis=BASIS, **options):

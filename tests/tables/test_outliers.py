@@ -18,9 +18,10 @@ from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.training.reading import read_table
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import read_member
 from ledgerfed.tables.outliers import unusual
 from ledgerfed.tables.profile import survey
+from ledgerfed.tables.source import Source
 
 SLIP = "uni, 2026-12-19: "
 CONFIRM = "is that right? It is left out until you correct it, or confirm it with --keep-unusual"

@@ -8,8 +8,9 @@ from ledgerfed.exchange.basis import ANY, ChannelTerm
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import KNOWN, read_series
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import read_member
 from ledgerfed.tables.profile import survey
+from ledgerfed.tables.source import Source
 
 BASIS = shared_columns("y", "", DAY, 100, [ChannelTerm(KNOWN, ("holiday",), 0, ANY)])
 

@@ -6,8 +6,9 @@ import pytest
 from support.written_tables import BASIS, HOLIDAYS, daily_rows, written
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import read_member
 from ledgerfed.tables.profile import require_magnitude, survey
+from ledgerfed.tables.source import Source
 
 
 def surveyed(tmp_path, rows, **options):

@@ -11,9 +11,10 @@ from ledgerfed.exchange import Basis
 from ledgerfed.series.frequency import DAY, Frequency, Rule
 from ledgerfed.tables import dataframe, panels
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import read_member
 from ledgerfed.tables.profile import survey
 from ledgerfed.tables.public_holidays import CALENDAR, PUBLIC_HOLIDAY
+from ledgerfed.tables.source import Source
 from ledgerfed.tables.timing import Timing
 
 DAYS = pd.date_range("2025-01-06", periods=42)

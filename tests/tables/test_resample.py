@@ -10,7 +10,8 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.series.frequency import DAY
 from ledgerfed.tables.dataframe import Columns, joined, read_series
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import read_member
+from ledgerfed.tables.source import Source
 from ledgerfed.tables.timing import AGGREGATES, Timing
 
 

@@ -9,8 +9,9 @@ import pytest
 
 import ledgerfed as lf
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.tables.member import Source, read_member
+from ledgerfed.tables.member import read_member
 from ledgerfed.tables.profile import survey
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.first_settings import decide
 
 SALES = {"regular": 100, "flyer": 150, "tv": 250}

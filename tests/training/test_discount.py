@@ -8,10 +8,10 @@ from support.observed import lacking, sensed
 
 from ledgerfed.exchange import dequantise
 from ledgerfed.forecasting.training.local import prepare_and_fit
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.simulation.dry_run import DryRun
 from ledgerfed.tables.dataframe import read_series
+from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
 
 

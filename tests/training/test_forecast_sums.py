@@ -16,7 +16,6 @@ from ledgerfed.exchange.observed import Observed, with_readings
 from ledgerfed.forecasting.shared_year import _mean_variation
 from ledgerfed.forecasting.training.batches import next_batch
 from ledgerfed.forecasting.training.sums import ForecastSums
-from ledgerfed.membership.defaults import configuration, forecast_privacy
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.model import decode_model, encode_model
@@ -25,6 +24,7 @@ from ledgerfed.series import Panel
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.series.panel import Modality
 from ledgerfed.simulation.sum_run import SumRun
+from ledgerfed.tasks.forecast.defaults import configuration, forecast_privacy
 from ledgerfed.tasks.forecast.simulation.secure_rounds import all_sums, sum_tasks
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import SumStart

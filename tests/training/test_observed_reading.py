@@ -11,8 +11,8 @@ from ledgerfed.exchange.observed import Observed
 from ledgerfed.forecasting.narrowing import narrowed
 from ledgerfed.forecasting.training.reading import read_rows, read_table, survey_with
 from ledgerfed.tables.dataframe import read_series
-from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import survey
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.simulation.rounds import play
 
 DAY = 86_400

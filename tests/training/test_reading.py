@@ -11,7 +11,7 @@ from support.written_tables import BASIS, DAYS, written
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.forecasting.training.reading import read_table
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 
 
 def write(path: Path, days: int, sites: dict[str, int]) -> None:

@@ -21,6 +21,7 @@ from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.model import decode_model
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
+from ledgerfed.protocol.task import FORECAST
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay.words import told
 from ledgerfed.runtime.health.standing import STOPPED_SECONDS
@@ -34,8 +35,7 @@ from ledgerfed.store.reading import (
     read_trail,
 )
 from ledgerfed.store.records import RoundRecord
-from ledgerfed.tasks.network.settings import product_of
-from ledgerfed.tasks.risk.settings import FORECAST
+from ledgerfed.tasks.products import product_of
 from ledgerfed_api.event_names import EventPlace, event_name
 from ledgerfed_api.networks import design_of, has_weights
 from ledgerfed_api.pages.history import MOST, history, reputation_chart

@@ -25,9 +25,10 @@ from ledgerfed.modalities.encoder import Work
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.series import Panel
 from ledgerfed.tables.dataframe import Columns
-from ledgerfed.tables.member import MemberRows, Source, read_member, values_to_train
+from ledgerfed.tables.member import MemberRows, read_member, values_to_train
 from ledgerfed.tables.profile import Survey, survey
 from ledgerfed.tables.schema import Layout
+from ledgerfed.tables.source import Source
 from ledgerfed.tables.table import JOIN
 
 _NONE: Final[Mapping[str, Any]] = MappingProxyType({})

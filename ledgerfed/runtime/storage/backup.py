@@ -46,13 +46,13 @@ from ledgerfed.runtime.storage.directory import (
     remember,
     remembered,
 )
+from ledgerfed.runtime.storage.member_record import remembered as member_data
 from ledgerfed.store import open_store
 from ledgerfed.store.blobs import DRAFTS
 from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
 from ledgerfed.store.directory_version import MARKER, require_known, version_in
 from ledgerfed.store.last_backup import note_backup
-from ledgerfed.tasks.forecast.member import remembered as member_data
 from ledgerfed.tasks.network.member import kept_blobs
 
 FORMAT: Final = BACKUP.name

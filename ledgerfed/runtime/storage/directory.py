@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.membership.own_client import OwnClient
     from ledgerfed.membership.settings import Terms
-    from ledgerfed.tables.member import Source
+    from ledgerfed.tables.source import Source
 
 DEFAULT_NODE: Final = Path("ledgerfed-node")
 DEFAULT_FILE: Final = Path("federation.toml")
@@ -98,7 +98,7 @@ class Startup:
 
 def startup_of(decisions: Terms, rpc: str, address: str | None, source: Source, links: Links) -> Startup:
     """Return what a node starts with under these decisions; only forecasts count rows and holidays."""
-    from ledgerfed.membership.settings import Decisions
+    from ledgerfed.tasks.forecast.settings import Decisions
     from ledgerfed.tasks.network.settings import NetworkDecisions
 
     rows = 1, 1
@@ -217,31 +217,6 @@ def require_founded(home: Path, rpc: str | None = None) -> FederationFile:
     return file
 
 
-def product_in(directory: str | Path) -> str | None:
-    """Return what a directory's federation gives its members (`product_of`); None before the founding."""
-    from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
-    from ledgerfed.store.directory_version import require_known
-    from ledgerfed.tasks.network.settings import product_of
-
-    path = Path(directory) / FOUNDED
-    require_known(path.parent)
-    return product_of(read_federation_file(path).config) if path.is_file() else None
-
-
-def is_risk(directory: str | Path) -> bool:
-    """Return whether the federation of a directory predicts risks; false before the founding."""
-    return product_in(directory) == "risk"
-
-
-def require_own_data(directory: str | Path) -> None:
-    """Raise NotFoundError if the members of a directory's federation train clients of their own."""
-    if product_in(directory) == "network":
-        raise NotFoundError(
-            f"the members of {directory}'s federation train clients of their own, so ledgerfed has no "
-            "forecasts or risks; `ledgerfed models --export FILE` writes the certified weights"
-        )
-
-
 def write_record(path: Path, record: Any) -> None:
     """Write a dataclass as a private JSON file, without the `_LATER` fields that are empty."""
     found = asdict(record, dict_factory=_needed)
@@ -272,7 +247,7 @@ def remembered(home: Path) -> Startup | None:
     """Return what a partner's node is started with, None in a founder's directory and in a new one."""
     from ledgerfed.membership.own_client import OwnClient
     from ledgerfed.store.directory_version import from_fields, require_known
-    from ledgerfed.tables.member import Source
+    from ledgerfed.tables.source import Source
 
     require_known(home)
     path = home / JOINED

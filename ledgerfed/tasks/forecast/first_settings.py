@@ -2,32 +2,23 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from dataclasses import replace
-from pathlib import Path
 from typing import Final
 
 from ledgerfed.limits import MOST_HORIZON
-from ledgerfed.membership.settings import LONGEST, Decisions
+from ledgerfed.membership.first_names import name_after
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.series.frequency import DAY, WEEK, YEAR, Frequency, Rule
-from ledgerfed.tables.member import Source
 from ledgerfed.tables.profile import Survey
 from ledgerfed.tables.public_holidays import has_holidays
 from ledgerfed.tasks.forecast.log_transform import suits_logarithm
+from ledgerfed.tasks.forecast.settings import Decisions
 
 PEOPLE: Final = ("patient", "person", "people", "subject", "participant", "resident")
 """A column that names the series holds people if its name has one of these words."""
 FEWEST_PEOPLE: Final = 5
 """How many of them stand behind what a member sends."""
-COMMON: Final = frozenset(
-    (
-        *("data", "table", "values", "export", "series", "history", "daily", "daten", "tabelle", "werte"),
-        *("downloads", "documents", "dokumente", "desktop", "home", "root", "tmp", "ledgerfed"),
-    )
-)
-"""Words in the names of files and folders that say nothing about whose they are."""
 
 
 def decide(
@@ -63,28 +54,9 @@ def decide(
     return replace(decisions, yearly=yearly)
 
 
-def name_after(target: str) -> str:
-    """Return a name for the federation: the target's in one line, cut to the length that a name may have."""
-    line = " ".join("".join(sign if sign.isprintable() else " " for sign in target).split()) or "federation"
-    return line if len(line) <= LONGEST["name"] else f"{line[: LONGEST['name'] - 1].rstrip()}…"
-
-
 def are_people(found: Survey) -> bool:
     """Return whether each series of a table seems to be a person."""
     return any(word in (found.named_in or "").lower() for word in PEOPLE)
-
-
-def own_name(source: Source, target: str) -> str:
-    """Return a name for the founder: its file's, or its folder's where the file's only says what it holds."""
-    if "://" in source.place:
-        return "founder"
-    place = Path(source.place).resolve()
-    names = (place.stem, place.parent.name)
-    return next((name for name in names if _words(name) - _words(target) - COMMON), place.stem)
-
-
-def _words(text: str) -> set[str]:
-    return set(re.findall(r"[^\W\d_]+", text.casefold()))
 
 
 def horizon(step: int | Frequency) -> int:

@@ -15,13 +15,14 @@ from ledgerfed.exchange.basis import VARIATION
 from ledgerfed.exchange.observed import observed_in
 from ledgerfed.forecasting.training.modalities import read_tables, settle_all
 from ledgerfed.forecasting.training.reading import read_rows
-from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import Founder
-from ledgerfed.runtime.progress import Reporter, tell_table
+from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.tables.dataframe import Columns
 from ledgerfed.tables.member import MemberRows, read_member
+from ledgerfed.tasks.forecast.own_table import tell_table
+from ledgerfed.tasks.forecast.settings import Decisions
 
 
 def with_encodings(founder: Founder, decisions: Decisions) -> Decisions:

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import os
 import warnings
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, timedelta, timezone
 from functools import cached_property
@@ -14,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.errors import NotFoundError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.accuracy import accuracy, gain_from_joining, kept
 from ledgerfed.forecasting.frame import TIME, forecast_columns
@@ -22,7 +21,6 @@ from ledgerfed.forecasting.network import Shared
 from ledgerfed.forecasting.plugins import added_models
 from ledgerfed.forecasting.predict import forecast_all
 from ledgerfed.forecasting.result import Forecast, Forecasts
-from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.training.reading import read_rows
 from ledgerfed.forecasting.tried import tried_columns
 from ledgerfed.limits import checked_horizon
@@ -37,12 +35,12 @@ from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, adopt_model
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.directory import is_risk, read_record, require_own_data, write_record
 from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.runtime.storage.member_record import Files, MemberData, refusals, remembered
 from ledgerfed.store import BlobStore
-from ledgerfed.store.directory_version import from_fields, require_known
-from ledgerfed.tables.member import MemberRows, Source, read_member
+from ledgerfed.tables.member import MemberRows, read_member
 from ledgerfed.tasks.forecast.table_extent import shrunk_note
+from ledgerfed.tasks.products import is_risk, require_own_data
 from ledgerfed.tasks.withdrawal import WithoutWithdrawals
 
 if TYPE_CHECKING:
@@ -50,76 +48,8 @@ if TYPE_CHECKING:
 
     import pandas as pd
 
-FILE: Final = "member.json"
-STATEMENT: Final = "statement.json"
-"""The file with the member's newest signed statement on purpose, data and people."""
 SHOWN: Final = 20
 """The most series that an error message lists."""
-Files = Mapping[str, str | os.PathLike[str]]
-
-
-@dataclass(frozen=True, slots=True)
-class MemberData:
-    """Where a member's rows are, and what its node has made of them.
-
-    `round` and `model` are the last certified round and its model's hash, None before the first; `horizon` is
-    how many rows ahead the members forecast, and `family` this member's model family. `modalities` has the
-    member's file of each. A risk node also notes the hash of each round's manifest, and its `index` in the
-    registry.
-    """
-
-    source: Source
-    round: int | None = None
-    model: str | None = None
-    horizon: int = 7
-    modalities: Mapping[str, str] = field(default_factory=dict)
-    manifests: Mapping[str, str] = field(default_factory=dict)
-    index: int | None = None
-    family: str = AUTO
-
-    def write(self, directory: Path) -> None:
-        write_record(directory / FILE, self)
-
-
-def remembered(directory: Path) -> MemberData:
-    """Return the record in a node's directory; NotFoundError: no node has run there."""
-    require_known(directory)
-    try:
-        document = read_record(directory / FILE)
-        source = from_fields(Source, document["source"], directory / FILE)
-        return from_fields(MemberData, document | {"source": source}, directory / FILE)
-    except FileNotFoundError as error:
-        if not directory.exists():
-            raise NotFoundError(f"there is no directory {directory}; --dir names your node's") from error
-        raise NotFoundError(
-            f"{directory} has no forecasts yet: they come after the first round of a node that "
-            "`ledgerfed up` or `ledgerfed join` has started; --dir names another directory"
-        ) from error
-    except (OSError, ValueError, TypeError, KeyError) as error:
-        raise ConfigurationError(
-            f"{directory / FILE} is damaged; move it away and start the node again: {error}"
-        ) from error
-
-
-def continued(directory: Path, data: MemberData) -> MemberData:
-    """Write a starting node's record, with the last model that the directory already records, and return it.
-
-    The table's path is made absolute, so that later commands work from any directory.
-    """
-    data = replace(data, source=data.source.resolved(), modalities=resolved_places(data.modalities))
-    if (directory / FILE).exists():
-        before = remembered(directory)
-        data = replace(data, round=before.round, model=before.model, manifests=before.manifests)
-    data.write(directory)
-    return data
-
-
-def signed_statement(directory: Path) -> bytes:
-    """Return the member's newest signed statement; empty if it has signed none."""
-    try:
-        return (directory / STATEMENT).read_bytes()
-    except FileNotFoundError:
-        return b""
 
 
 def open_node(directory: str | Path, tell: Reporter | None = None) -> Member:
@@ -136,13 +66,6 @@ def open_node(directory: str | Path, tell: Reporter | None = None) -> Member:
             "and `ledgerfed model`"
         )
     return Member(Path(directory), remembered(Path(directory)), tell)
-
-
-def refusals(manifest: Manifest, names: Sequence[str]) -> Iterator[str]:
-    """Yield who was not admitted to a round, and why."""
-    for verdict in manifest.verdicts:
-        if not verdict.admitted and verdict.index < len(names):
-            yield f"{names[verdict.index]} {verdict.reason.words}"
 
 
 def _only(rows: MemberRows, series: str | None) -> MemberRows:

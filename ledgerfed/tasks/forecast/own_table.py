@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.training.local import Reading
@@ -18,8 +18,11 @@ from ledgerfed.forecasting.training.reading import read_rows, usable
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.runtime.storage.inputs import file_stamp
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.table_extent import watch_table
+
+if TYPE_CHECKING:
+    from ledgerfed.tables.member import MemberRows
 
 SETTLED_SECONDS: Final = 3.0
 """A file may change again without a new stamp for so long: some file systems count in steps of 2 seconds."""
@@ -62,3 +65,14 @@ class OwnTable:
         reading = usable(rows, basis)
         self._last = (stamp, now, reading) if stamp and now > stamp[0] / 1e9 + SETTLED_SECONDS else None
         return reading
+
+
+def tell_table(tell: Reporter, rows: MemberRows, min_series: int) -> None:
+    """Say what of a member's table is used, and whether it has series enough to send anything."""
+    from ledgerfed.modalities.same_ids import count_different
+    from ledgerfed.tasks.forecast.min_cohort import shortage
+
+    for note in rows.notes:
+        tell("table", note)
+    if short := shortage(count_different(panel.name for panel in rows.panels), min_series):
+        tell("table", short)

@@ -21,8 +21,9 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.runtime.progress import Reporter, round_in_words
 from ledgerfed.runtime.storage.inputs import file_stamp
+from ledgerfed.runtime.storage.member_record import MemberData, remembered
 from ledgerfed.tasks.forecast.kept_models import is_outdated, keep_models
-from ledgerfed.tasks.forecast.member import Member, MemberData, remembered
+from ledgerfed.tasks.forecast.member import Member
 from ledgerfed.tasks.forecast.table_extent import watch_table
 
 SETTLED_SECONDS: Final = 5.0

@@ -24,7 +24,8 @@ from ledgerfed.errors import shown_url
 from ledgerfed.limits import some_of
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import EXTENT, write_record
-from ledgerfed.tables.member import MemberRows, Source
+from ledgerfed.tables.member import MemberRows
+from ledgerfed.tables.source import Source
 
 SHRUNK: Final = "shrunk"
 """The name of the event."""

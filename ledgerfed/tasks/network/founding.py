@@ -19,7 +19,6 @@ from ledgerfed.ledger.deployment import KEPT
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.settings import Decisions
 from ledgerfed.membership.settings_file import Founder
 from ledgerfed.neural.clients import ClientLearner, found
 from ledgerfed.neural.distillation import found_distillation
@@ -30,9 +29,10 @@ from ledgerfed.protocol.model import vector_model
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import BASIS, BLOCK_SECONDS, founded
+from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.store import BlobStore
 from ledgerfed.tasks.forecast.founding import with_encodings
-from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.network.own_learners import loading, require_torch, worker_of
 from ledgerfed.tasks.network.settings import NetworkDecisions, NetworkPlan
 from ledgerfed.tasks.transformer.inputs import builtin_for

@@ -8,10 +8,12 @@ from math import ceil
 from pathlib import Path
 from typing import Final
 
+from ledgerfed.commands.init_options import Wanted
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.training.reading import survey_with
+from ledgerfed.membership.first_names import name_after, own_name
 from ledgerfed.membership.modality_tables import ModalitySettings, resolved_places
 from ledgerfed.membership.secure_settings import promises, require_mode
 from ledgerfed.membership.settings_file import NO_TABLE, Founder, write_founder
@@ -19,12 +21,13 @@ from ledgerfed.membership.table_options import checked_source
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.privacy import OPEN
-from ledgerfed.runtime.init_options import Wanted, Written, about_units, known_as, require_writable
+from ledgerfed.protocol.task import RISK
+from ledgerfed.runtime.init_options import Written, about_units, known_as, require_writable
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent, Reporter
 from ledgerfed.runtime.storage.directory import BLOCK_SECONDS, FOUNDER_PORTS, free_ports
 from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.tables.member import Source
-from ledgerfed.tasks.forecast.first_settings import decide, name_after, own_name
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.first_settings import decide
 from ledgerfed.tasks.network.founding import tried
 from ledgerfed.tasks.network.own_learners import require_torch
 from ledgerfed.tasks.network.settings import (
@@ -34,7 +37,7 @@ from ledgerfed.tasks.network.settings import (
     NetworkPlan,
     model_in_words,
 )
-from ledgerfed.tasks.risk.settings import RISK, RiskDecisions, RiskPlan
+from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
 
 SLOWER: Final = 4
 """The window for scores suits a validator that takes so many times as long as the founder."""

@@ -118,7 +118,7 @@ class NetworkMember(WithoutWithdrawals):
 
     def rows(self) -> list[dict[str, Any]]:
         """Return the rows of `rounds`."""
-        from ledgerfed.tasks.forecast.member import refusals
+        from ledgerfed.runtime.storage.member_record import refusals
 
         names = self._file().names
         return [

@@ -20,8 +20,8 @@ from ledgerfed.neural.worker import WorkerClient
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import CLIENT_LOG, OWN_MODEL
-from ledgerfed.tasks.forecast.member import MemberData
-from ledgerfed.tasks.network.settings import inputs_of
+from ledgerfed.runtime.storage.member_record import MemberData
+from ledgerfed.tasks.products import inputs_of
 from ledgerfed.tasks.transformer.inputs import builtin_for
 
 NEEDS_TORCH: Final = "the built-in Transformer needs PyTorch; install ledgerfed with the extra `torch`"

@@ -15,10 +15,11 @@ from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.runtime.progress import Reporter, round_in_words
 from ledgerfed.runtime.storage.directory import CERTIFIED
-from ledgerfed.tasks.forecast.member import MemberData, continued
+from ledgerfed.runtime.storage.member_record import MemberData, continued
+from ledgerfed.runtime.task import Recorder
 from ledgerfed.tasks.network.member import certified_in
-from ledgerfed.tasks.network.settings import product_of
-from ledgerfed.tasks.transformer.inputs import Keeper, builtin_for
+from ledgerfed.tasks.products import product_of
+from ledgerfed.tasks.transformer.inputs import builtin_for
 
 
 @dataclass(eq=False)
@@ -29,7 +30,7 @@ class NetworkRecord:
     _manifests: dict[int, bytes]
     _names: Callable[[], dict[int, str]]
     _tell: Callable[[Progress], None]
-    _builtin: Keeper | None
+    _builtin: Recorder | None
 
     @classmethod
     def of(

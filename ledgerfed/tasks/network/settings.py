@@ -6,18 +6,16 @@ from the founder's client, and travels to partners in `NetworkDecisions`. Neithe
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from math import ceil
 from typing import Annotated, Any, ClassVar, Final, Self
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.membership.defaults import WINDOWS
 from ledgerfed.membership.secure_settings import SecureSettings
-from ledgerfed.membership.settings import FEWEST_BLOCKS, FEWEST_MEMBERS, MOST_FOUNDERS, Decisions, Terms
+from ledgerfed.membership.settings import FEWEST_BLOCKS, FEWEST_MEMBERS, MOST_FOUNDERS, Terms
 from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.protocol.configuration import MAX_STALE_ROUNDS, FederationConfig
 from ledgerfed.protocol.document import Record, field_names
@@ -25,9 +23,11 @@ from ledgerfed.protocol.network_basis import NETWORK, NetworkBasis, Training
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.rule import NETWORK_RULES
 from ledgerfed.protocol.score import ONE
-from ledgerfed.tables.member import Source
+from ledgerfed.protocol.task import RISK
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.network.defaults import NETWORK_WINDOWS, network_config
-from ledgerfed.tasks.risk.settings import FORECAST, RISK, RiskDecisions
+from ledgerfed.tasks.risk.settings import RiskDecisions
 
 NO_SECURE_SUMS: Final = (
     f'privacy = "{SECURE_SUM}" is not for networks, whose validators must read each update to score it; use '
@@ -211,22 +211,3 @@ def _share(name: str, value: object) -> int:
         low = "0.00002" if least else "0"
         raise InvalidValueError(f"{name} is a share from {low} to 1, such as 0.05 for 5 %; got {value!r}")
     return round(value * ONE)
-
-
-def inputs_of(builtin: str) -> str:
-    """Return the task whose files the built-in Transformer of a basis reads."""
-    with suppress(ValueError, TypeError, KeyError, RecursionError):
-        if (task := json.loads(builtin)["task"]) in (FORECAST, RISK):
-            return str(task)
-    raise NewerVersionError("the federation trains a built-in model that is unknown here; upgrade ledgerfed")
-
-
-def task_of(config: FederationConfig) -> str:
-    """Return the founder's setting `task`."""
-    return NETWORK if config.network is not None else FORECAST if config.risk is None else RISK
-
-
-def product_of(config: FederationConfig) -> str:
-    """Return what members get: FORECAST or RISK, also from the Transformer, or a NETWORK's weights."""
-    network = config.network
-    return task_of(config) if network is None or network.builtin is None else inputs_of(network.builtin)

@@ -21,8 +21,8 @@ from ledgerfed.risk.own_settings import OwnSettings
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.runtime.storage.inputs import file_stamp
-from ledgerfed.tables.member import Source
 from ledgerfed.tables.read import files_of
+from ledgerfed.tables.source import Source
 
 SETTLED_SECONDS: Final = 3.0
 """Files are read when they have stayed as they are for so long: a program may be writing several."""

@@ -16,18 +16,16 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, adopt_model
-from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.own_weight import own_weight
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.directory import is_risk, product_in, require_own_data
 from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.runtime.storage.member_record import FILE, MemberData, refusals, remembered
 from ledgerfed.store import BlobStore
-from ledgerfed.tasks.forecast.member import FILE, Member, MemberData, open_node, refusals, remembered
-from ledgerfed.tasks.network.member import NetworkMember, open_network
+from ledgerfed.tasks.products import is_risk, require_own_data
 from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing
 
 if TYPE_CHECKING:
@@ -39,22 +37,7 @@ if TYPE_CHECKING:
     from ledgerfed.risk.predict import Predictions
     from ledgerfed.tasks.transformer.risk_member import TransformerRiskMember
 
-__all__ = ["Certified", "RiskMember", "is_risk", "open_any_risk", "open_member", "open_risk"]
 _OF_SUMS: Final = ("round", "model", "batch", "sum", "members", "cases", "step", "converged", "without")
-
-
-def open_member(directory: str | Path) -> Member | RiskMember | TransformerRiskMember | NetworkMember:
-    """Open a node's directory, whether the node runs or not.
-
-    A risk federation's gives a `RiskMember`, or with the Transformer a `TransformerRiskMember`; that of
-    members with their own clients a `NetworkMember`.
-    Raises:
-        NotFoundError: no node has run there.
-        ConfigurationError: the directory's record is damaged.
-    """
-    if product_in(directory) == NETWORK:
-        return open_network(directory)
-    return open_any_risk(directory) if is_risk(directory) else open_node(directory)
 
 
 def open_any_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember | TransformerRiskMember:

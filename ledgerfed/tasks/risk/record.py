@@ -13,7 +13,7 @@ from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.score import ONE
 from ledgerfed.runtime.progress import round_in_words
-from ledgerfed.tasks.forecast.member import MemberData
+from ledgerfed.runtime.storage.member_record import MemberData
 
 
 @dataclass(eq=False)

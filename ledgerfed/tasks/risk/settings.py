@@ -16,13 +16,12 @@ from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.settings import Terms
 from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
+from ledgerfed.protocol.task import RISK
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.noise_defaults import with_noise
 from ledgerfed.tasks.risk.sum_defaults import with_risk_sums
 
-FORECAST, RISK = "forecast", "risk"
 _KINDS: Final = {bool: "true or false", int: "a whole number from 1 on", str: "a text"}
 
 
@@ -115,10 +114,3 @@ class RiskDecisions(Terms):
         cases = wanted.cases or cases
         batches = risk_privacy(self.require_basis(), cases, patients, wanted.batches, expected).batches
         return replace(self, privacy=replace(wanted, cases=cases, patients=patients, batches=batches))
-
-
-def require_task(task: object) -> str:
-    """Return the name of a task; InvalidValueError: there is no such task."""
-    if task not in (FORECAST, RISK, NETWORK):
-        raise InvalidValueError(f'task is "{FORECAST}", "{RISK}" or "{NETWORK}", got {task!r}')
-    return str(task)

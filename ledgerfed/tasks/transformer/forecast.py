@@ -11,20 +11,20 @@ from typing import TYPE_CHECKING, Any
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.forecasting.training.reading import read_rows
 from ledgerfed.membership.modality_tables import require_among
-from ledgerfed.membership.settings import Decisions
 from ledgerfed.neural.forecast_plan import plan_for, read_plan
 from ledgerfed.neural.forecast_windows import Windows, trainable
 from ledgerfed.neural.schedule import Schedule
 from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.refresh import Renewing
+from ledgerfed.tasks.forecast.settings import Decisions
 
 if TYPE_CHECKING:
     from ledgerfed.membership.settings_file import Founder
     from ledgerfed.neural.forecast_client import ForecastClient
     from ledgerfed.node import Progress
     from ledgerfed.runtime.progress import Reporter
-    from ledgerfed.tasks.forecast.member import MemberData
+    from ledgerfed.runtime.storage.member_record import MemberData
 
 
 def describe(_home: Path, founder: Founder, _tell: Reporter) -> str:

@@ -11,29 +11,19 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
-from ledgerfed.tasks.risk.settings import FORECAST, RISK
+from ledgerfed.protocol.task import FORECAST, RISK
+from ledgerfed.runtime.task import Recorder
 
 if TYPE_CHECKING:
     from ledgerfed.membership.settings_file import Founder
-    from ledgerfed.node import NodeAgent, Progress
-    from ledgerfed.protocol.manifest import Manifest
+    from ledgerfed.node import Progress
     from ledgerfed.runtime.progress import Reporter
-    from ledgerfed.tasks.forecast.member import MemberData
+    from ledgerfed.runtime.storage.member_record import MemberData
 
 _MODULES: Final = {
     FORECAST: "ledgerfed.tasks.transformer.forecast",
     RISK: "ledgerfed.tasks.transformer.risk",
 }
-
-
-class Keeper(Protocol):
-    """Keeps the results of rounds in a node's directory, and says how each round went."""
-
-    def after_round(self, manifest: Manifest, /) -> None:
-        """Take a certified round, whose documents are here."""
-
-    def look(self, agent: NodeAgent, /) -> None:
-        """Do what is due between rounds."""
 
 
 class Builtin(Protocol):
@@ -58,7 +48,7 @@ class Builtin(Protocol):
         names: Callable[[], dict[int, str]],
         tell: Callable[[Progress], None],
         say: Reporter,
-    ) -> Keeper:
+    ) -> Recorder:
         """Return what keeps the member's record, which `data` continues, from round to round."""
 
 

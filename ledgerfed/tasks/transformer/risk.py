@@ -12,7 +12,7 @@ from ledgerfed.membership.modality_tables import require_among
 from ledgerfed.neural.risk_inputs import Examples, RiskNetwork, with_waveforms
 from ledgerfed.neural.risk_split import held_out, is_by_unit
 from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.tables.member import Source
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.cohort_files import CohortFiles, risk_data, told_files
 from ledgerfed.tasks.risk.founding import proposed
 from ledgerfed.tasks.risk.record import RiskRecord
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ledgerfed.node import Progress
     from ledgerfed.risk.cohort import Cohort
     from ledgerfed.runtime.progress import Reporter
-    from ledgerfed.tasks.forecast.member import MemberData
+    from ledgerfed.runtime.storage.member_record import MemberData
 
 
 def describe(home: Path, founder: Founder, tell: Reporter) -> str:

@@ -24,7 +24,7 @@ from ledgerfed.risk.units import design_of
 from ledgerfed.risk.withdrawn_cases import for_prediction
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.tasks.forecast.member import MemberData, remembered
+from ledgerfed.runtime.storage.member_record import MemberData, remembered
 from ledgerfed.tasks.network.member import NetworkMember, certified_in, open_network
 from ledgerfed.tasks.risk.cohort_files import cohort_in_words, own_cohort, own_settings, risk_data
 from ledgerfed.tasks.risk.withdrawal.methods import Withdrawing

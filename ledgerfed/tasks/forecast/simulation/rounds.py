@@ -32,7 +32,6 @@ from ledgerfed.forecasting.selection import AUTO, cause_of, named_family
 from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, own_family, prepare, windows
 from ledgerfed.forecasting.training.task import ForecastTask
 from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
-from ledgerfed.membership.defaults import configuration
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, FederationConfig
 from ledgerfed.protocol.manifest import Manifest
@@ -43,6 +42,7 @@ from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.series import Panel
 from ledgerfed.simulation.dry_run import TaskRun
 from ledgerfed.simulation.sum_run import SumRun
+from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.played import Played as Played
 from ledgerfed.tasks.forecast.simulation.played import absences
 from ledgerfed.tasks.forecast.simulation.secure_rounds import all_sums, secure_configuration, sum_tasks

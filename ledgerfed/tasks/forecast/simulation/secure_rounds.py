@@ -18,12 +18,12 @@ from ledgerfed.errors import InvalidValueError, RoundAbortedError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.training.sums import ForecastSums
 from ledgerfed.forecasting.training.update import UpdateMaker
-from ledgerfed.membership.defaults import forecast_privacy
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.series import Panel
 from ledgerfed.simulation.sum_run import SumRun
+from ledgerfed.tasks.forecast.defaults import forecast_privacy
 from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
 from ledgerfed.training.spent import Span

@@ -23,7 +23,6 @@ from ledgerfed.forecasting.parallel import require_executor
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.training.modalities import read_tables, settle_all, static_notes
 from ledgerfed.limits import checked_horizon, some_of
-from ledgerfed.membership.defaults import BATCHES
 from ledgerfed.membership.secure_settings import require_mode
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.neural.schedule import Schedule
@@ -31,6 +30,7 @@ from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.tables.dataframe import read_series
 from ledgerfed.tables.timing import Timing
+from ledgerfed.tasks.forecast.defaults import BATCHES
 from ledgerfed.tasks.forecast.simulation.choices import ATTACKS as ATTACKS
 from ledgerfed.tasks.forecast.simulation.choices import attacks_of, families_of, require_families
 from ledgerfed.tasks.forecast.simulation.covariates import Modalities

@@ -29,8 +29,8 @@ from ledgerfed.risk.refit import first_refit, has_update_of, last_with
 from ledgerfed.risk.sum_choice import units_of
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import JOINED
+from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.store import BlobStore, open_store
-from ledgerfed.tasks.forecast.member import MemberData
 from ledgerfed.tasks.risk.learner import CASES
 from ledgerfed.tasks.risk.withdrawal.record import Entry
 from ledgerfed.tasks.withdrawal import State, Withdrawal

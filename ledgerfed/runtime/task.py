@@ -1,0 +1,140 @@
+"""What a task gives a member's node: settings, files, training and results.
+
+Rules:
+- a package registers a subclass of `Task` under the entry point group `ledgerfed.tasks`;
+- a task chooses a scheme in its configuration, and cannot add one: an audit runs no task's code;
+- a task never sees a share of a secure sum. It gives bounded vectors, and the node hides them;
+- no module of `runtime`, `node`, `membership` or `simulation` asks which task is running.
+"""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Protocol
+
+from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.task import TaskSettings, load_task, task_of_federation
+from ledgerfed.released import keep_released
+
+if TYPE_CHECKING:
+    from ledgerfed.membership.modality_tables import Places
+    from ledgerfed.membership.settings_file import Founder
+    from ledgerfed.node.agent import NodeAgent
+    from ledgerfed.node.context import NodeContext
+    from ledgerfed.node.reporting import Progress
+    from ledgerfed.node.task import Summands, TaskMaker
+    from ledgerfed.protocol.configuration import FederationConfig
+    from ledgerfed.protocol.manifest import Manifest
+    from ledgerfed.runtime.progress import Reporter
+    from ledgerfed.runtime.proposal import Proposal, Request
+    from ledgerfed.tables.source import Source
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Site:
+    """What one member brings to a task.
+
+    `home` is its node's directory, `source` its table and `modalities` its further files. `client` names its
+    own code, and has its `--option`s. `options` are those that only some tasks take, such as `family`.
+    """
+
+    home: Path
+    source: Source
+    tell: Reporter
+    modalities: Places = field(default_factory=dict)
+    client: OwnClient = field(default_factory=OwnClient)
+    options: Mapping[str, Any] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Seat:
+    """A running node's place in its federation.
+
+    `index` is its member's in the registry, `names` returns all members' by index, and `on_progress` takes
+    what the member is told of a round.
+    """
+
+    index: int
+    names: Callable[[], dict[int, str]]
+    on_progress: Callable[[Progress], None]
+
+
+class Recorder(Protocol):
+    """Keeps the results of rounds in a node's directory, and says how each round went."""
+
+    def after_round(self, manifest: Manifest, /) -> None:
+        """Take a certified round, whose documents are here."""
+
+    def look(self, agent: NodeAgent, /) -> None:
+        """Do what is due between rounds."""
+
+
+class Task(TaskSettings):
+    """A task from `init` to its results. What a member can mend raises a LedgerFedError with the remedy."""
+
+    @abstractmethod
+    def propose(self, request: Request) -> Proposal:
+        """Return the settings that the founder's files suggest, for `init` to write."""
+
+    def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
+        """Return the founder's settings with all that its configuration needs, at each start of its node."""
+        del home, tell
+        return founder
+
+    def check(self, site: Site, settings: Any) -> None:
+        """Hold a newcomer's files and options against the founder's settings, before it asks to join."""
+
+    def check_again(self, site: Site, config: FederationConfig) -> None:
+        """Hold the modalities and options that a partner names for a later start against its federation."""
+
+    def changed_client(self, site: Site, config: FederationConfig, changes: OwnClient) -> OwnClient | None:
+        """Return the `client` that a partner's directory remembers after these changes, once they work."""
+        del config
+        return site.client.changed(changes)
+
+    def learner(self, site: Site, config: FederationConfig) -> AbstractContextManager[TaskMaker]:
+        """Return what makes the member's open updates and scores; it stays open while the node runs."""
+        del site
+        raise ConfigurationError(f"the task {config.task_name!r} has no open updates; use secure sums")
+
+    def summands(self, site: Site, config: FederationConfig) -> Callable[[NodeContext], Summands]:
+        """Return what makes the member's part in each secure sum."""
+        del site
+        raise ConfigurationError(f"the task {config.task_name!r} has no secure sums; use open updates")
+
+    @abstractmethod
+    def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
+        """Return what keeps the member's results from round to round."""
+
+    def files(self, home: Path) -> Iterable[Path]:
+        """Return the task's own files in a node's directory: a backup has them, and no command overwrites."""
+        del home
+        return ()
+
+    def open(self, home: Path) -> object:
+        """Return what `ledgerfed.open` gives the member."""
+        raise NotFoundError(f"the task of {home}'s federation has no results to open")
+
+
+def task_named(name: object) -> Task:
+    """Return the task of that name; raises what `membership.task.load_task` raises."""
+    return _whole(load_task(name))
+
+
+def task_for(config: FederationConfig) -> Task:
+    """Return the task that a federation runs; raises what `membership.task.task_of_federation` raises."""
+    return _whole(task_of_federation(config))
+
+
+def _whole(task: TaskSettings) -> Task:
+    if not isinstance(task, Task):
+        raise ConfigurationError(f"{type(task).__name__} is no subclass of ledgerfed.tasks.interface.Task")
+    return task
+
+
+keep_released(__name__)

@@ -1,0 +1,157 @@
+"""What the founder of a federation that forecasts decides."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Any, Final, Self
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.exchange import Basis
+from ledgerfed.exchange.basis import ANY, HELD, PAST, VARIATION, ChannelTerm
+from ledgerfed.exchange.features import shared_columns
+from ledgerfed.exchange.observed import Observed
+from ledgerfed.limits import MOST_HORIZON
+from ledgerfed.membership.defaults import WINDOWS
+from ledgerfed.membership.secure_settings import SecureSettings
+from ledgerfed.membership.settings import Terms
+from ledgerfed.network.links import DEGREE, FULL
+from ledgerfed.protocol.configuration import MAX_SERIES, FederationConfig
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.hashing import require_range
+from ledgerfed.series.frequency import YEAR, Frequency, Rule
+from ledgerfed.tables.dataframe import KNOWN
+from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY, has_holidays, require_country
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.defaults import configuration, forecast_privacy
+
+LONGEST_STEP: Final = 100 * YEAR
+VARIATION_IS_TOLD: Final = (
+    "updates also disclose the ratio of a series' spread to its level, but neither the level nor the spread"
+)
+_USUAL: Final = {"observed": [], "encodings": [], "rule": Rule.SECONDS.value, "country": "", "yearly": False}
+"""Keys that are written only if they have another value: earlier releases refuse them."""
+
+
+@dataclass(frozen=True, slots=True)
+class Decisions(Terms):
+    """The founder's decisions, as `federation.toml` explains them (`founding.file`); times are in seconds.
+
+    The reasons are in ADR 25, ADR 29 (`min_series`), ADR 46 (`anchor_every`) and docs/forecasting.md.
+    `encodings` are those of the modalities in `observed`; the founder's node makes them from its files.
+    `rule` is what the rows count, and `step` their mean distance (`series.frequency`). The public holidays
+    of `country` apply to members that name none of their own.
+    """
+
+    name: str
+    target: str
+    unit: str
+    step: int
+    columns: tuple[str, ...]
+    flags: tuple[str, ...]
+    rows: int
+    horizon: int
+    every: int
+    members: int
+    most: int = 64
+    min_series: int = 1
+    logarithm: bool = False
+    magnitude: int | None = None
+    topology: str = FULL
+    degree: int = DEGREE
+    anchor_every: int = 0
+    anchor_chain: str = ""
+    fork_depth: int = WINDOWS.challenge
+    closed: bool = False
+    leaves_on_chain: bool = False
+    observed: tuple[Observed, ...] = ()
+    encodings: tuple[Encoding, ...] = ()
+    rule: Rule = Rule.SECONDS
+    country: str = ""
+    yearly: bool = False
+    privacy: SecureSettings | None = None
+
+    def __post_init__(self) -> None:
+        self.require_terms()
+        if self.magnitude is not None:
+            require_range("magnitude", self.magnitude, -30, 30)
+        require_range("step", self.step, 1, LONGEST_STEP)
+        require_range("rows", self.rows, 2, 1 << 20)
+        require_range("horizon", self.horizon, 1, MOST_HORIZON)
+        require_range("every", self.every, 1, LONGEST_STEP)
+        require_range("min_series", self.min_series, 1, MAX_SERIES)
+        for what in ("logarithm", "yearly"):
+            if not isinstance(getattr(self, what), bool):
+                raise InvalidValueError(f"{what} is true or false, got {getattr(self, what)!r}")
+        self._require_calendar()
+        for what in ("columns", "flags"):
+            if not all(isinstance(name, str) and name for name in getattr(self, what)):
+                raise InvalidValueError(f"{what} is a list of column names, got {getattr(self, what)!r}")
+        names = (self.target, *self.columns, *self.flags, *(covariate.name for covariate in self.observed))
+        if len(set(names)) < len(names):
+            raise InvalidValueError(f"a column is named twice in {', '.join(names)}; name each once")
+
+    def in_force(self, config: FederationConfig, members: int) -> Self:
+        """Return the decisions with the privacy and the `min_series` of a founded federation."""
+        return replace(Terms.in_force(self, config, members), min_series=config.min_series)
+
+    def _require_calendar(self) -> None:
+        frequency = self.frequency
+        if not isinstance(self.country, str):
+            raise InvalidValueError(f'country is a code such as "DE" or "DE-BY", got {self.country!r}')
+        if self.country:
+            require_country(self.country)
+        if self.country and not has_holidays(frequency):
+            raise InvalidValueError(
+                f"public holidays need dated rows at most a week apart, and step is {frequency}; "
+                "leave country out"
+            )
+
+    @property
+    def frequency(self) -> Frequency:
+        """The calendar rule of the rows."""
+        return Frequency.of(self.step, self.rule)
+
+    @property
+    def tells_variation(self) -> bool:
+        """Whether `yearly` has an effect on the basis; then VARIATION_IS_TOLD. It needs the `encodings`."""
+        return VARIATION in self.basis().calendar
+
+    @property
+    def news_rows(self) -> int:
+        """How many new rows make another round worth its gas."""
+        return max(1, self.every // self.step)
+
+    @property
+    def modalities(self) -> tuple[str, ...]:
+        """The names of the modalities that have a feature among the observed covariates."""
+        return tuple(dict.fromkeys(one.modality for one in self.observed if one.modality != PAST))
+
+    def source_of(self, own: Source) -> Source:
+        """Return a member's source with the federation's country, unless it names one."""
+        return replace(own, country=own.country or self.country or None)
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object."""
+        found = Terms.document(self).items()
+        return {key: value for key, value in found if key not in _USUAL or value != _USUAL[key]}
+
+    def basis(self) -> Basis:
+        """Return the columns of the shared model."""
+        numbers = [ChannelTerm(KNOWN, (name,), 0, HELD) for name in self.columns]
+        flags = [ChannelTerm(KNOWN, (name,), 0, ANY) for name in self.flags]
+        known = [*numbers, *flags, *[PUBLIC_HOLIDAY] * bool(self.country)]
+        return shared_columns(
+            *(self.target, self.unit, self.frequency, self.rows, known),
+            logarithm=self.logarithm,
+            observed=self.observed,
+            encodings=self.encodings,
+            yearly=self.yearly,
+        )
+
+    def configuration(self, members: int, block_seconds: float) -> FederationConfig:
+        """Return the configuration for `members` founding members on a chain with this block time."""
+        config = self.applied(configuration(self.name, self.basis(), members), block_seconds)
+        config = replace(config, min_series=self.min_series)
+        if self.privacy is None:
+            return config
+        return self.privacy.applied(config, forecast_privacy(self.basis(), self.rows))
