@@ -113,8 +113,8 @@ def config_propose(
 
     Example: ledgerfed config propose --top-k 0.05 --gossip-steps 2
     """
+    from ledgerfed.membership.vector_plan import NetworkPlan
     from ledgerfed.runtime.members.governance import propose_file, propose_plan
-    from ledgerfed.tasks.network.settings import NetworkPlan
 
     given = {"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps}
     plan = NetworkPlan.written(given | {"stale_rounds": stale_rounds, "stale_discount": stale_discount})
@@ -304,7 +304,8 @@ def _lines(config: FederationConfig) -> list[str]:
 
 
 def _of_network(config: FederationConfig) -> list[str]:
-    from ledgerfed.tasks.network.settings import NetworkPlan, model_in_words
+    from ledgerfed.membership.vector_plan import NetworkPlan
+    from ledgerfed.tasks.network.settings import model_in_words
 
     if config.network is None:
         return []

@@ -86,8 +86,8 @@ def init(
     from ledgerfed.commands.init import write_task_settings
     from ledgerfed.commands.init_options import Wanted
     from ledgerfed.membership.modality_tables import named_places
+    from ledgerfed.membership.vector_plan import NetworkPlan
     from ledgerfed.tables.source import Source
-    from ledgerfed.tasks.network.settings import NetworkPlan
 
     source = Source(table, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)
     plan = NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps})

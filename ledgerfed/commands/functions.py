@@ -22,6 +22,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.invitation import Invitation
 from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.runtime.control import Control, Stopped
 from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.members.admission import approve_partners
@@ -31,7 +32,6 @@ from ledgerfed.runtime.progress import CallbackReporter, NodeEvent
 from ledgerfed.runtime.start import start_node
 from ledgerfed.runtime.storage.directory import DEFAULT_FILE, DEFAULT_NODE, make_private
 from ledgerfed.tables.source import Source
-from ledgerfed.tasks.network.settings import NetworkPlan
 
 LOOK_SECONDS: Final = 0.2
 Place = str | os.PathLike[str]

@@ -21,6 +21,7 @@ from ledgerfed.membership.secure_settings import PRICE, SecureSettings, promises
 from ledgerfed.membership.settings_file import Founder, write_founder
 from ledgerfed.membership.table_options import checked_source
 from ledgerfed.membership.task import require_task
+from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.task import RISK
@@ -33,7 +34,6 @@ from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.first_settings import FEWEST_PEOPLE, are_people, decide
 from ledgerfed.tasks.forecast.log_transform import in_logarithms
 from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
-from ledgerfed.tasks.network.settings import NetworkPlan
 from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
 
 

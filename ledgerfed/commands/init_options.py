@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.task import FORECAST
-from ledgerfed.tasks.network.settings import NetworkPlan
 
 
 @dataclass(frozen=True, slots=True)

@@ -83,7 +83,7 @@ MOVED: Final = {
     "membership.log_transform": "tasks.forecast.log_transform",
     "membership.network_defaults": "tasks.network.defaults",
     "membership.network_lines": "tasks.network.lines",
-    "membership.network_settings": "tasks.network.settings tasks.products",
+    "membership.network_settings": "tasks.network.settings tasks.products membership.vector_plan",
     "membership.noise_defaults": "tasks.risk.noise_defaults",
     "membership.risk_defaults": "tasks.risk.defaults",
     "membership.risk_settings": "tasks.risk.settings protocol.task membership.task",

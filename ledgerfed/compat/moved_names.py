@@ -49,7 +49,10 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "membership.defaults": {"tasks.forecast.defaults": "configuration forecast_privacy BATCHES"},
     "membership.epochs": {"compat.python.seating": "Seating with_members"},
     "membership.owner_limits": {"compat.python.membership": "imposed"},
-    "membership.settings": {"tasks.forecast.settings": "Decisions VARIATION_IS_TOLD LONGEST_STEP"},
+    "membership.settings": {
+        "membership.settings": "Terms=Settings",
+        "tasks.forecast.settings": "Decisions VARIATION_IS_TOLD LONGEST_STEP",
+    },
     "models": {"models.family": "Iterated family_names"},
     "network": {"compat.python.network": "Fault deliver"},
     "node.context": {

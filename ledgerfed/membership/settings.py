@@ -36,7 +36,7 @@ LONGEST: Final = {"name": 64, "target": 32_767}
 """In characters; a column's name may fill a cell of Excel."""
 
 
-class Terms(Record):
+class Settings(Record):
     """The decisions that federations of every task have: on members, network and chains."""
 
     __slots__ = ()

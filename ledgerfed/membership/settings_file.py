@@ -32,6 +32,7 @@ from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.secure_settings import AUTO, OF_RISK, SETTINGS, SecureSettings, mode_of
 from ledgerfed.membership.table_options import OPTIONS, checked_source
 from ledgerfed.membership.task import require_task
+from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.network import Links
 from ledgerfed.network.links import contact
 from ledgerfed.protocol.document import field_names
@@ -42,13 +43,7 @@ from ledgerfed.series.frequency import Frequency, Rule
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
 from ledgerfed.tasks.network.lines import client_text, network_text, own_client
-from ledgerfed.tasks.network.settings import (
-    NO_SECURE_SUMS,
-    WINDOW_SECONDS,
-    AnyDecisions,
-    NetworkDecisions,
-    NetworkPlan,
-)
+from ledgerfed.tasks.network.settings import NO_SECURE_SUMS, WINDOW_SECONDS, AnyDecisions, NetworkDecisions
 from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
 
 NO_TABLE: Final = Source("")

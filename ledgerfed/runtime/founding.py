@@ -24,7 +24,7 @@ from ledgerfed.membership.federation_file import (
     FederationFile,
     write_federation_file,
 )
-from ledgerfed.membership.settings import Terms
+from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.settings_file import Founder
 from ledgerfed.network import Peer
 from ledgerfed.network.peer import peer_url
@@ -101,7 +101,7 @@ def trial_payload(members: int) -> bytes:
 
 
 def _found_anchors(
-    home: Path, decisions: Terms, members: Sequence[Peer], tell: Reporter, pause: Pause
+    home: Path, decisions: Settings, members: Sequence[Peer], tell: Reporter, pause: Pause
 ) -> AnchorPlace | None:
     """Create the contract for the anchors if there are to be any; the founder must be able to pay there."""
     if not decisions.anchor_every:

@@ -15,13 +15,14 @@ from ledgerfed.membership.door_note import DoorNote
 from ledgerfed.membership.epochs import resized
 from ledgerfed.membership.own_client import OwnClient, named_options
 from ledgerfed.membership.settings_file import NO_TABLE, read_founder
+from ledgerfed.membership.vector_plan import NetworkPlan, share_of
 from ledgerfed.network import Links
 from ledgerfed.protocol.score import ONE
 from ledgerfed.runtime.storage.directory import Startup, remember, remembered
 from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.own_learners import require_suitable
-from ledgerfed.tasks.network.settings import NetworkDecisions, NetworkPlan, share_of
+from ledgerfed.tasks.network.settings import NetworkDecisions
 
 FILE = Path("federation.toml")
 CLIENT = """

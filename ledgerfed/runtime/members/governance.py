@@ -35,6 +35,7 @@ from ledgerfed.membership.motions import (
 from ledgerfed.membership.owner_limits import needs_quorum
 from ledgerfed.membership.tally import OBSTACLES
 from ledgerfed.membership.terms import MemberTerms, weakened
+from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.network import peers_note
 from ledgerfed.network.peer_tracker import SILENT_SECONDS
 from ledgerfed.protocol.change import Change
@@ -45,7 +46,6 @@ from ledgerfed.runtime.members.owner import owned, require_next_epoch
 from ledgerfed.runtime.storage.directory import founded, require_founded, require_home
 from ledgerfed.runtime.storage.inputs import file_stamp
 from ledgerfed.store import open_store
-from ledgerfed.tasks.network.settings import NetworkPlan
 
 NO_RESCUE: Final = (
     "afterwards only a quorum of the committee changes the federation, and nobody can replace a committee "

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ledgerfed.ledger.keys import Signer
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.membership.own_client import OwnClient
-    from ledgerfed.membership.settings import Terms
+    from ledgerfed.membership.settings import Settings
     from ledgerfed.tables.source import Source
 
 DEFAULT_NODE: Final = Path("ledgerfed-node")
@@ -96,7 +96,7 @@ class Startup:
         return None if self.address is None else listening(self.address)
 
 
-def startup_of(decisions: Terms, rpc: str, address: str | None, source: Source, links: Links) -> Startup:
+def startup_of(decisions: Settings, rpc: str, address: str | None, source: Source, links: Links) -> Startup:
     """Return what a node starts with under these decisions; only forecasts count rows and holidays."""
     from ledgerfed.tasks.forecast.settings import Decisions
     from ledgerfed.tasks.network.settings import NetworkDecisions

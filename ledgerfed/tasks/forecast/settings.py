@@ -13,7 +13,7 @@ from ledgerfed.exchange.observed import Observed
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.membership.defaults import WINDOWS
 from ledgerfed.membership.secure_settings import SecureSettings
-from ledgerfed.membership.settings import Terms
+from ledgerfed.membership.settings import Settings
 from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.protocol.configuration import MAX_SERIES, FederationConfig
 from ledgerfed.protocol.encoding import Encoding
@@ -33,7 +33,7 @@ _USUAL: Final = {"observed": [], "encodings": [], "rule": Rule.SECONDS.value, "c
 
 
 @dataclass(frozen=True, slots=True)
-class Decisions(Terms):
+class Decisions(Settings):
     """The founder's decisions, as `federation.toml` explains them (`founding.file`); times are in seconds.
 
     The reasons are in ADR 25, ADR 29 (`min_series`), ADR 46 (`anchor_every`) and docs/forecasting.md.
@@ -92,7 +92,7 @@ class Decisions(Terms):
 
     def in_force(self, config: FederationConfig, members: int) -> Self:
         """Return the decisions with the privacy and the `min_series` of a founded federation."""
-        return replace(Terms.in_force(self, config, members), min_series=config.min_series)
+        return replace(Settings.in_force(self, config, members), min_series=config.min_series)
 
     def _require_calendar(self) -> None:
         frequency = self.frequency
@@ -132,7 +132,7 @@ class Decisions(Terms):
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
-        found = Terms.document(self).items()
+        found = Settings.document(self).items()
         return {key: value for key, value in found if key not in _USUAL or value != _USUAL[key]}
 
     def basis(self) -> Basis:

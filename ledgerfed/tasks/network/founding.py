@@ -20,6 +20,7 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_file import Founder
+from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.neural.clients import ClientLearner, found
 from ledgerfed.neural.distillation import found_distillation
 from ledgerfed.neural.public_set import read_public
@@ -34,7 +35,7 @@ from ledgerfed.store import BlobStore
 from ledgerfed.tasks.forecast.founding import with_encodings
 from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.network.own_learners import loading, require_torch, worker_of
-from ledgerfed.tasks.network.settings import NetworkDecisions, NetworkPlan
+from ledgerfed.tasks.network.settings import NetworkDecisions
 from ledgerfed.tasks.transformer.inputs import builtin_for
 
 

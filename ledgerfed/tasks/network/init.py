@@ -18,6 +18,7 @@ from ledgerfed.membership.modality_tables import ModalitySettings, resolved_plac
 from ledgerfed.membership.secure_settings import promises, require_mode
 from ledgerfed.membership.settings_file import NO_TABLE, Founder, write_founder
 from ledgerfed.membership.table_options import checked_source
+from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.privacy import OPEN
@@ -30,13 +31,7 @@ from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.first_settings import decide
 from ledgerfed.tasks.network.founding import tried
 from ledgerfed.tasks.network.own_learners import require_torch
-from ledgerfed.tasks.network.settings import (
-    MOST_SECONDS,
-    NO_SECURE_SUMS,
-    NetworkDecisions,
-    NetworkPlan,
-    model_in_words,
-)
+from ledgerfed.tasks.network.settings import MOST_SECONDS, NO_SECURE_SUMS, NetworkDecisions, model_in_words
 from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
 
 SLOWER: Final = 4

@@ -6,23 +6,21 @@ from the founder's client, and travels to partners in `NetworkDecisions`. Neithe
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from math import ceil
-from typing import Annotated, Any, ClassVar, Final, Self
+from typing import Annotated, ClassVar, Final, Self
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.membership.defaults import WINDOWS
 from ledgerfed.membership.secure_settings import SecureSettings
-from ledgerfed.membership.settings import FEWEST_BLOCKS, FEWEST_MEMBERS, MOST_FOUNDERS, Terms
+from ledgerfed.membership.settings import FEWEST_BLOCKS, FEWEST_MEMBERS, MOST_FOUNDERS, Settings
+from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.network.links import DEGREE, FULL
-from ledgerfed.protocol.configuration import MAX_STALE_ROUNDS, FederationConfig
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, field_names
 from ledgerfed.protocol.network_basis import NETWORK, NetworkBasis, Training
 from ledgerfed.protocol.privacy import SECURE_SUM
-from ledgerfed.protocol.rule import NETWORK_RULES
-from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.task import RISK
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.settings import Decisions
@@ -33,84 +31,13 @@ NO_SECURE_SUMS: Final = (
     f'privacy = "{SECURE_SUM}" is not for networks, whose validators must read each update to score it; use '
     'privacy = "open", or a linear task'
 )
-SHARES: Final = ("top_k", "stale_discount")
-"""People write these as numbers up to 1, and documents have them in Q16."""
-_COUNTS: Final = {"gossip_steps": (0, 64), "stale_rounds": (0, MAX_STALE_ROUNDS)}
 WINDOW_SECONDS: Final = ("commit_seconds", "score_seconds", "certify_seconds")
 MOST_SECONDS: Final = 86_400
 _MOST_BLOCKS: Final = 1_000_000
 
 
 @dataclass(frozen=True, slots=True)
-class NetworkPlan(Record):
-    """How rounds go; None stands for the default, and the `SHARES` are Q16."""
-
-    rule: str | None = None
-    top_k: int | None = None
-    bits: int | None = None
-    gossip_steps: int | None = None
-    stale_rounds: int | None = None
-    stale_discount: int | None = None
-
-    def __post_init__(self) -> None:
-        if self.rule is not None and self.rule not in NETWORK_RULES:
-            raise InvalidValueError(f"rule is one of {', '.join(NETWORK_RULES)}; got {self.rule!r}")
-        if self.bits is not None and (type(self.bits) is not int or self.bits not in (8, 16)):
-            raise InvalidValueError(f"bits is 8 or 16, got {self.bits!r}")
-        for name, (least, most) in _COUNTS.items():
-            value = getattr(self, name)
-            if value is not None and (type(value) is not int or not least <= value <= most):
-                raise InvalidValueError(f"{name} is a whole number from {least} to {most}, got {value!r}")
-        Record.__post_init__(self)
-
-    @classmethod
-    def written(cls, given: Mapping[str, Any]) -> NetworkPlan:
-        """Return the plan as a person writes it; InvalidValueError: a value has no meaning."""
-        shares = {name: _share(name, given[name]) for name in SHARES if given.get(name) is not None}
-        return cls(**{**given, **shares})
-
-    @classmethod
-    def taken_from(cls, document: dict[str, Any]) -> NetworkPlan:
-        """Return the plan in a file's settings, and remove its keys."""
-        return cls.written({name: document.pop(name) for name in field_names(cls) if name in document})
-
-    @classmethod
-    def of(cls, config: FederationConfig) -> NetworkPlan:
-        """Return the plan that a network's configuration follows."""
-        training, gates = config.training or Training(), config.gates
-        sent = training.top_k, training.bits, training.gossip_steps
-        stale = gates.stale_rounds, gates.stale_discount
-        return cls(str(config.aggregation.rule), *sent, *stale)
-
-    def as_written(self) -> dict[str, Any]:
-        """Return the values that are set, as `written` takes them; a share has its fewest digits."""
-        found = self._given(field_names(NetworkPlan))
-        return found | {name: share_of(found[name]) for name in SHARES if name in found}
-
-    def training(self, usual: Training) -> Training:
-        """Return what members do under this plan, and as `usual` where it says nothing."""
-        return replace(usual, **self._given(field_names(Training)))
-
-    def applied(self, config: FederationConfig) -> FederationConfig:
-        """Return a configuration with what this plan sets; InvalidValueError: it cannot be."""
-        basis, training = config.network, config.training
-        if basis is None or training is None:
-            raise InvalidValueError(f"{config.name!r} trains no network; propose a federation file instead")
-        if basis.public is not None and self.gossip_steps:
-            raise InvalidValueError("members that distil share no weights to average; set gossip_steps to 0")
-        return replace(
-            config,
-            training=self.training(training),
-            gates=replace(config.gates, **self._given(("stale_rounds", "stale_discount"))),
-            aggregation=replace(config.aggregation, **self._given(("rule",))),
-        )
-
-    def _given(self, names: Iterable[str]) -> dict[str, Any]:
-        return {name: value for name in names if (value := getattr(self, name)) is not None}
-
-
-@dataclass(frozen=True, slots=True)
-class NetworkDecisions(Terms):
+class NetworkDecisions(Settings):
     """The decisions that partners receive; `basis` is None until the founder's node has made it.
 
     The WINDOW_SECONDS are the longest waits for updates, for scores and for signatures.
@@ -198,16 +125,3 @@ def model_in_words(basis: NetworkBasis) -> str:
     what = "a model" if basis.builtin is None else "the built-in Transformer"
     shards = f"{len(basis.initial)} shard{'s' * (len(basis.initial) > 1)}"
     return f"{what} of {basis.size:,} values in {len(basis.tensors)} tensors and {shards}"
-
-
-def share_of(q16: int) -> float:
-    """Return the shortest decimal number that is read as this Q16 share."""
-    return next(share for digits in range(1, 7) if round((share := round(q16 / ONE, digits)) * ONE) == q16)
-
-
-def _share(name: str, value: object) -> int:
-    least = 1 if name == "top_k" else 0
-    if isinstance(value, bool) or not isinstance(value, int | float) or not least / ONE <= value <= 1:
-        low = "0.00002" if least else "0"
-        raise InvalidValueError(f"{name} is a share from {low} to 1, such as 0.05 for 5 %; got {value!r}")
-    return round(value * ONE)

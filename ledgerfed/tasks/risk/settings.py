@@ -13,7 +13,7 @@ from typing import Any, ClassVar, Final
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.defaults import WINDOWS
 from ledgerfed.membership.secure_settings import SecureSettings
-from ledgerfed.membership.settings import Terms
+from ledgerfed.membership.settings import Settings
 from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
@@ -56,7 +56,7 @@ class RiskPlan:
 
 
 @dataclass(frozen=True, slots=True)
-class RiskDecisions(Terms):
+class RiskDecisions(Settings):
     """The decisions that partners receive; `basis` is None until the founder's node has made it."""
 
     CONSTANTS: ClassVar = {"task": RISK}

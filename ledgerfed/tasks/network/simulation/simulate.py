@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
+from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.network.links import DEGREE, FULL, Links
 from ledgerfed.neural.client_calls import Array
 from ledgerfed.neural.clients import Client, ClientLearner, found, to_arrays
@@ -31,7 +32,6 @@ from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.simulation.progress import progress_bar
 from ledgerfed.tasks.forecast.simulation.played import absences
 from ledgerfed.tasks.network.defaults import network_config
-from ledgerfed.tasks.network.settings import NetworkPlan
 from ledgerfed.tasks.network.simulation.rounds import (
     NetworkRound,
     NetworkRounds,
