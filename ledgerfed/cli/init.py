@@ -84,7 +84,7 @@ def init(
     Example: ledgerfed init north.csv --target riders --client transformer
     """
     from ledgerfed.commands.init import write_task_settings
-    from ledgerfed.commands.init_options import Wanted
+    from ledgerfed.commands.init_options import InitOptions
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.membership.vector_plan import NetworkPlan
     from ledgerfed.tables.source import Source
@@ -92,7 +92,7 @@ def init(
     source = Source(table, target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet)
     plan = NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps})
     own = network_options.own_client(client, python, time_limit, option, config, public)
-    wanted = Wanted(
+    wanted = InitOptions(
         *(task, named_places(modality), horizon, publish_units, family, privacy, epsilon, own, plan),
         predictors=predictors or (),
         ignore=ignore or (),

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.commands.init import write_task_settings
-from ledgerfed.commands.init_options import Wanted
+from ledgerfed.commands.init_options import InitOptions
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.invitation import Invitation
 from ledgerfed.membership.modality_tables import as_places
@@ -92,7 +92,7 @@ def init(
     own = freq, agg, timezone, country, sheet
     source = Source(os.fspath(table), target, time, series, query, keep_unusual, *own)
     with _file_errors():
-        wanted = Wanted(
+        wanted = InitOptions(
             task,
             as_places(modalities),
             None if horizon is None else str(horizon),

@@ -12,7 +12,7 @@ from ledgerfed.protocol.task import FORECAST
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class InitOptions:
     """The options of `init` that choose task and model; `horizon` and `publish_units` are `RiskPlan`'s.
 
     With a `client`, members train a network by the `plan`; the Transformer reads the files of the `task`.
@@ -32,3 +32,6 @@ class Wanted:
     ignore: Sequence[str] = ()
     categories: Sequence[str] = ()
     min_events: int | None = None
+
+
+Wanted = InitOptions

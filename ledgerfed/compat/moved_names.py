@@ -62,7 +62,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "node.trainer": {"forecasting.training.update": "TrainingContext UpdateMaker honest_update"},
     "observer": {"observer.finality": "parse_finality=Finality.from_text"},
-    "runtime.init_options": {"commands.init_options": "Wanted"},
+    "runtime.init_options": {"commands.init_options": "Wanted=InitOptions"},
     "runtime.progress": {"tasks.forecast.own_table": "tell_table"},
     "runtime.task": {"runtime.task": "Keeper=Recorder"},
     "series": {
