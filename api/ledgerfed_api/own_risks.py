@@ -165,9 +165,9 @@ class _Snapshot:
 def _version(member: RiskMember) -> str:
     """Return what changes with the member's model, files or withdrawals; with a server, also with time."""
     from ledgerfed.runtime.storage.inputs import file_stamp
+    from ledgerfed.runtime.storage.withdrawal_record import FILE as WITHDRAWALS
     from ledgerfed.tables.read import files_of
     from ledgerfed.tasks.risk.cohort_files import SERVER_SECONDS
-    from ledgerfed.tasks.risk.withdrawal.record import FILE as WITHDRAWALS
 
     data, period = member.data, time.time() // SERVER_SECONDS
     places = data.source.place, *data.modalities.values()

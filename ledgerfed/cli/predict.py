@@ -55,7 +55,8 @@ def predict(
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.tables.read import files_of
     from ledgerfed.tables.write import checked_ending
-    from ledgerfed.tasks.risk.member import RiskMember, open_any_risk
+    from ledgerfed.tasks.any_risk import open_any_risk
+    from ledgerfed.tasks.risk.member import RiskMember
 
     places = named_places(modality)
     if output is not None:
@@ -97,7 +98,8 @@ def model(
 
     Example: ledgerfed model --dir ledgerfed-node
     """
-    from ledgerfed.tasks.risk.member import RiskMember, open_any_risk
+    from ledgerfed.tasks.any_risk import open_any_risk
+    from ledgerfed.tasks.risk.member import RiskMember
 
     member = open_any_risk(directory, Teller(as_json=False))
     if not isinstance(member, RiskMember):

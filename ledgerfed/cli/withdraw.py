@@ -33,7 +33,7 @@ def withdraw(
 
     Example: ledgerfed withdraw P023
     """
-    from ledgerfed.tasks.risk.member import open_any_risk
+    from ledgerfed.tasks.any_risk import open_any_risk
 
     require_withdrawals(directory)
     member = open_any_risk(directory, Teller(as_json=as_json))

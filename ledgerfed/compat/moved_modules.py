@@ -193,7 +193,7 @@ MOVED: Final = {
     "runtime.owner": "runtime.members.owner",
     "runtime.relay_members": "runtime.members.relay_members",
     "runtime.risk_founding": "tasks.risk.founding",
-    "runtime.risk_member": "tasks.risk.member runtime.results",
+    "runtime.risk_member": "tasks.risk.member runtime.results tasks.any_risk",
     "runtime.risk_record": "tasks.risk.record",
     "runtime.roster": "runtime.members.roster",
     "runtime.standing": "runtime.health.standing",

@@ -257,8 +257,8 @@ def _risk_sums(
     home: Path, config: FederationConfig, files: Callable[[], Cohort], node: NodeContext
 ) -> NodeSums:
     from ledgerfed.risk.sum_choice import sums_of, units_of
+    from ledgerfed.runtime.storage.withdrawal_record import read_record
     from ledgerfed.tasks.risk.kept_cohort import KeptCohort
-    from ledgerfed.tasks.risk.withdrawal.record import read_record
 
     def has_withdrawn(subjects: Sequence[str]) -> bool:
         return bool(read_record(home).withdrawn.among(units_of(config, subjects)).any())

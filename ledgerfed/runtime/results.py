@@ -6,10 +6,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ledgerfed.protocol.network_basis import NETWORK
+from ledgerfed.tasks.any_risk import open_any_risk
 from ledgerfed.tasks.forecast.member import Member, open_node
 from ledgerfed.tasks.network.member import NetworkMember, open_network
 from ledgerfed.tasks.products import is_risk, product_in
-from ledgerfed.tasks.risk.member import RiskMember, open_any_risk
+from ledgerfed.tasks.risk.member import RiskMember
 
 if TYPE_CHECKING:
     from ledgerfed.tasks.transformer.risk_member import TransformerRiskMember

@@ -10,7 +10,7 @@ from typing import Final
 from ledgerfed.modalities.encoder import Work
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import ENCODINGS
-from ledgerfed.tasks.risk.withdrawal.record import read_record
+from ledgerfed.runtime.storage.withdrawal_record import read_record
 
 QUIET_SECONDS: Final = 2.0
 """Between two reports of progress, and before the first."""

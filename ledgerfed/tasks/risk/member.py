@@ -20,6 +20,7 @@ from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.task import RISK
 from ledgerfed.risk.own_weight import own_weight
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.encoding_work import work_in
@@ -35,37 +36,32 @@ if TYPE_CHECKING:
     from ledgerfed.modalities.source import Data
     from ledgerfed.risk.cohort import Cohort
     from ledgerfed.risk.predict import Predictions
-    from ledgerfed.tasks.transformer.risk_member import TransformerRiskMember
 
 _OF_SUMS: Final = ("round", "model", "batch", "sum", "members", "cases", "step", "converged", "without")
 
 
-def open_any_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember | TransformerRiskMember:
-    """Open the directory of a risk node; NotFoundError: no node has run there, or one with another task."""
+def require_risk_node(directory: str | Path) -> FederationConfig:
+    """Return a risk federation's configuration; NotFoundError: no node has run there, or of another task."""
+    home = Path(directory)
     require_own_data(directory)
-    if Path(directory).is_dir() and not (Path(directory) / FILE).exists():
+    if home.is_dir() and not (home / FILE).exists():
         raise NotFoundError(
             f"{directory} has no risk model yet: it comes with the first round of a node that `ledgerfed up` "
             "or `ledgerfed join` has started; --dir names another directory"
         )
-    remembered(Path(directory))
+    remembered(home)
     if not is_risk(directory):
         raise NotFoundError(f"the federation of {directory} forecasts; use `ledgerfed forecast`")
-    if read_federation_file(Path(directory) / FOUNDED).config.network is None:
-        return RiskMember(Path(directory), tell)
-    from ledgerfed.tasks.transformer.risk_member import TransformerRiskMember
-
-    return TransformerRiskMember(Path(directory), tell)
+    return read_federation_file(home / FOUNDED).config
 
 
 def open_risk(directory: str | Path, tell: Reporter | None = None) -> RiskMember:
     """Open the directory of a node with the linear risk task; NotFoundError: it is none."""
-    member = open_any_risk(directory, tell)
-    if not isinstance(member, RiskMember):
+    if require_risk_node(directory).task_name != RISK:
         raise NotFoundError(
             f"the federation of {directory} trains the Transformer, whose risks come from `ledgerfed predict`"
         )
-    return member
+    return RiskMember(Path(directory), tell)
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -29,9 +29,9 @@ from ledgerfed.risk.one_table import joined_by
 from ledgerfed.runtime.health.concerns import concerns_in
 from ledgerfed.runtime.health.standing import read_sight
 from ledgerfed.runtime.storage.directory import ENCODINGS
+from ledgerfed.runtime.storage.withdrawal_record import Entry, add_to_record, read_record
 from ledgerfed.tasks.risk.cohort_files import risk_data
 from ledgerfed.tasks.risk.withdrawal.history import History, RiskNode
-from ledgerfed.tasks.risk.withdrawal.record import Entry, add_to_record, read_record
 from ledgerfed.tasks.withdrawal import State, Withdrawal
 
 LOOK_SECONDS: Final = 1.0

@@ -30,9 +30,9 @@ from ledgerfed.risk.sum_choice import units_of
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import JOINED
 from ledgerfed.runtime.storage.member_record import MemberData
+from ledgerfed.runtime.storage.withdrawal_record import Entry
 from ledgerfed.store import BlobStore, open_store
 from ledgerfed.tasks.risk.learner import CASES
-from ledgerfed.tasks.risk.withdrawal.record import Entry
 from ledgerfed.tasks.withdrawal import State, Withdrawal
 
 _ELSEWHERE: Final = "on all members' nodes and in audit bundles"
