@@ -10,7 +10,7 @@ import typer
 
 from ledgerfed.cli import network_options, options
 from ledgerfed.cli.output import emit, say
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.risk_text import basis_lines, modality_lines
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.protocol.hashing import from_hex
@@ -62,14 +62,14 @@ def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
     if isinstance(decisions, NetworkDecisions):
         from ledgerfed.tasks.network.founding import tried
 
-        decisions = replace(decisions, basis=tried(founder, Teller(as_json=False)).basis)
+        decisions = replace(decisions, basis=tried(founder, TerminalReporter(as_json=False)).basis)
         what += "; the hash changes with the first weights"
     elif isinstance(decisions, RiskDecisions):
         from ledgerfed.runtime.storage.encoding_work import work_in
         from ledgerfed.tasks.risk.cohort_files import own_cohort
         from ledgerfed.tasks.risk.founding import shown_basis
 
-        basis = shown_basis(directory, founder, tell := Teller(as_json=False))
+        basis = shown_basis(directory, founder, tell := TerminalReporter(as_json=False))
         decisions = replace(decisions, basis=basis)
         if decisions.privacy is not None:
             work = work_in(directory if directory.is_dir() else None, tell)

@@ -11,7 +11,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.jobs import default_jobs, pool
 from ledgerfed.cli.output import aligned, emit, shortened
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.files import require_spared
 from ledgerfed.limits import checked_horizon
 from ledgerfed.runtime.storage.inputs import node_inputs
@@ -65,7 +65,7 @@ def forecast(
         named = [file for place in places.values() for file in files_of(place)]
         require_spared([*node_inputs(directory), *named], [output])
         checked_ending(output)
-    member = open_node(directory, Teller(as_json=False))
+    member = open_node(directory, TerminalReporter(as_json=False))
     member.global_model()  # before a large table is read, say if there is none
     rows, source = member.read(places), member.data.source
     with pool(jobs or default_jobs(1 if series else len(rows.panels))) as executor:

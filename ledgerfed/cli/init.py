@@ -8,7 +8,7 @@ import typer
 
 from ledgerfed.cli import network_options, options
 from ledgerfed.cli.output import emit
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.released import keep_released
 
 
@@ -99,7 +99,7 @@ def init(
         categories=categories or (),
         min_events=min_events,
     )
-    written = write_task_settings(file, source, name, members, wanted, Teller(as_json=False))
+    written = write_task_settings(file, source, name, members, wanted, TerminalReporter(as_json=False))
     lines = [
         *written.table_notes,
         *written.choices,

@@ -9,7 +9,7 @@ import typer
 
 from ledgerfed.cli import network_options, options
 from ledgerfed.cli.process import run_in_terminal
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.released import keep_released
 
@@ -103,7 +103,7 @@ def join(
         network_options.own_client(client, python, time_limit, option, config, public),
     )
     node = partial(run_partner, directory, partner, Run(rounds, poll, page))
-    raise typer.Exit(run_in_terminal(node, Teller(as_json=as_json), browser=page))
+    raise typer.Exit(run_in_terminal(node, TerminalReporter(as_json=as_json), browser=page))
 
 
 keep_released(__name__)

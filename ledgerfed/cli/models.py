@@ -14,7 +14,7 @@ from ledgerfed.cli import options
 from ledgerfed.cli.jobs import default_jobs, pool
 from ledgerfed.cli.network_models import is_network, show_network
 from ledgerfed.cli.output import emit
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.risk_export import export_risk_model
 from ledgerfed.cli.simulation_input import Asked, Country, Ignored, Jobs, Members, countries, trained
 from ledgerfed.errors import ConfigurationError, LedgerFedError, NotFoundError
@@ -160,7 +160,7 @@ def _of_node(directory: Path, series: str | None, steps: int | None, jobs: int |
     from ledgerfed.forecasting.tried import tried
     from ledgerfed.tasks.forecast.member import open_node
 
-    member = open_node(directory, Teller(as_json=False))
+    member = open_node(directory, TerminalReporter(as_json=False))
     member.global_model()  # before a large table is read, say if there is none
     rows, data = member.read(), member.data
     with pool(jobs or default_jobs(1 if series else len(rows.panels))) as executor:

@@ -9,7 +9,7 @@ import typer
 
 from ledgerfed.cli import options, risk_text
 from ledgerfed.cli.output import emit
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.errors import ConfigurationError, LedgerFedError
 from ledgerfed.files import require_spared
 from ledgerfed.protocol.hashing import to_hex
@@ -63,7 +63,7 @@ def predict(
         given = (file for place in filter(None, (cases, *places.values())) for file in files_of(place))
         require_spared([*node_inputs(directory), *given], [output])
         checked_ending(output)
-    member = open_any_risk(directory, Teller(as_json=False))
+    member = open_any_risk(directory, TerminalReporter(as_json=False))
     if isinstance(member, RiskMember):
         last = member.certified(round_number)
         found, (document, heading) = member.predictions(cases, places, level, last), _about(member, last)
@@ -101,7 +101,7 @@ def model(
     from ledgerfed.tasks.any_risk import open_any_risk
     from ledgerfed.tasks.risk.member import RiskMember
 
-    member = open_any_risk(directory, Teller(as_json=False))
+    member = open_any_risk(directory, TerminalReporter(as_json=False))
     if not isinstance(member, RiskMember):
         _show_blend(member, as_json=as_json)
         return

@@ -10,14 +10,14 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Final
 
-from ledgerfed.cli.progress import Teller, log_as_json
+from ledgerfed.cli.progress import TerminalReporter, log_as_json
 from ledgerfed.cli.serve import silent_page
 from ledgerfed.runtime.control import Control, Stopped
 
 INTERRUPTED: Final = 130
 
 
-def run_in_terminal(node: Callable[[Control], None], tell: Teller, *, browser: bool = False) -> int:
+def run_in_terminal(node: Callable[[Control], None], tell: TerminalReporter, *, browser: bool = False) -> int:
     """Run a node with its dashboard until it ends or a signal stops it; return the exit code."""
     if tell.as_json:
         log_as_json()

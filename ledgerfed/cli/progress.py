@@ -16,6 +16,7 @@ from ledgerfed.cli.output import say
 from ledgerfed.display.fonts import MissingFontWarning
 from ledgerfed.display.text import visible
 from ledgerfed.errors import without_secrets
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.progress import tell_step
 
 if TYPE_CHECKING:
@@ -32,7 +33,7 @@ PLAIN: Final = frozenset(
 
 
 @dataclass(frozen=True, slots=True)
-class Teller:
+class TerminalReporter:
     """Says what happens: `event` names it for programs, `text` is a sentence for people."""
 
     as_json: bool
@@ -54,8 +55,8 @@ class Teller:
     def steps(
         self, heard: Callable[[], Collection[int]], names: Callable[[], Mapping[int, str]]
     ) -> Callable[[Progress], None]:
-        """Return what shows the steps of rounds (`step_teller`)."""
-        return step_teller(self, heard, names)
+        """Return what shows the steps of rounds (`step_reporter`)."""
+        return step_reporter(self, heard, names)
 
 
 class _JsonLines(logging.Formatter):
@@ -94,8 +95,8 @@ def log_as_json() -> None:
     logging.basicConfig(handlers=[handler], level=logging.WARNING)
 
 
-def step_teller(
-    tell: Teller, heard: Callable[[], Collection[int]], names: Callable[[], Mapping[int, str]]
+def step_reporter(
+    tell: TerminalReporter, heard: Callable[[], Collection[int]], names: Callable[[], Mapping[int, str]]
 ) -> Callable[[Progress], None]:
     """Return what shows a node's steps: all of them as JSON, or those of PLAIN as lines for people.
 
@@ -109,11 +110,12 @@ def step_teller(
     def show(progress: Progress) -> None:
         if progress.step not in PLAIN:
             return
-        again = progress.step == "abort"
-        step = "" if progress.step == "round" else f"{'again' if again else progress.step:<12} "
-        line = f"round {progress.round:>4}  {step}{given_up(heard(), names()) if again else progress.detail}"
-        gas = f"  {progress.gas:,} gas" if progress.gas and not again else ""
-        say(f"{line}{gas}", colours.get(progress.step))
+        if progress.step == "abort":
+            say(f"round {progress.round:>4}  {'again':<12} {given_up(heard(), names())}")
+            return
+        step = "" if progress.step == "round" else f"{progress.step:<12} "
+        gas = f"  {progress.gas:,} gas" if progress.gas else ""
+        say(f"round {progress.round:>4}  {step}{progress.detail}{gas}", colours.get(progress.step))
 
     return show
 
@@ -125,3 +127,6 @@ def given_up(heard: Collection[int], names: Mapping[int, str]) -> str:
     silent = ", ".join(name for index, name in names.items() if index not in heard)
     from_whom = f" (nothing came from {silent})" if silent else ""
     return f"too few members were ready in time{from_whom}; the round begins anew"
+
+
+keep_released(__name__)

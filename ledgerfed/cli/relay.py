@@ -15,7 +15,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.network.peer import peer_url
 from ledgerfed.runtime.storage.directory import listening, own_signer
@@ -48,7 +48,7 @@ def relay(
     admitted = RelayMembers(directory, federation)
     relay = Wire(hear=admitted.hear)
     place, known = f"{parts.scheme}://{listening(parts.netloc)}", f"{parts.netloc}#0x{key.public.hex()}"
-    trusted, told, tell = list[bytes](), "", Teller(as_json=as_json)
+    trusted, told, tell = list[bytes](), "", TerminalReporter(as_json=as_json)
     try:
         while True:
             try:

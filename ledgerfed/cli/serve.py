@@ -19,7 +19,7 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.audit import report_for_page
 from ledgerfed.cli.output import emit, say
-from ledgerfed.cli.progress import Teller, log_as_json
+from ledgerfed.cli.progress import TerminalReporter, log_as_json
 from ledgerfed.errors import ChainUnreachableError, ConfigurationError, LedgerFedError
 from ledgerfed.files import write_whole
 from ledgerfed.runtime.storage.directory import KEY, require_founded
@@ -127,7 +127,9 @@ def _listen_again(kept: Path) -> socket.socket:
 
 
 @contextmanager
-def page_of_node(directory: Path, rpc: str | None, tell: Teller, *, browser: bool) -> Iterator[None]:
+def page_of_node(
+    directory: Path, rpc: str | None, tell: TerminalReporter, *, browser: bool
+) -> Iterator[None]:
     """Show a node's page on this machine while the node runs, and open it in the `browser` if asked to."""
     with silent_page(directory, rpc, tell, browser=browser) as announce:
         announce()
@@ -136,7 +138,7 @@ def page_of_node(directory: Path, rpc: str | None, tell: Teller, *, browser: boo
 
 @contextmanager
 def silent_page(
-    directory: Path, rpc: str | None, tell: Teller, *, browser: bool
+    directory: Path, rpc: str | None, tell: TerminalReporter, *, browser: bool
 ) -> Iterator[Callable[[], None]]:
     """Serve a node's page; yield the function that tells its address, and opens it in the `browser`.
 

@@ -10,7 +10,7 @@ import typer
 
 from ledgerfed.cli import network_options, options
 from ledgerfed.cli.process import run_in_terminal
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.errors import ConfigurationError
 
 SIMULATED = Path("ledgerfed-simulated")
@@ -124,4 +124,4 @@ def up(
         listen=listen,
         client=changed,
     )
-    raise typer.Exit(run_in_terminal(node, Teller(as_json=as_json), browser=page))
+    raise typer.Exit(run_in_terminal(node, TerminalReporter(as_json=as_json), browser=page))

@@ -10,7 +10,7 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.tasks.withdrawal import WAIT_SECONDS, Withdrawal, require_withdrawals
 
 
@@ -36,7 +36,7 @@ def withdraw(
     from ledgerfed.tasks.any_risk import open_any_risk
 
     require_withdrawals(directory)
-    member = open_any_risk(directory, Teller(as_json=as_json))
+    member = open_any_risk(directory, TerminalReporter(as_json=as_json))
     found = member.withdraw(*ids, wait=wait) if ids else member.withdrawals()
     lines = [line for one in found for line in _lines(one)] or ["nobody has been withdrawn"]
     emit({"withdrawals": [*map(asdict, found)]}, as_json=as_json, lines=lines)

@@ -15,13 +15,15 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         ),
     },
     "cli.audit": {"runtime.storage.audit_export": "read_directory"},
-    "cli.config": {"runtime.members.owner": "owned"},
+    "cli.config": {"cli.progress": "Teller=TerminalReporter", "runtime.members.owner": "owned"},
     "cli.init": {
+        "cli.progress": "Teller=TerminalReporter",
         "membership.first_names": "COMMON",
         "series.frequency": "DAY WEEK",
         "tasks.forecast.first_settings": "FEWEST_PEOPLE PEOPLE decide horizon",
     },
-    "cli.join": {"runtime.partner": "ASK_SECONDS"},
+    "cli.join": {"cli.progress": "Teller=TerminalReporter", "runtime.partner": "ASK_SECONDS"},
+    "cli.progress": {"cli.progress": "Teller=TerminalReporter step_teller=step_reporter"},
     "datasets": {
         "compat.python.datasets": "TRANSIT_EVENTS_BASIS load_transit",
         "datasets.health": "load_health_patients load_health_wards",

@@ -16,7 +16,7 @@ from typing import Final
 
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.process import private_files, run_in_terminal
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import require_spared
 from ledgerfed.membership.federation_file import (
@@ -131,7 +131,7 @@ def _recorded(directory: Path) -> Federation | None:
         ) from error
 
 
-class _StartOnStdout(Teller):
+class _StartOnStdout(TerminalReporter):
     """Prints the line of the start on stdout, where scripts wait for it, and shows every step."""
 
     def __call__(self, event: str, text: str, **fields: object) -> None:

@@ -16,7 +16,7 @@ from support.waiting import PATIENCE, until
 
 from chain_devnet import ChainConfig, DevnetServer, open_chain
 from chain_devnet.pyevm import PyEvmBackend
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.ledger.funding import fund
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.ledger.rpc import JsonRpc
@@ -93,7 +93,7 @@ def test_without_members_the_chain_stays_as_it_is(lost: tuple[Path, bytes, list[
 def _bring_back(home: Path) -> None:
     write_federation_file(home / FOUNDED, FILE)
     (home / BEHIND).touch()
-    bring_back(home, ADDRESS, Links(), KEYS[0], Teller(as_json=True))
+    bring_back(home, ADDRESS, Links(), KEYS[0], TerminalReporter(as_json=True))
     assert not (home / BEHIND).exists()
 
 

@@ -11,7 +11,7 @@ from support.generated_fonts import install_only
 from support.node_processes import called
 
 from ledgerfed.cli.output import MOST_ROWS, aligned, emit, shortened
-from ledgerfed.cli.progress import Teller, plain_warnings, step_teller
+from ledgerfed.cli.progress import TerminalReporter, plain_warnings, step_reporter
 from ledgerfed.node import Progress
 
 RED = "\x1b[31mred"
@@ -55,8 +55,8 @@ def test_of_thousands_of_series_the_first_are_shown_whole_with_the_way_to_all():
 
 def test_no_line_carries_a_control_code(capsys):
     emit({}, as_json=False, lines=[RED])
-    Teller(as_json=False)("note", RED)
-    step_teller(Teller(as_json=False), list, dict)(Progress(7, 0, "note", RED))
+    TerminalReporter(as_json=False)("note", RED)
+    step_reporter(TerminalReporter(as_json=False), list, dict)(Progress(7, 0, "note", RED))
     with plain_warnings():
         logging.lastResort.handle(logging.makeLogRecord({"msg": RED, "levelno": logging.ERROR}))
     said = "".join(capsys.readouterr()) + called("simulate", f"{RED}.csv").err

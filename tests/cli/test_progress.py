@@ -1,14 +1,16 @@
 """What a node says while it runs is for people, unless they ask for JSON."""
 
-from ledgerfed.cli.progress import Teller, step_teller
+from ledgerfed.cli.progress import TerminalReporter, step_reporter
 from ledgerfed.node import Progress
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.runtime.members.roster import present_names
 
 
 def test_a_round_that_was_given_up_names_who_was_missing(capsys):
-    tell = step_teller(
-        Teller(as_json=False), lambda: [0, 2], lambda: dict(enumerate(("North", "South", "East", "West")))
+    tell = step_reporter(
+        TerminalReporter(as_json=False),
+        lambda: [0, 2],
+        lambda: dict(enumerate(("North", "South", "East", "West"))),
     )
     tell(Progress(7, 0, "abort", "block 90", 41_000))
     assert " ".join(capsys.readouterr().err.split()) == (
@@ -18,7 +20,7 @@ def test_a_round_that_was_given_up_names_who_was_missing(capsys):
 
 
 def test_a_round_in_which_nothing_was_new_blames_nobody(capsys):
-    tell = step_teller(Teller(as_json=False), lambda: [], lambda: {0: "North", 1: "South"})
+    tell = step_reporter(TerminalReporter(as_json=False), lambda: [], lambda: {0: "North", 1: "South"})
     tell(Progress(7, 0, "abort", "block 90", 41_000))
     said = capsys.readouterr().err
     assert "there was nothing new" in said

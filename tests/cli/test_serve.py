@@ -26,7 +26,7 @@ from support.waiting import PATIENCE, until
 from chain_devnet import DevnetServer
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.cli import serve
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 
 Demonstration = tuple[Path, dict[str, Any]]
 
@@ -122,7 +122,7 @@ def test_a_nodes_page_opens_beside_it_and_ends_with_it(
     monkeypatch.setattr(webbrowser, "open", opened.append)
     with socket.create_server(("127.0.0.1", 0)) as taken:
         monkeypatch.setattr(serve, "PORT", taken.getsockname()[1])
-        with serve.page_of_node(demonstration[0], None, Teller(as_json=True), browser=True):
+        with serve.page_of_node(demonstration[0], None, TerminalReporter(as_json=True), browser=True):
             assert "It works:" in httpx.get(opened[0], timeout=PATIENCE).text
     assert opened == [json.loads(capsys.readouterr().out)["url"]]
     with pytest.raises(httpx.ConnectError):
@@ -136,7 +136,7 @@ def test_a_nodes_page_writes_its_port_though_it_is_the_usual_one(
     kept.unlink(missing_ok=True)
     with socket.create_server(("127.0.0.1", 0)) as free:
         monkeypatch.setattr(serve, "PORT", free.getsockname()[1])
-    with serve.page_of_node(demonstration[0], None, Teller(as_json=True), browser=False):
+    with serve.page_of_node(demonstration[0], None, TerminalReporter(as_json=True), browser=False):
         assert kept.read_text() == str(serve.PORT)
 
 
@@ -151,7 +151,7 @@ def test_a_nodes_page_keeps_its_address_where_another_program_has_the_usual_port
     with socket.create_server(("127.0.0.1", 0)) as taken:
         monkeypatch.setattr(serve, "PORT", taken.getsockname()[1])
         for _ in range(2):
-            with serve.page_of_node(demonstration[0], None, Teller(as_json=True), browser=False):
+            with serve.page_of_node(demonstration[0], None, TerminalReporter(as_json=True), browser=False):
                 pass
     first, second = map(json.loads, capsys.readouterr().out.splitlines())
     assert first["url"] == second["url"]
@@ -161,7 +161,7 @@ def test_a_page_that_nobody_opens_starts_no_server(
     demonstration: Demonstration, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delattr(serve, "_server")
-    with serve.page_of_node(demonstration[0], None, Teller(as_json=True), browser=False):
+    with serve.page_of_node(demonstration[0], None, TerminalReporter(as_json=True), browser=False):
         time.sleep(2 * serve.ASKED_SECONDS)
 
 
@@ -172,7 +172,9 @@ def test_a_page_opened_while_the_chain_is_away_says_so_and_is_shown_when_it_is_b
     shutil.copytree(demonstration[0], workspace, ignore=shutil.ignore_patterns("ledgerfed.sqlite*"))
     port = reserved_port()
     with (
-        serve.page_of_node(workspace, f"http://127.0.0.1:{port}", Teller(as_json=True), browser=False),
+        serve.page_of_node(
+            workspace, f"http://127.0.0.1:{port}", TerminalReporter(as_json=True), browser=False
+        ),
         httpx.Client(base_url=json.loads(capsys.readouterr().out)["url"], timeout=PATIENCE) as page,
     ):
         until(lambda: page.get("/v1/node/health").status_code == 503)
@@ -190,7 +192,7 @@ def test_a_node_ends_although_its_page_waits_for_a_chain_that_does_not_answer(
 ) -> None:
     monkeypatch.setattr(serve, "END_SECONDS", 0.5)
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        rpc, tell = f"http://127.0.0.1:{silent.getsockname()[1]}", Teller(as_json=True)
+        rpc, tell = f"http://127.0.0.1:{silent.getsockname()[1]}", TerminalReporter(as_json=True)
         with serve.page_of_node(demonstration[0], rpc, tell, browser=False):
             page = urlsplit(json.loads(capsys.readouterr().out)["url"])
             with socket.create_connection((page.hostname, page.port)):

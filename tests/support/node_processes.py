@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from ledgerfed.cli.app import run
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.membership.door_note import DoorNote, write_door_note
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.settings_file import Founder, write_founder
@@ -154,7 +154,15 @@ class Federation:
             for signer, port, name in zip(map(own_signer, directories), ports, self.names, strict=True)
         ]
         write_founder(self.decisions, founder)
-        found(directories[0], founder, self.url, block_seconds, guests[1:], Teller(as_json=True), pause)
+        found(
+            directories[0],
+            founder,
+            self.url,
+            block_seconds,
+            guests[1:],
+            TerminalReporter(as_json=True),
+            pause,
+        )
         for index, (home, port) in enumerate(zip(directories, ports, strict=True)):
             if index:
                 shutil.copy(self.file, home)

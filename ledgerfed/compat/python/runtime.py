@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ledgerfed.cli.process import private_files, run_in_terminal
-from ledgerfed.cli.progress import Teller
+from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.runtime.storage import directory
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ def run_node(
         return nullcontext(duties(running.ledger, running.own.signer))
 
     today = partial(node.run_node, home, startup, run, duties=(duty,))
-    return run_in_terminal(today, Teller(as_json=as_json), browser=run.page)
+    return run_in_terminal(today, TerminalReporter(as_json=as_json), browser=run.page)
 
 
 def run_founder(
@@ -51,4 +51,4 @@ def run_founder(
     from ledgerfed.runtime import founder
 
     today = partial(founder.run_founder, home, decided, by_url, run, keep_unusual=keep_unusual)
-    return run_in_terminal(today, Teller(as_json=as_json), browser=run.page)
+    return run_in_terminal(today, TerminalReporter(as_json=as_json), browser=run.page)
