@@ -26,6 +26,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
+from ledgerfed.commands.simulate import ROUNDS as LINEAR_ROUNDS
 from ledgerfed.datasets.episodes import episodes
 from ledgerfed.datasets.industry import load_industry
 from ledgerfed.datasets.transit import load_transit
@@ -47,7 +48,6 @@ from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.simulation.backtest import truth
 from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
 from ledgerfed.tasks.forecast.simulation.rounds import play
-from ledgerfed.tasks.forecast.simulation.simulate import ROUNDS as LINEAR_ROUNDS
 from ledgerfed.tasks.transformer.simulation.forecast import ROUNDS, play_transformer
 
 MEMBERS = 6

@@ -25,6 +25,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
+from ledgerfed.commands.simulate import ROUNDS
 from ledgerfed.consensus.information.sums import plan_of
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.exchange import Basis
@@ -44,7 +45,6 @@ from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.backtest import backtest
 from ledgerfed.tasks.forecast.simulation.rounds import Played, play
-from ledgerfed.tasks.forecast.simulation.simulate import ROUNDS
 from ledgerfed.training.bounded_update import Whitening, integers
 from ledgerfed.training.sum_task import SumStart
 

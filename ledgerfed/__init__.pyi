@@ -3,6 +3,7 @@ from ledgerfed.audit.report import AuditReport
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.commands import functions as commands
+from ledgerfed.commands.simulate import simulate
 from ledgerfed.compat.python.datasets import load_transit
 from ledgerfed.compat.python.deployment import deploy
 from ledgerfed.compat.python.gateway import LedgerGateway
@@ -23,7 +24,7 @@ from ledgerfed.series import Panel, split
 from ledgerfed.series.panel import Modality
 from ledgerfed.store import open_store
 from ledgerfed.tasks.forecast.member import Member
-from ledgerfed.tasks.forecast.simulation.simulate import Simulation, simulate
+from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
 from ledgerfed.tasks.network.member import NetworkMember
 from ledgerfed.tasks.network.simulation.simulate import NetworkSimulation, simulate_network
 from ledgerfed.tasks.risk.member import RiskMember

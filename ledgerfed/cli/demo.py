@@ -26,7 +26,8 @@ if TYPE_CHECKING:
     from ledgerfed.forecasting.result import Forecast
     from ledgerfed.node import Progress
     from ledgerfed.protocol.configuration import FederationConfig
-    from ledgerfed.simulation.federation import Member, SimulatedFederation
+    from ledgerfed.simulation.federation import SimulatedFederation
+    from ledgerfed.tasks.forecast.simulation.nodes import Member
 
 __all__ = ["OWN", "PICTURE", "SEED_FILE", "STEPS", "demo"]
 
@@ -166,7 +167,7 @@ def _federation(
 ) -> Iterator[SimulatedFederation]:
     """Yield the federation after its rounds, shown as they happen."""
     from ledgerfed.evaluation.demo import demo_config
-    from ledgerfed.simulation.federation import simulated_nodes
+    from ledgerfed.tasks.forecast.simulation.nodes import simulated_nodes
 
     names = [member.panel.name for member in members]
 

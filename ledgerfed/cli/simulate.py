@@ -16,7 +16,7 @@ from ledgerfed.files import require_spared
 from ledgerfed.limits import MOST_MEMBERS, checked_horizon, require_few_members
 
 if TYPE_CHECKING:
-    from ledgerfed.tasks.forecast.simulation.simulate import Simulation
+    from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
 
 _RIVALS_COST = 50
 """How many times as long a series takes with the baselines."""

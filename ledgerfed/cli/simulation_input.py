@@ -17,7 +17,7 @@ from ledgerfed.limits import require_at_most
 if TYPE_CHECKING:
     from ledgerfed.tables.dialect import Writing
     from ledgerfed.tables.simulation_files import Found
-    from ledgerfed.tasks.forecast.simulation.simulate import Simulation
+    from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation
 
 Ignored = Annotated[
     list[str] | None, typer.Option(metavar="COLUMN", help="A column that the model must not use; repeatable.")
@@ -100,9 +100,7 @@ def trained(asked: Asked, output: Path | None, cost: int = 1) -> Iterator[tuple[
     grouping, keys = grouped(found.frame, names.keys or names.series, member, asked.settings["n_members"])
     series = grouping.require_few_enough(found.frame, keys, asked.horizon)
     _require_room(output, series * asked.horizon)
-    from ledgerfed.tasks.forecast.simulation import (
-        simulate as simulated,
-    )  # only now, so that a refusal comes at once
+    from ledgerfed.commands import simulate as simulated  # only now, so that a refusal comes at once
     from ledgerfed.tasks.forecast.simulation.choices import ByMember
 
     with pool(asked.jobs or default_jobs(cost * series)) as executor:

@@ -71,6 +71,14 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",
         "series.standardise": "TARGET channel_column",
     },
+    "simulation.dry_run": {
+        "simulation.shards": "MemoryShards",
+        "tasks.forecast.simulation.dry_run": "DryRun",
+    },
+    "simulation.federation": {
+        "tasks.forecast.simulation.nodes": "Member simulated_nodes",
+        "tasks.network.simulation.nodes": "NetworkMember",
+    },
     "tables.member": {"tables.source": "Source"},
 }
 """For each module, where its released names are today; `old=new` where a name has changed."""

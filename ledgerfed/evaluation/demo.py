@@ -39,10 +39,10 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Split, Window, split
 from ledgerfed.series.frequency import HOUR
-from ledgerfed.simulation.federation import Member
 from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.tasks.forecast.simulation.backtest import MODELS, backtest
+from ledgerfed.tasks.forecast.simulation.nodes import Member
 
 NODES: Final = 8
 FAMILIES: Final = ("ar", "arx", "arma", "local_level")

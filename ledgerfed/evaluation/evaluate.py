@@ -92,7 +92,7 @@ def _risk_trial() -> Piece:
 
 def do(trial: Trial) -> dict[str, Any]:
     """Return ledgerfed's errors for each series of a table, with its line, and how the rounds went."""
-    from ledgerfed.tasks.forecast.simulation.simulate import simulate
+    from ledgerfed.commands.simulate import simulate
 
     table, h = _table(trial)
     lines = {panel.name: line for line, own in table.items() for panel in own}

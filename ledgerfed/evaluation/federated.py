@@ -41,7 +41,7 @@ def forecast_errors(
 
     A series with a value that was not forecast is left out, and `on_left_out` is told why.
     """
-    from ledgerfed.tasks.forecast.simulation.simulate import simulate
+    from ledgerfed.commands.simulate import simulate
 
     federation = simulate(known_at(panels, cutoffs[0]), h)
     made = [federation.forecasts(df=known_at(panels, cutoff)) for cutoff in cutoffs]

@@ -21,7 +21,7 @@ from ledgerfed.models import load_family
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel, Split, Window
 from ledgerfed.series.arrays import Floats
-from ledgerfed.simulation.federation import Member
+from ledgerfed.tasks.forecast.simulation.nodes import Member
 
 ONE_STEP_MODELS: Final = ("local", "global", "personal", "centralized")
 

@@ -5,16 +5,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from ledgerfed.consensus import PastUpdate, RoundInput, decide
 from ledgerfed.consensus.history import authors_of_copies, past_updates
 from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
-from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries
-from ledgerfed.forecasting.training.task import ForecastTask
-from ledgerfed.forecasting.training.update import TrainingContext, UpdateMaker, honest_update
-from ledgerfed.neural.learner import ShardStore
 from ledgerfed.protocol.commitment import Commitment, make_leaf
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence, SignedScoreCommitment
@@ -24,29 +20,15 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
-from ledgerfed.protocol.vector import VectorUpdate, no_shards
+from ledgerfed.protocol.vector import VectorUpdate
+from ledgerfed.released import keep_released
+from ledgerfed.simulation.shards import MemoryShards
 from ledgerfed.training.self_check import NOWHERE, foreseen_refusals, unsigned_evidence
 from ledgerfed.training.task import RoundStart, SatOut, Task, is_honest
 
-__all__ = ["NOWHERE", "DryRun", "MemoryShards", "TaskRun"]
+__all__ = ["NOWHERE", "TaskRun"]
 
 _UNSIGNED = bytes(SIGNATURE_BYTES)
-
-
-class MemoryShards:
-    """A `ShardStore` in memory, which all members of a run share; `held` has the shards by hash."""
-
-    def __init__(self, shards: Iterable[bytes] = ()) -> None:
-        self.held = {keccak(data): data for data in shards}
-
-    def put(self, data: bytes) -> bytes:
-        """Store a shard and return its hash."""
-        self.held[digest := keccak(data)] = data
-        return digest
-
-    def get(self, digest: bytes) -> bytes:
-        """Return the shard with this hash; NotFoundError: it was never stored."""
-        return self.held[digest] if digest in self.held else no_shards(digest)
 
 
 class TaskRun:
@@ -56,14 +38,14 @@ class TaskRun:
     `reputations` are those after it. `sat_out` says who sent no update in which round, and why: its task
     made none, or it is honest and the gates would have refused it (`training.self_check`).
     `payload_sizes` are the bytes of each round's updates, by index, without the shards that they name.
-    Those, and the shards of a network's models, are in `store`.
+    Those, and the shards of the models, are in `store`.
     """
 
     def __init__(
-        self, config: FederationConfig, tasks: Sequence[Task], store: ShardStore | None = None
+        self, config: FederationConfig, tasks: Sequence[Task], store: MemoryShards | None = None
     ) -> None:
         self.config, self.tasks = config, tasks
-        self.store: ShardStore = MemoryShards() if store is None else store
+        self.store = MemoryShards() if store is None else store
         self.round = 0
         self.models = [config.genesis_model()]
         self.last: Manifest | None = None
@@ -165,38 +147,4 @@ class TaskRun:
         return replace(evidence, commitments=commitments, reveals=reveals)
 
 
-class DryRun(TaskRun):
-    """A run of the forecast task with one series a member; `makers` make some updates, by index.
-
-    It measures the gates, so no member sits out to avoid them. Studies of attacks override what hostile nodes
-    do otherwise.
-    """
-
-    def __init__(
-        self,
-        config: FederationConfig,
-        series: Sequence[PreparedSeries],
-        locals_: Sequence[LocalModel],
-        makers: Mapping[int, UpdateMaker],
-    ) -> None:
-        self.series, self.locals_, self.makers = series, locals_, makers
-        self._members = [ForecastTask([fit]) for fit in zip(series, locals_, strict=True)]
-        super().__init__(config, self._members)
-
-    def sent(self, history: tuple[PastUpdate, ...]) -> Mapping[int, Update]:
-        """Return every member's update by index."""
-        contexts = [self.context(index, history, self.models[-1]) for index in range(len(self.series))]
-        return dict(enumerate(self.updates(contexts)))
-
-    def checks_itself(self, index: int) -> bool:
-        """Return False: every update meets the gates."""
-        del index
-        return False
-
-    def context(self, index: int, history: tuple[PastUpdate, ...], base: GlobalModel) -> TrainingContext:
-        """Return what a member makes its update from."""
-        return self._members[index].contexts(self.start(index, history, base))[0]
-
-    def updates(self, contexts: Sequence[TrainingContext]) -> list[Update]:
-        """Return every member's update."""
-        return [self.makers.get(context.index, honest_update)(context) for context in contexts]
+keep_released(__name__)

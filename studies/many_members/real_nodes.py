@@ -23,7 +23,7 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.network import InProcessTransport
 from ledgerfed.runtime.chain.devnet import own_chain
 from ledgerfed.series.frequency import DAY
-from ledgerfed.simulation.federation import Member, simulated_nodes
+from ledgerfed.tasks.forecast.simulation.nodes import Member, simulated_nodes
 from studies.many_members.members import KNOWN, TESTED, found
 
 CREDENTIALS, SIGNATURE = 147, 65

@@ -10,7 +10,7 @@ from ledgerfed.aggregation.signs import Tally, tallies
 from ledgerfed.protocol.model import vector_model
 from ledgerfed.protocol.network_basis import NetworkBasis, Tensor
 from ledgerfed.protocol.vector import VectorUpdate
-from ledgerfed.simulation.dry_run import MemoryShards
+from ledgerfed.simulation.shards import MemoryShards
 
 SIZE, SHARD = 700, 300
 

@@ -17,7 +17,8 @@ from ledgerfed.neural.export import write_arrays
 from ledgerfed.neural.public_set import read_public
 from ledgerfed.neural.task import NetworkTask
 from ledgerfed.neural.worker import WorkerClient
-from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
+from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.simulation.shards import MemoryShards
 from ledgerfed.tasks.network.defaults import network_config
 
 X = generated(100, 90)[0]

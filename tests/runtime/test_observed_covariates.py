@@ -31,12 +31,13 @@ from ledgerfed.runtime.equipment import Equipment
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.runtime.storage.directory import own_signer, remember, startup_of
 from ledgerfed.runtime.storage.member_record import continued
-from ledgerfed.simulation.dry_run import NOWHERE, DryRun
+from ledgerfed.simulation.dry_run import NOWHERE
 from ledgerfed.store import BlobStore
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast import refresh as forecast_refresh
 from ledgerfed.tasks.forecast.founding import told_founder, with_encodings
 from ledgerfed.tasks.forecast.settings import Decisions
+from ledgerfed.tasks.forecast.simulation.dry_run import DryRun
 
 pytestmark = pytest.mark.integration  # `init` looks for free ports
 FILE = Path("federation.toml")

@@ -53,7 +53,7 @@ def test_the_family_of_one_member_changes_the_shared_model():
     ],
 )
 def test_an_unknown_family_or_member_is_refused_before_the_series_are_read(monkeypatch, family, error, said):
-    monkeypatch.delattr("ledgerfed.tasks.forecast.simulation.simulate.read_series")
+    monkeypatch.delattr("ledgerfed.commands.simulate.read_series")
     with pytest.raises(error, match=said):
         lf.simulate(daily(40, FOUR), 2, family=family)
 

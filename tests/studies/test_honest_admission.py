@@ -9,9 +9,9 @@ import pytest
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.forecasting.training.local import fit_local, prepare_and_fit
 from ledgerfed.models import load_family
-from ledgerfed.simulation.dry_run import DryRun
 from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
+from ledgerfed.tasks.forecast.simulation.dry_run import DryRun
 from studies.honest_admission import main
 from studies.honest_panels import KINDS
 

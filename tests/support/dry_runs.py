@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ledgerfed.errors import RoundAbortedError
-from ledgerfed.simulation.dry_run import DryRun
+from ledgerfed.tasks.forecast.simulation.dry_run import DryRun
 
 
 class _LaggingRun(DryRun):

@@ -7,7 +7,8 @@ from dataclasses import replace
 
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.protocol.configuration import Windows
-from ledgerfed.simulation.federation import NetworkMember, simulated_tasks
+from ledgerfed.simulation.federation import simulated_tasks
+from ledgerfed.tasks.network.simulation.nodes import NetworkMember
 from support.networks import tiny_federation
 
 WINDOWS = Windows(commit=12, force=1, score=24, certify=12, challenge=0)

@@ -6,7 +6,8 @@ import numpy as np
 
 from ledgerfed.neural.clients import ClientLearner, found
 from ledgerfed.neural.task import NetworkTask
-from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
+from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.simulation.shards import MemoryShards
 from ledgerfed.tasks.network.defaults import network_config
 
 FEATURES, CLASSES = 8, 3

@@ -9,10 +9,10 @@ from support.observed import lacking, sensed
 from ledgerfed.exchange import dequantise
 from ledgerfed.forecasting.training.local import prepare_and_fit
 from ledgerfed.protocol.manifest import Outcome
-from ledgerfed.simulation.dry_run import DryRun
 from ledgerfed.tables.dataframe import read_series
 from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
+from ledgerfed.tasks.forecast.simulation.dry_run import DryRun
 
 
 def run_of(rows: int, rho: float, effect: float, without: str) -> DryRun:

@@ -26,7 +26,7 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.transition import Force
-from ledgerfed.simulation.dry_run import DryRun
+from ledgerfed.tasks.forecast.simulation.dry_run import DryRun
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 
@@ -13,7 +13,7 @@ from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
-from ledgerfed.training.task import LeftOut, SatOut
+from ledgerfed.training.task import SatOut
 
 
 @dataclass(frozen=True, eq=False)
@@ -62,14 +62,3 @@ class Played:
             trained(panel, self.basis, self.ahead, self.shared, self.family_of(panel.name))
             for panel in self.panels
         )
-
-
-def absences(names: Sequence[str], sat_out: Iterable[SatOut], left_out: Iterable[LeftOut]) -> Iterator[str]:
-    """Yield why members sent no update and why series are in none, once for all rounds with that reason."""
-    rounds: dict[tuple[str, str], list[str]] = {}
-    for member in sat_out:
-        rounds.setdefault((f"{names[member.index]!r} sat out", member.why), []).append(str(member.round))
-    for series in left_out:
-        rounds.setdefault((f"{series.series!r} is left out of", series.why), []).append(str(series.round))
-    for (who, why), numbers in rounds.items():
-        yield f"{who} round {', '.join(numbers)}: {why}"

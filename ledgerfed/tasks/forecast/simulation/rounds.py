@@ -40,11 +40,11 @@ from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.series import Panel
+from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.dry_run import TaskRun
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.played import Played as Played
-from ledgerfed.tasks.forecast.simulation.played import absences
 from ledgerfed.tasks.forecast.simulation.secure_rounds import all_sums, secure_configuration, sum_tasks
 from ledgerfed.training.sum_task import SumTask
 from ledgerfed.training.task import RoundStart, SatOut

@@ -20,7 +20,8 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.vector import ReadShard, VectorUpdate
-from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
+from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.simulation.shards import MemoryShards
 from ledgerfed.training.task import SatOut
 
 
@@ -133,7 +134,7 @@ def play_on_ledger(
 ) -> NetworkRounds:
     """Return the result of so many rounds among nodes; ConfigurationError: the workspace is not empty."""
     from ledgerfed.ledger.keys import demo_key
-    from ledgerfed.simulation.federation import NetworkMember
+    from ledgerfed.tasks.network.simulation.nodes import NetworkMember
     from ledgerfed.tasks.risk.simulation.rounds import members_on_ledger
 
     played, sat_out = [], list[SatOut]()

@@ -29,8 +29,8 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.vector import ReadShard
+from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.progress import progress_bar
-from ledgerfed.tasks.forecast.simulation.played import absences
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.network.simulation.rounds import (
     NetworkRound,

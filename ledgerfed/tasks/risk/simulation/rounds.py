@@ -23,7 +23,8 @@ from ledgerfed.training.sum_task import SumTask
 from ledgerfed.training.task import SatOut, Task
 
 if TYPE_CHECKING:
-    from ledgerfed.simulation.federation import NetworkMember, SimulatedFederation, TaskMember
+    from ledgerfed.simulation.federation import SimulatedFederation, TaskMember
+    from ledgerfed.tasks.network.simulation.nodes import NetworkMember
 
 NAME: Final = "simulation"
 

@@ -33,7 +33,7 @@ from ledgerfed.risk.own_settings import OwnSettings
 from ledgerfed.risk.predict import doubts, traced
 from ledgerfed.risk.site_differences import under_other_names, with_other_codes
 from ledgerfed.risk.units import design_of
-from ledgerfed.tasks.forecast.simulation.played import absences
+from ledgerfed.simulation.absences import absences
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.defences import defences_of
 from ledgerfed.tasks.risk.simulation.federation import ATTACKS, Attack, RiskFederation

@@ -30,9 +30,11 @@ from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.series import Panel
-from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
+from ledgerfed.simulation.absences import absences
+from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.simulation.shards import MemoryShards
 from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
-from ledgerfed.tasks.forecast.simulation.played import Played, absences
+from ledgerfed.tasks.forecast.simulation.played import Played
 from ledgerfed.tasks.forecast.simulation.rounds import NAME
 from ledgerfed.tasks.network.defaults import network_config
 

@@ -34,8 +34,9 @@ from ledgerfed.risk.founding import as_pinned, basis_of, survey
 from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import doubts, require_round, traced
 from ledgerfed.risk.units import design_of
-from ledgerfed.simulation.dry_run import MemoryShards, TaskRun
-from ledgerfed.tasks.forecast.simulation.played import absences
+from ledgerfed.simulation.absences import absences
+from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.simulation.shards import MemoryShards
 from ledgerfed.tasks.forecast.simulation.rounds import NAME
 from ledgerfed.tasks.network.defaults import network_config
 from ledgerfed.tasks.risk.simulation.sites import (

@@ -1,0 +1,24 @@
+"""Keeps the shards of a simulation's models and updates in memory."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.vector import no_shards
+
+
+class MemoryShards:
+    """A store of shards, which all members of a run share; `held` has the shards by hash."""
+
+    def __init__(self, shards: Iterable[bytes] = ()) -> None:
+        self.held = {keccak(data): data for data in shards}
+
+    def put(self, data: bytes) -> bytes:
+        """Store a shard and return its hash."""
+        self.held[digest := keccak(data)] = data
+        return digest
+
+    def get(self, digest: bytes) -> bytes:
+        """Return the shard with this hash; NotFoundError: it was never stored."""
+        return self.held[digest] if digest in self.held else no_shards(digest)
