@@ -215,7 +215,7 @@ def on_nodes(
         """Once a holder has published its part, all shares of the batch are in its directory."""
         if progress.step != "part":
             return
-        roles = [agent._sums for agent in federation[0].agents]
+        roles = [agent.task for agent in federation[0].agents]
         shown = {index: own.dealer._shown for index, own in enumerate(roles) if own.dealer._shown}
         terms = next(iter(shown.values())).batch.terms
         dealt = found.dealt.setdefault(number(progress.index), Dealt(terms))

@@ -143,7 +143,7 @@ MOVED: Final = {
     "node.walk": (
         "forecasting.training.update forecasting.training.local forecasting.training.scoring "
         "protocol.commitment protocol.manifest protocol.model forecasting.personalisation "
-        "compat.python.node"
+        "compat.python.node_bench"
     ),
     "runtime.admission": "runtime.members.admission",
     "runtime.audit_export": "runtime.storage.audit_export",

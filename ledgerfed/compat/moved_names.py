@@ -57,6 +57,11 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "models": {"models.family": "Iterated family_names"},
     "network": {"compat.python.network": "Fault deliver"},
+    "compat.python.node": {"compat.python.node_bench": "Workbench forecast"},
+    "node": {
+        "forecasting.training.local": "Reading",
+        "forecasting.training.update": "TrainingContext UpdateMaker honest_update",
+    },
     "node.context": {
         "node.fetching": "MAX_FETCHED_BYTES",
         "node.reporting": "EVER",
@@ -79,6 +84,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "tasks.forecast.simulation.nodes": "Member simulated_nodes",
         "tasks.network.simulation.nodes": "NetworkMember",
     },
+    "tasks.forecast.sums": {"tasks.forecast.sums": "forecast_sums=NodeForecastSums"},
     "tables.member": {"tables.source": "Source"},
 }
 """For each module, where its released names are today; `old=new` where a name has changed."""

@@ -1,7 +1,5 @@
-"""The program of one member's node: training, validating, relaying, forecasting."""
+"""The program of one member's node: training, validating and relaying."""
 
-from ledgerfed.forecasting.training.local import Reading
-from ledgerfed.forecasting.training.update import TrainingContext, UpdateMaker, honest_update
 from ledgerfed.membership.federation_file import FederationFile, read_federation_file, write_federation_file
 from ledgerfed.node.agent import NodeAgent, run_rounds
 from ledgerfed.node.context import Ports
@@ -15,10 +13,6 @@ __all__ = [
     "NodeService",
     "Ports",
     "Progress",
-    "Reading",
-    "TrainingContext",
-    "UpdateMaker",
-    "honest_update",
     "read_federation_file",
     "run_rounds",
     "write_federation_file",

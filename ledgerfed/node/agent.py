@@ -10,27 +10,21 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 
 from ledgerfed.errors import (
-    ConfigurationError,
     ConflictError,
-    FitError,
     NotFoundError,
     TransactionRevertedError,
     WaitTimeoutError,
 )
-from ledgerfed.forecasting.personalisation import personalise
-from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, Reading
-from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.federation_file import Validators
-from ledgerfed.models import Family
 from ledgerfed.node.challenger import Challenger
 from ledgerfed.node.context import NodeContext, Ports
 from ledgerfed.node.messages import Statement
+from ledgerfed.node.privacy import mode_of, unfit_task
 from ledgerfed.node.recovery import Recovery
 from ledgerfed.node.relayer import Relayer
 from ledgerfed.node.reporting import Progress
 from ledgerfed.node.round_trigger import News
-from ledgerfed.node.secure.sums import NodeSums
 from ledgerfed.node.signing import SilentError
 from ledgerfed.node.statements import Statements
 from ledgerfed.node.task import NodeTask, TaskMaker
@@ -45,54 +39,21 @@ from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.rounds import CertifiedRound
-from ledgerfed.series.arrays import Floats
-from ledgerfed.tasks.forecast.learner import NodeForecasting
-from ledgerfed.tasks.forecast.local_data import OwnRows
-from ledgerfed.tasks.forecast.sums import forecast_sums
-from ledgerfed.tasks.network.learner import NodeNetwork
 
 
 class NodeAgent:
     """One node of a federation: it trains, and validates and relays if its index is on the committee.
 
-    `node` has its state and adapters, `witnesses` knows which epochs others confirm. `config` is the
-    configuration with which the contract was deployed, in block `deployed_in`. `rows` reads the member's own
-    rows now, and again when a round opens. `news_rows` new rows of a series make it worth while to train
-    again; with 0 the node takes part in every round. `named` are the validators in the federation files
-    (`node.witnesses`), `statement` returns the newest signed statement, or nothing (`node.statements`).
-    Without a `family`, one is selected for each series, for forecasts up to `horizon` rows ahead.
-    `for_task` makes the agent of a node with any other task.
+    `config` is the configuration with which the contract was deployed, in block `deployed_in`. The argument
+    `task` makes the attribute `task` from `node`, which has the node's state and adapters. `witnesses` knows
+    which epochs others confirm; `named` are the validators in the federation files (`node.witnesses`).
+    `statement` returns the newest signed statement, or nothing (`node.statements`).
+    Raises:
+        ConfigurationError: the task's updates are not those of the federation's scheme and privacy mode.
     """
-
-    _rows: OwnRows | None = None
 
     def __init__(
         self,
-        config: FederationConfig,
-        index: int,
-        ports: Ports,
-        rows: Callable[[], Reading],
-        family: Family | None,
-        deployed_in: int,
-        make_update: UpdateMaker = honest_update,
-        on_progress: Callable[[Progress], None] = lambda _: None,
-        news_rows: int = 1,
-        named: Collection[Validators] = (),
-        statement: Callable[[], bytes] = lambda: b"",
-        horizon: int = 1,
-    ) -> None:
-        node = NodeContext(config, index, ports, deployed_in, on_progress)
-        self._rows = OwnRows(node.chain, node.signing, node.reporter, rows, family, horizon)
-        task: NodeTask = (
-            NodeForecasting.of(node, self._rows, make_update=make_update, enough=news_rows)
-            if config.privacy is None
-            else forecast_sums(node, self._rows)
-        )
-        self._assemble(node, task, named, statement)
-
-    @classmethod
-    def for_task(
-        cls,
         config: FederationConfig,
         index: int,
         ports: Ports,
@@ -101,77 +62,27 @@ class NodeAgent:
         on_progress: Callable[[Progress], None] = lambda _: None,
         named: Collection[Validators] = (),
         statement: Callable[[], bytes] = lambda: b"",
-    ) -> NodeAgent:
-        """Return the agent of a node whose task is what `task` makes of the node's shared parts."""
-        agent, node = cls.__new__(cls), NodeContext(config, index, ports, deployed_in, on_progress)
-        agent._assemble(node, task(node), named, statement)
-        return agent
-
-    def _assemble(
-        self, node: NodeContext, task: NodeTask, named: Collection[Validators], statement: Callable[[], bytes]
     ) -> None:
-        self.node, self._task = node, task
-        self._sums = task if isinstance(task, NodeSums) else None
-        if (self._sums is None) != (node.chain.config.privacy is None):
-            wanted = "open" if node.chain.config.privacy is None else "hidden"
-            raise ConfigurationError(
-                f"the updates of {node.chain.config.name!r} are {wanted}, and this node's task makes others; "
-                "start it with `ledgerfed up` or `ledgerfed join`"
-            )
-        network = self._network = task if isinstance(task, NodeNetwork) else None
-        if (network is None) != (node.chain.config.network is None):
-            raise ConfigurationError(
-                f"{node.chain.config.name!r} trains {'a' if network is None else 'no'} network, and this "
-                "node has another task; start it with `ledgerfed up` or `ledgerfed join`"
-            )
-        pacing = network.pacing if network else None
-        chain, inbox, timing, signing = node.chain, node.inbox, node.timing, node.signing
-        publisher, reporter, ports = node.publisher, node.reporter, node.ports
-        self.witnesses = Witnesses(
-            chain, inbox, timing, signing, publisher, reporter, ports.ledger, ports.transport, named
+        self.node = node = NodeContext(config, index, ports, deployed_in, on_progress)
+        self.task = task(node)
+        self._mode_steps = mode_of(config).steps(config, self.task)
+        _require_fit_for_scheme(config, self.task)
+        self.witnesses = Witnesses.of(node, named)
+        self._recovery = Recovery.of(node, self.witnesses)
+        self._news = News.of(node, self.task)
+        self._statements = Statements.of(node, statement)
+        self._trainer = Trainer.of(
+            node,
+            self.task,
+            witnesses=self.witnesses,
+            statements=self._statements,
+            before_opening=self._mode_steps.before_opening,
         )
-        self._recovery = Recovery(
-            chain, inbox, signing, publisher, node.archive, reporter, ports.transport, self.witnesses
+        self._validator = Validator.of(node, self.task)
+        self._relayer = Relayer.of(
+            node, self._validator, seeing=self.witnesses.seeing, pacing=self.task.pacing
         )
-        self._news = News(chain, inbox, signing, reporter, task)
-        self._statements = Statements(
-            chain, inbox, signing, publisher, node.fetcher, reporter, ports.transport, ports.blobs, statement
-        )
-        self._trainer = Trainer(
-            chain,
-            inbox,
-            timing,
-            signing,
-            publisher,
-            node.archive,
-            reporter,
-            ports.ledger,
-            ports.blobs,
-            task,
-            self.witnesses,
-            self._statements,
-            before_opening=self._sums.dealer.show if self._sums else lambda: None,
-            release=network.release if network else lambda *_: None,
-        )
-        self._validator = Validator(
-            chain, inbox, timing, signing, publisher, node.fetcher, reporter, ports.blobs, task, pacing
-        )
-        self._relayer = Relayer(
-            chain,
-            inbox,
-            timing,
-            signing,
-            publisher,
-            node.listener,
-            reporter,
-            ports.ledger,
-            self._validator,
-            self.witnesses.seeing,
-            pacing,
-        )
-        self._challenger = Challenger(
-            chain, inbox, signing, node.archive, reporter, ports.ledger, self._validator
-        )
+        self._challenger = Challenger.of(node, self._validator)
 
     @property
     def index(self) -> int:
@@ -191,10 +102,7 @@ class NodeAgent:
             node.listener.listen()
             self.witnesses.listen()
             self._statements.listen()
-            if self._sums is not None:
-                self._sums.follow()
-            if self._network is not None:
-                self._network.follow()
+            self.task.follow()
             if node.chain.obstacle:
                 self._leave_epoch()
                 return before != (node.chain.view.transcript, node.reporter.actions_taken)
@@ -236,10 +144,6 @@ class NodeAgent:
         """Return the global model in force."""
         return self.node.archive.base_model(self.view)
 
-    def local_model(self) -> LocalModel:
-        """Return the model that the node has fitted to its first series; FitError: there is none."""
-        return self._first_fit()[1]
-
     def reputations(self) -> tuple[Reputation, ...]:
         """Return the reputations in force, in registry order."""
         return self.node.archive.reputations(self.node.chain.config, self.view)
@@ -256,26 +160,17 @@ class NodeAgent:
         """Return the bytes with this hash, from this node or a peer; NotFoundError: nobody has them."""
         return self.node.fetcher.fetch(digest)
 
-    def personal_model(self) -> Floats:
-        """Return the coefficients of the node's first series with the global model as prior, float64 [d]."""
-        return personalise(*self._first_fit(), self.base_model())
-
     def receipts(self) -> tuple[Statement, ...]:
         """Return the receipts for this node's leaf in the current round."""
         return tuple(one for one in self.node.inbox.notebook.receipts.values() if one.index == self.index)
 
     def is_finished(self) -> bool:
         """Return whether further rounds would add nothing to the node's task, as after a fit converged."""
-        return self._task.is_finished()
+        return self.task.is_finished()
 
     def has_more_to_tell(self) -> bool:
-        """Return whether the member has yet to learn how well the newest model does on its own data."""
-        return self._network is not None and self._network.is_evaluating()
-
-    def _first_fit(self) -> tuple[PreparedSeries, LocalModel]:
-        if self._rows is None:
-            raise FitError(f"node {self.index} was given a task of its own, and fits no series")
-        return self._rows.fits()[0]
+        """Return whether the member awaits a report of its task, such as the newest model's loss."""
+        return self.task.has_more_to_tell()
 
     def _act(self) -> None:
         node = self.node
@@ -286,32 +181,36 @@ class NodeAgent:
         elif node.chain.head >= node.chain.view.deadline:
             self._abort()
         elif node.chain.view.phase is Phase.SEALED:
-            node.listener.find_sealed_set()
-            scoring = self._with_consent(self._validator.while_sealed)
-            on_committee = (*scoring, self._relayer.while_sealed) if node.chain.is_validator else ()
-            # the trainer last: if its transaction fails, validator and relayer have already acted
-            self._take_parts(*on_committee, *self._with_consent(self._trainer.while_sealed))
+            self._while_sealed()
         else:
-            on_committee = (
-                (self._validator.while_scored, self._relayer.while_scored) if node.chain.is_validator else ()
-            )
-            opening = (self._open_sum,) if node.chain.is_validator else ()
-            self._take_parts(*self._with_consent(self._trainer.while_scored), *opening, *on_committee)
+            self._while_scored()
 
-    def _with_consent(self, part: Callable[[], None]) -> tuple[Callable[[], None], ...]:
+    def _while_sealed(self) -> None:
+        self.node.listener.find_sealed_set()
+        parts: list[Callable[[], None]] = []
+        if self.node.chain.is_validator:
+            parts += self._with_consent(self._validator.while_sealed)
+            parts.append(self._relayer.while_sealed)
+        # the trainer last: if its transaction fails, validator and relayer have already acted
+        parts += self._with_consent(self._trainer.while_sealed)
+        self._take_parts(parts)
+
+    def _while_scored(self) -> None:
+        parts = self._with_consent(self._trainer.while_scored)
+        if self.node.chain.is_validator:
+            parts += (self._mode_steps.while_scored, self._validator.while_scored, self._relayer.while_scored)
+        self._take_parts(parts)
+
+    def _with_consent(self, part: Callable[[], None]) -> list[Callable[[], None]]:
         """Return a part that discloses the member's data, unless the epoch's terms await acceptance."""
-        return (part,) if self.node.consenting.is_given else ()
-
-    def _open_sum(self) -> None:
-        if self._sums is not None:
-            self._sums.opener.while_scored()
+        return [part] if self.node.consenting.is_given else []
 
     def _while_open(self) -> None:
         node = self.node
         if node.chain.view.due:
             self._open_epoch()
             return
-        self._task.renew()
+        self.task.renew()
         if node.chain.head >= node.chain.view.deadline:
             is_idle = node.timing.is_idle()
             if (self._recovery.sits_out or not is_idle) and self._news.reopens():
@@ -319,16 +218,16 @@ class NodeAgent:
                 return
             if not is_idle:
                 return
-        on_committee = (
-            (self._relayer.acknowledge, self._relayer.while_open) if node.chain.is_validator else ()
-        )
-        self._take_parts(*self._with_consent(self._train), *on_committee)
+        parts = self._with_consent(self._train)
+        if node.chain.is_validator:
+            parts += (self._relayer.acknowledge, self._relayer.while_open)
+        self._take_parts(parts)
 
     def _train(self) -> None:
         if self._news.joins():
             self._trainer.while_open(self._news.occasion() if self.node.timing.is_idle() else None)
 
-    def _take_parts(self, *parts: Callable[[], None]) -> None:
+    def _take_parts(self, parts: Iterable[Callable[[], None]]) -> None:
         """Run each part; skip one whose work is not done, or that may sign nothing new (`node.recovery`)."""
         for part in parts:
             with suppress(PendingError, SilentError):
@@ -372,6 +271,12 @@ class NodeAgent:
     def _give_up(self) -> None:
         node = self.node
         node.reporter.sent("abort", node.ports.ledger.abort(node.ports.signer, node.chain.view.round))
+
+
+def _require_fit_for_scheme(config: FederationConfig, task: NodeTask) -> None:
+    makes_shards = task.pacing is not None
+    if makes_shards != (config.network is not None):
+        raise unfit_task(config, "have no shards" if makes_shards else "have shards")
 
 
 def run_rounds(agents: Sequence[NodeAgent], ledger: LedgerGateway, last_round: int) -> None:

@@ -39,6 +39,7 @@ from ledgerfed.replay.rounds import CertifiedRound
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
+    from ledgerfed.node.context import NodeContext
 
 MEDIANS = -1
 """Stands for all signers of a wrong median instead of one member's index: they are accused together."""
@@ -67,6 +68,19 @@ class Challenger:
         self._refused: set[tuple[Fault, int, bytes]] = set()
         self._found: dict[tuple[int, bytes], int] = {}
         self._checked = b""
+
+    @classmethod
+    def of(cls, node: NodeContext, validator: Validator) -> Challenger:
+        """Return this role in a node, with those of the shared parts that it uses."""
+        return cls(
+            chain=node.chain,
+            inbox=node.inbox,
+            signing=node.signing,
+            archive=node.archive,
+            reporter=node.reporter,
+            ledger=node.ports.ledger,
+            validator=validator,
+        )
 
     def send_due_proof(self) -> None:
         """Send the first proof that is this node's turn to send, if there is one."""

@@ -19,10 +19,10 @@ from dataclasses import dataclass, field
 from typing import Final, TypeVar
 
 from ledgerfed.consensus.authenticate import score_root, seal_root
-from ledgerfed.consensus.secure.roster import roster_of
 from ledgerfed.errors import VerificationError
 from ledgerfed.ledger.challenges import TwoStatements
 from ledgerfed.node.messages import Statement
+from ledgerfed.node.privacy import mode_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf, SignedScoreCommitment
 from ledgerfed.protocol.leaf import Opening
@@ -126,14 +126,8 @@ class Notebook:
         return tuple(item for item in _ascending(self.leaves) if item.deadline >= self.view.leaf_deadline)
 
     def anchorable(self) -> RoundEvidence:
-        """Return the score commitments to anchor.
-
-        With hidden updates they come with their receipts, and there are none until these make a roster.
-        """
-        if self.config.privacy is None:
-            return self.fragment(commitments=_ascending(self.commitments))
-        reveals = _ascending(self.reveals) if roster_of(self.config, self.reveals.values()) else ()
-        return self.fragment(commitments=tuple(self.commitments[r.index] for r in reveals), reveals=reveals)
+        """Return the score commitments to anchor, with the reveals that the privacy mode adds to them."""
+        return mode_of(self.config).anchorable(self)
 
     def _is_signed(self, item: Signed) -> bool:
         """Return whether the member that a leaf, score commitment or receipt names has signed it."""
@@ -228,7 +222,7 @@ class Notebook:
                 self._take_reveals(self.fragment(reveals=early))
 
     def _take_reveals(self, fragment: RoundEvidence) -> None:
-        early = self.commitments.values() if self.config.privacy is not None else ()
+        early = self.commitments.values() if mode_of(self.config).reveals_at_once else ()
         commitments = {item.index: item.commitment for item in self.scored or early}
         for reveal in fragment.reveals:
             if len(reveal.scores) != self.config.capacity or reveal.index in self.view.discredited:

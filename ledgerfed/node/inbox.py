@@ -6,6 +6,7 @@ import threading
 
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.evidence_pool import Notebook
+from ledgerfed.node.privacy import mode_of
 from ledgerfed.protocol.evidence import RoundEvidence
 
 
@@ -37,5 +38,4 @@ class Inbox:
         """Return an upper limit for the bytes of one round's evidence in this federation."""
         config = self._chain.config
         members, scores = config.capacity, len(config.committee) * config.capacity
-        hidden = 0 if config.privacy is None else config.gates.max_payload_bytes * 2 * (config.faults + 1)
-        return 4096 + 2048 * members + 16 * scores + hidden
+        return 4096 + 2048 * members + 16 * scores + mode_of(config).extra_bytes(config)

@@ -35,16 +35,16 @@ from ledgerfed.node.relayer import acknowledged
 from ledgerfed.node.reporting import IN_DOUBT, SIT_OUT, Reporter
 from ledgerfed.node.restore_mark import restored_here
 from ledgerfed.node.signing import Signing
-from ledgerfed.node.trainer import COMMIT
+from ledgerfed.node.trainer import COMMIT, SEEN
 from ledgerfed.node.validator import SCORES, SIGNED
 from ledgerfed.node.witnesses import Witnesses
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import EMPTY
 from ledgerfed.protocol.manifest import Reason
-from ledgerfed.tasks.forecast.local_data import SEEN
 
 if TYPE_CHECKING:
     from ledgerfed.network import InProcessTransport
+    from ledgerfed.node.context import NodeContext
     from ledgerfed.store.journal import Restored
 
 
@@ -78,6 +78,20 @@ class Recovery:
         self._unsure_in: bytes | None = None
         self._restored: Restored | None = None
         self._transport.serve(self._chain.index, WORD, self._show)
+
+    @classmethod
+    def of(cls, node: NodeContext, witnesses: Witnesses) -> Recovery:
+        """Return this role in a node, with those of the shared parts that it uses."""
+        return cls(
+            chain=node.chain,
+            inbox=node.inbox,
+            signing=node.signing,
+            publisher=node.publisher,
+            archive=node.archive,
+            reporter=node.reporter,
+            transport=node.ports.transport,
+            witnesses=witnesses,
+        )
 
     def check(self) -> None:
         """Set `silent` while the key may have signed something in this round that the journal lacks."""

@@ -22,6 +22,7 @@ from ledgerfed.node.evidence_pool import UNSIGNED, Notebook
 from ledgerfed.node.inbox import Inbox
 from ledgerfed.node.listening import Listener
 from ledgerfed.node.messages import RECEIPT, Statement
+from ledgerfed.node.privacy import mode_of
 from ledgerfed.node.publishing import Publisher
 from ledgerfed.node.reporting import Reporter
 from ledgerfed.node.signing import Signing
@@ -35,6 +36,7 @@ from ledgerfed.protocol.signature import SIGNATURE_BYTES
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
+    from ledgerfed.node.context import NodeContext
     from ledgerfed.node.pacing import Pacing
 
 SEAL, ANCHOR, SENT = "seal", "anchor", "sent certificate"
@@ -79,6 +81,30 @@ class Relayer:
         self._validator = validator
         self._reread: Notebook | None = None
         self._called_for: tuple[bytes, int] | None = None
+
+    @classmethod
+    def of(
+        cls,
+        node: NodeContext,
+        validator: Validator,
+        *,
+        seeing: Callable[[bytes], Collection[int]],
+        pacing: Pacing | None,
+    ) -> Relayer:
+        """Return this role in a node, with those of the shared parts that it uses."""
+        return cls(
+            chain=node.chain,
+            inbox=node.inbox,
+            timing=node.timing,
+            signing=node.signing,
+            publisher=node.publisher,
+            listener=node.listener,
+            reporter=node.reporter,
+            ledger=node.ports.ledger,
+            validator=validator,
+            seeing=seeing,
+            pacing=pacing,
+        )
 
     def acknowledge(self) -> None:
         """Sign receipts for the leaves that have arrived, if it is this member's turn."""
@@ -222,7 +248,7 @@ class Relayer:
     def _known_evidence(self) -> RoundEvidence | None:
         """Return the evidence collected here, after requesting missing pieces from the validators."""
         notebook = self._inbox.notebook
-        if self._chain.config.privacy is not None and notebook.opened is None:
+        if not mode_of(self._chain.config).is_complete(notebook):
             return None
         due = {item.index for item in notebook.scored or ()} - self._chain.view.discredited
         revealed = notebook.scored is not None and due <= notebook.reveals.keys()

@@ -20,6 +20,7 @@ from __future__ import annotations
 from typing import Final
 
 from ledgerfed.node.chain_view import ChainView
+from ledgerfed.node.context import NodeContext
 from ledgerfed.node.inbox import Inbox
 from ledgerfed.node.reporting import EVER, NO_UPDATE, Reporter
 from ledgerfed.node.signing import Signing
@@ -44,6 +45,13 @@ class News:
         self._task = task
         self._found: tuple[bytes, object] | None = None
         self._reason_since: tuple[bytes, int] | None = None
+
+    @classmethod
+    def of(cls, node: NodeContext, task: NodeTask) -> News:
+        """Return this role in a node, with those of the shared parts that it uses."""
+        return cls(
+            chain=node.chain, inbox=node.inbox, signing=node.signing, reporter=node.reporter, task=task
+        )
 
     def joins(self) -> bool:
         """Return whether the node takes part in the open round; once it has committed, it does."""

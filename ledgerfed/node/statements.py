@@ -27,6 +27,7 @@ from ledgerfed.protocol.statement import BINDING_BYTES, MAX_STATEMENT_BYTES, Mem
 
 if TYPE_CHECKING:
     from ledgerfed.network import InProcessTransport
+    from ledgerfed.node.context import NodeContext
     from ledgerfed.store.blobs import BlobStore
 
 
@@ -58,6 +59,21 @@ class Statements:
         self._blobs = blobs
         self._own = own
         self._transport.subscribe(STATEMENT, self._chain.index)
+
+    @classmethod
+    def of(cls, node: NodeContext, statement: Callable[[], bytes]) -> Statements:
+        """Return this role in a node, with those of the shared parts that it uses."""
+        return cls(
+            chain=node.chain,
+            inbox=node.inbox,
+            signing=node.signing,
+            publisher=node.publisher,
+            fetcher=node.fetcher,
+            reporter=node.reporter,
+            transport=node.ports.transport,
+            blobs=node.ports.blobs,
+            own=statement,
+        )
 
     def salt(self) -> bytes:
         """Return the salt of this round's leaf; report a statement that is signed with another key."""

@@ -1,18 +1,20 @@
 """What the roles of a node ask of its task: updates, scores, and when a round is due.
 
-`tasks.forecast.learner` and `tasks.risk.learner` are the implementations for a member's own files,
-`node.secure.sums` that for hidden updates, and `tasks.network.learner` that for a network.
+With open updates a task subclasses `NodeTask`. For secure sums it gives `Summands`, and `node.secure.sums`
+is the `NodeTask` that hides them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 from ledgerfed.consensus import RoundInput
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.protocol.entry import Entry
+from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.training.self_check import unless_refused
@@ -20,41 +22,97 @@ from ledgerfed.training.task import RoundStart, Task, is_honest
 
 if TYPE_CHECKING:
     from ledgerfed.node.context import NodeContext
+    from ledgerfed.node.pacing import Pacing
+    from ledgerfed.training.sum_task import SumTask
 
 
-class NodeTask(Protocol):
-    """A task whose data change while the node runs, and which may have too few of them to send anything."""
+class NodeTask(ABC):
+    """A task whose data may change while the node runs, and which may have too few of them to send anything.
 
+    `pacing` says how long nodes wait for each other's work; a task has one if its scheme has shards.
+    """
+
+    __slots__ = ()
+    pacing: Pacing | None = None
+
+    @abstractmethod
     def update(self, start: RoundStart) -> Update | Entry | VectorUpdate:
         """Return the member's update, or the entry that hides it; errors: PendingError, `Task.update`'s."""
 
+    @abstractmethod
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         """Return what `Task.scores` does; PendingError: not yet."""
 
-    def renew(self) -> None:
-        """Read the member's data again if that is due; an error is reported, and the old data stay."""
-
-    def may_send(self) -> bool:
-        """Return whether the member has data enough for an update; a shortage is reported once."""
-
-    def may_score(self) -> bool:
-        """Return whether the member has data enough to score the others' updates."""
-
+    @abstractmethod
     def news(self) -> object | None:
-        """Return None unless a round is worth its gas; else a value that changes with further news."""
+        """Return None unless a round is worth its gas; else a value that changes with further news.
+
+        A task that takes part in every round returns the chain view's `opened_at`.
+        """
 
     def without_news(self) -> str:
         """Return what a member is told when it joins a round without news of its own."""
+        return ""
+
+    def has_changed(self) -> bool:
+        """Return whether the member's data may have changed since they were read; an idle node then acts."""
+        return False
+
+    def renew(self) -> None:
+        """Read the member's data again if that is due; an error is reported, and the old data stay."""
+        return
+
+    def may_send(self) -> bool:
+        """Return whether the member has data enough for an update; a shortage is reported once."""
+        return True
+
+    def may_score(self) -> bool:
+        """Return whether the member has data enough to score the others' updates."""
+        return True
+
+    def follow(self) -> None:
+        """Take in messages and the results of work beside the agent; called first in every step."""
+        return
+
+    def release(self, opening: Opening, payload: bytes) -> None:
+        """Let peers pull the shards of the update that this node opens."""
+        del opening, payload
 
     def is_finished(self) -> bool:
         """Return whether further rounds would add nothing, so that a node with a last round may end early."""
+        return False
+
+    def has_more_to_tell(self) -> bool:
+        """Return whether a report to the member is still to come; a node whose rounds are over awaits it."""
+        return False
+
+    def close(self) -> None:
+        """End the work beside the agent; called before the node's links and store are closed."""
+        return
 
 
 TaskMaker = Callable[["NodeContext"], NodeTask]
+"""Makes a node's task from the node's shared parts."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Summands:
+    """A member's part in secure sums: `task` cuts its data into batches of bounded vectors.
+
+    `renew` and `has_changed` are those of a `NodeTask`. `has_withdrawn` says whether one of these subjects
+    has withdrawn consent; a batch with such a subject is not sent. A task that `ends_without_batch` is
+    finished once too few members offer another batch; any other waits for new data.
+    """
+
+    task: SumTask
+    renew: Callable[[], None] = lambda: None
+    has_changed: Callable[[], bool] = lambda: False
+    has_withdrawn: Callable[[Sequence[str]], bool] = lambda _subjects: False
+    ends_without_batch: bool = False
 
 
 @dataclass(frozen=True, slots=True)
-class EveryRound:
+class EveryRound(NodeTask):
     """A task whose data never change, and which takes part in every round, as in a simulation."""
 
     _chain: ChainView
@@ -67,20 +125,5 @@ class EveryRound:
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         return self._task.scores(index, given, held)
 
-    def renew(self) -> None:
-        pass
-
-    def may_send(self) -> bool:
-        return True
-
-    def may_score(self) -> bool:
-        return True
-
     def news(self) -> object:
         return self._chain.view.opened_at
-
-    def without_news(self) -> str:
-        return ""
-
-    def is_finished(self) -> bool:
-        return False

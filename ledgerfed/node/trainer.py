@@ -35,9 +35,12 @@ from ledgerfed.training.task import RoundStart
 
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
+    from ledgerfed.node.context import NodeContext
     from ledgerfed.store.blobs import BlobStore
 
 COMMIT, DRAFT = "commit", "draft"
+SEEN = "seen"
+"""The journal step in which a task may record which of its data are behind the round's update."""
 _BOUND = struct.Struct("<32sQ")
 """The header of a draft, before the payload: base model and sample count, which the leaf binds."""
 
@@ -67,6 +70,34 @@ class Trainer:
     _told: tuple[bytes, str] | None = None
     before_opening: Callable[[], None] = lambda: None
     release: Callable[[Opening, bytes], None] = lambda _opening, _payload: None
+
+    @classmethod
+    def of(
+        cls,
+        node: NodeContext,
+        task: NodeTask,
+        *,
+        witnesses: Witnesses,
+        statements: Statements,
+        before_opening: Callable[[], None],
+    ) -> Trainer:
+        """Return this role in a node, with those of the shared parts that it uses."""
+        return cls(
+            _chain=node.chain,
+            _inbox=node.inbox,
+            _timing=node.timing,
+            _signing=node.signing,
+            _publisher=node.publisher,
+            _archive=node.archive,
+            _reporter=node.reporter,
+            _ledger=node.ports.ledger,
+            _blobs=node.ports.blobs,
+            _task=task,
+            _witnesses=witnesses,
+            _statements=statements,
+            before_opening=before_opening,
+            release=task.release,
+        )
 
     def while_open(self, occasion: object = None) -> None:
         """Fit, commit and publish the signed leaf.

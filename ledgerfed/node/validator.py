@@ -30,6 +30,7 @@ from ledgerfed.node.evidence_pool import UNSIGNED
 from ledgerfed.node.fetching import Fetcher
 from ledgerfed.node.inbox import Inbox
 from ledgerfed.node.messages import SIGNATURE, Statement
+from ledgerfed.node.privacy import mode_of
 from ledgerfed.node.publishing import Publisher
 from ledgerfed.node.reporting import Reporter
 from ledgerfed.node.signing import Signing
@@ -45,6 +46,7 @@ from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.typed_data import certificate_digest
 
 if TYPE_CHECKING:
+    from ledgerfed.node.context import NodeContext
     from ledgerfed.node.pacing import Pacing
     from ledgerfed.store.blobs import BlobStore
 
@@ -84,6 +86,22 @@ class Validator:
         self._certified: Outcome | None = None
         self._heard_in_time: frozenset[int] = frozenset()
 
+    @classmethod
+    def of(cls, node: NodeContext, task: NodeTask) -> Validator:
+        """Return this role in a node, with those of the shared parts that it uses."""
+        return cls(
+            chain=node.chain,
+            inbox=node.inbox,
+            timing=node.timing,
+            signing=node.signing,
+            publisher=node.publisher,
+            fetcher=node.fetcher,
+            reporter=node.reporter,
+            blobs=node.ports.blobs,
+            task=task,
+            pacing=task.pacing,
+        )
+
     @property
     def outcome(self) -> Outcome | None:
         """The outcome that this validator has certified for the present scored transcript, or None."""
@@ -114,7 +132,7 @@ class Validator:
         except NotFoundError as error:  # the model or other input has not arrived; the trainer goes on
             self._reporter.note("wait", str(error))
             return
-        receipts = () if self._chain.config.privacy is None else fragment.reveals
+        receipts = fragment.reveals if mode_of(self._chain.config).reveals_at_once else ()
         public = self._inbox.notebook.fragment(commitments=fragment.commitments, reveals=receipts)
         if self._publisher.publish_evidence("score commitment", public):
             self._reporter.report("score", to_hex(fragment.commitments[0].commitment))

@@ -41,6 +41,7 @@ from ledgerfed.replay.epochs import Epoch
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
     from ledgerfed.network import InProcessTransport
+    from ledgerfed.node.context import NodeContext
 
 SURE: Final = "sure of epoch"
 """The journal step that says that an epoch was confirmed."""
@@ -77,6 +78,21 @@ class Witnesses:
         self._transport = transport
         self._named = frozenset(named)
         self._heard: defaultdict[bytes, deque[bytes]] = defaultdict(partial(deque, maxlen=MAX_KEPT))
+
+    @classmethod
+    def of(cls, node: NodeContext, named: Collection[Validators]) -> Witnesses:
+        """Return this role in a node, with those of the shared parts that it uses."""
+        return cls(
+            chain=node.chain,
+            inbox=node.inbox,
+            timing=node.timing,
+            signing=node.signing,
+            publisher=node.publisher,
+            reporter=node.reporter,
+            ledger=node.ports.ledger,
+            transport=node.ports.transport,
+            named=named,
+        )
 
     def listen(self) -> None:
         """Record the transcripts that other validators publish as final, and since when a quorum has.

@@ -39,6 +39,7 @@ from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 from ledgerfed.replay import FederationState
 from ledgerfed.series import Panel, split
 from ledgerfed.store import Store, open_store
+from ledgerfed.tasks.forecast.learner import forecast_task
 
 NODES = 4
 MOST_NODES = 7
@@ -212,21 +213,23 @@ class World:
                 store.blobs,
                 shares=store.shares,
             )
-            if index in self.tasks:
-                parts = ports, self.tasks[index], self.deployed_in, self.seen.append
-                self.agents[index] = NodeAgent.for_task(self.config, index, *parts)
-                continue
-            family = self.families[index]
+            task = self.tasks.get(index)
+            if task is None:
+                family = self.families[index]
+                ports = self.wrap(index, ports)
+                task = forecast_task(
+                    self.rows(index),
+                    family=load_family(family) if isinstance(family, str) else family,
+                    make_update=self.updates.get(index, honest_update),
+                    news_rows=self.news_rows,
+                )
             self.agents[index] = NodeAgent(
                 self.config,
                 index,
-                self.wrap(index, ports),
-                self.rows(index),
-                load_family(family) if isinstance(family, str) else family,
+                ports,
+                task,
                 self.deployed_in,
-                self.updates.get(index, honest_update),
                 self.seen.append,
-                news_rows=self.news_rows,
                 named=self.named,
                 statement=lambda index=index: self.statements.get(index, b""),
             )

@@ -236,7 +236,7 @@ def test_a_models_shard_that_an_update_names_is_never_deleted(new_world) -> None
     sites.run(1, until=lambda: bool(world.gateway().state().round > 1))
     world.agents[3].node.follow()
     named, other = world.agents[3].base_model().shards
-    task = world.agents[3]._task
+    task = world.agents[3].task
     honest = task.update
     task.update = lambda start: replace(update := honest(start), shards=(named, update.shards[1]))
     sites.run(3)

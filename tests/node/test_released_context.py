@@ -40,7 +40,7 @@ def test_the_released_members_are_read_called_and_set_with_a_warning(world) -> N
 def test_roles_that_are_given_the_whole_context_play_a_round(world) -> None:
     agent = world.agents[world.relayer()]
     node = agent.node
-    agent._rows = rows = OwnRows(node, agent._rows._read_table, agent._rows._family)
+    rows = OwnRows(node, agent.task.rows._read_table, agent.task.rows._family)
     agent.witnesses = Witnesses(node)
     agent._recovery = Recovery(node=node, witnesses=agent.witnesses)
     behind = SeriesBehind(node, rows)

@@ -126,7 +126,7 @@ class Round:
 
     def _opener(self):
         self.node.chain.view, self.node.inbox.notebook = self.scored, replace(self.whole, opened=None)
-        sums = self.agent._sums
+        sums = self.agent.task
         return Opener(self.node, self.node.ports.shares, sums._batches, sums._spendings, sums.holder)
 
     def _vote(self, one):

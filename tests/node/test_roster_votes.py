@@ -34,12 +34,12 @@ def anchored_without_the_victim(new_world, monkeypatch):
     watched = Watched(new_world, monkeypatch, nodes=7, holders=7)
     watched.start()
     agents = watched.world.agents
-    holder = agents[0]._sums.holder
+    holder = agents[0].task.holder
     true = holder.receipts
     holder.receipts = lambda *given: tuple(GATED if i == VICTIM else s for i, s in enumerate(true(*given)))
-    agents[LATE]._sums.may_score = lambda: False
+    agents[LATE].task.may_score = lambda: False
     for agent in agents.values():
-        agent._open_sum = lambda: None
+        agent.task.while_scored = lambda: None
     watched.run(
         1, lambda: all(a.view.phase is Phase.SCORED and a.node.inbox.notebook.scored for a in agents.values())
     )
@@ -49,7 +49,7 @@ def anchored_without_the_victim(new_world, monkeypatch):
 def signed_roster(watched, index):
     """Let an honest holder sign its roster, and each faulty one the same roster twice; return its hash."""
     world, network = watched.world, watched.network
-    del world.agents[index]._open_sum
+    del world.agents[index].task.while_scored
     world.agents[index].step(1)
     vote = next(RosterVote.from_bytes(m.data) for m in network.said if (m.topic, m.sender) == (VOTE, index))
     digest = roster_digest(world.federation, watched.dealt[0].terms.hash(), vote.roster)

@@ -39,7 +39,7 @@ def test_a_member_with_one_series_in_three_spellings_sends_nothing_and_is_told_w
     world.run(1, until=lambda: {"commit", "no update"} & {*world.steps(0)} and "commit" in world.steps(1))
     told = {step.step: step.detail for step in world.seen if step.index == 0}
     assert "commit" not in told
-    assert not world.agents[0]._task.may_score()
+    assert not world.agents[0].task.may_score()
     assert told["no update"].startswith("1 series here, and this federation asks for 3")
     assert told["note"].startswith("3 ids count as 1 in the privacy rules")
 
@@ -71,7 +71,7 @@ def test_what_an_earlier_release_may_have_sent_in_a_batch_without_a_record_is_sp
 
     world, _ = secure(new_world, task=Resliced)
     world.start(0)
-    node, spendings = world.agents[0].node, world.agents[0]._sums._spendings
+    node, spendings = world.agents[0].node, world.agents[0].task._spendings
     node.follow()
     spendings.spent()
     node.chain.view = replace(

@@ -18,6 +18,7 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.node.secure.opener import Opener
 from ledgerfed.node.secure.sums import NodeSums
+from ledgerfed.node.task import Summands
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.protocol.privacy import SecureSum
@@ -280,7 +281,7 @@ def test_a_joiner_meets_only_new_values_and_holds_shares_at_once(watch):
     world.announce(replace(world.config, committee=(1, 2, 3, 4)), {4: world.key(4).address}, voters=(0, 1, 2))
     watched.run(2, until=lambda: world.view().epoch.number == 1)
     watched.members[4] = Numbers()
-    world.tasks[4] = lambda node: NodeSums(node, watched.members[4])
+    world.tasks[4] = lambda node: NodeSums(node, Summands(task=watched.members[4]))
     watched.kill(1)  # so the quorum needs the joiner
     watched.start(4)
     watched.run(2)

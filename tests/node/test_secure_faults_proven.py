@@ -84,7 +84,7 @@ def test_a_false_share_gets_no_receipt_and_proves_no_fault(watched, cheated, rea
 @pytest.mark.threat("H5")
 @pytest.mark.parametrize("liar", [3, pytest.param(0, marks=pytest.mark.slow)])
 def test_a_false_part_is_left_out_and_charged_to_its_holder(watched, monkeypatch, liar):
-    holder = watched.world.agents[liar]._sums.holder
+    holder = watched.world.agents[liar].task.holder
     true = holder.share_of_sum
     monkeypatch.setattr(holder, "share_of_sum", lambda *arguments: moved(true(*arguments), 1))
     watched.network.fault = lambda message, _: (
@@ -125,11 +125,11 @@ def test_a_faulty_relayer_cannot_have_a_sum_of_a_few_chosen_members_opened(
     """It receipts only the chosen of seven members, and anchors that with two honest holders' receipts."""
     watched = Watched(new_world, monkeypatch, nodes=7, holders=4)
     watched.start()
-    holder = watched.world.agents[0]._sums.holder
+    holder = watched.world.agents[0].task.holder
     true = holder.receipts
     monkeypatch.setattr(holder, "receipts", lambda *given: (*true(*given)[:chosen], *[GATED] * (8 - chosen)))
     monkeypatch.setattr(evidence_pool, "roster_of", lambda *_: (0,))  # a relayer anchors whatever it has
-    monkeypatch.setattr(watched.world.agents[3]._sums, "may_score", lambda: False)
+    monkeypatch.setattr(watched.world.agents[3].task, "may_score", lambda: False)
     watched.run(1)
 
     assert chosen >= watched.world.config.min_updates

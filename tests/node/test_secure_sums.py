@@ -38,7 +38,7 @@ def test_no_share_is_left_in_any_directory_once_its_batch_is_over(new_world):
     world, _ = secure(new_world)
     world.start()
     world.run(1, until=lambda: world.phase() is Phase.SCORED)
-    shares = [share for agent in world.agents.values() for share in agent._sums.dealer._shown.shares]
+    shares = [share for agent in world.agents.values() for share in agent.task.dealer._shown.shares]
 
     def stored():
         files = [path.read_bytes() for path in world.directory.rglob("*") if path.is_file()]
@@ -57,7 +57,7 @@ def test_too_few_members_with_a_batch_spend_nothing_and_send_no_transaction(new_
     world.run(2, until=lambda: world.view().is_idle(world.view().block - 20))
 
     assert (world.view().round, world.phase()) == (2, Phase.OPEN)
-    assert [*world.agents[3]._sums._spendings.spent().spans] == ["0"]
+    assert [*world.agents[3].task._spendings.spent().spans] == ["0"]
     assert world.steps(0).count("no update") == 1
 
     members[1].batches = 2

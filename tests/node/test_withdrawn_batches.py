@@ -9,6 +9,7 @@ from support.secure_world import CASES, Numbers, opened_sums, total_of
 
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.node.secure.sums import NodeSums
+from ledgerfed.node.task import Summands
 from ledgerfed.protocol.privacy import SecureSum
 
 
@@ -24,7 +25,9 @@ class Remaining(Numbers):
 def test_a_committed_batch_with_a_withdrawn_patient_enters_no_sum(new_world):
     members = {index: Remaining() for index in range(5)}
     tasks = {
-        index: lambda node, own=own: NodeSums(node, own, has_withdrawn=lambda s: bool(own.withdrawn & {*s}))
+        index: lambda node, own=own: NodeSums(
+            node, Summands(task=own, has_withdrawn=lambda s: bool(own.withdrawn & {*s}))
+        )
         for index, own in members.items()
     }
 
@@ -39,4 +42,4 @@ def test_a_committed_batch_with_a_withdrawn_patient_enters_no_sum(new_world):
 
     assert opened_sums(world)[0].total == total_of(members[index].made[0] for index in range(4))
     assert world.reasons(2) == ["admitted"] * 5
-    assert [*world.agents[4]._sums._spendings.spent().spans] == ["1"]
+    assert [*world.agents[4].task._spendings.spent().spans] == ["1"]

@@ -7,7 +7,7 @@ def replace_validator(agent, kind) -> None:
     """The agent's relayer and challenger keep the validator that they were given."""
     node = agent.node
     shared = node.chain, node.inbox, node.timing, node.signing, node.publisher
-    agent._validator = kind(*shared, node.fetcher, node.reporter, node.ports.blobs, agent._task)
+    agent._validator = kind(*shared, node.fetcher, node.reporter, node.ports.blobs, agent.task)
 
 
 def replace_relayer(agent, kind) -> None:

@@ -9,6 +9,7 @@ import numpy as np
 
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.node.secure.sums import NodeSums
+from ledgerfed.node.task import Summands
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.training.spent import Span
 from ledgerfed.training.sum_task import Summand
@@ -45,7 +46,9 @@ class Numbers:
 def secure(new_world, nodes=4, holders=4, task=Numbers, config=None, **options):
     """Found a secure federation, and return its world with each member's task; nothing is started."""
     members = {index: task() for index in range(nodes)}
-    tasks = {index: lambda node, own=own: NodeSums(node, own) for index, own in members.items()}
+    tasks = {
+        index: lambda node, own=own: NodeSums(node, Summands(task=own)) for index, own in members.items()
+    }
     shape = {"depth": max(2, (nodes - 1).bit_length()), "committee": tuple(range(holders)), **(config or {})}
 
     def hidden(open_config):

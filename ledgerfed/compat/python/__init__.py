@@ -17,9 +17,18 @@ from typing import Any, Final
 
 from ledgerfed.compat.moved_names import NAMES
 
-__all__ = ["AMENDED", "NAMES", "keep"]
+__all__ = ["AMENDED", "AMENDED_MODULES", "NAMES", "keep"]
 AMENDED: Final = ("consensus", "exchange", "network", "node", "series")
 """The packages that still export a name whose calls have changed; each has a module of its name here."""
+AMENDED_MODULES: Final = {
+    "forecasting.training.update": "node_bench",
+    "node.secure.sums": "node_sums",
+    "tasks.forecast.local_data": "node_rows",
+    "tasks.forecast.min_cohort": "node_series",
+    "tasks.forecast.simulation.trained_federation": "trained_federation",
+    "tasks.network.learner": "node_network",
+}
+"""The modules with such a name that not every node imports, each with the module here that amends it."""
 
 
 def keep(package: str) -> None:
@@ -32,6 +41,8 @@ def keep(package: str) -> None:
         namespace["__all__"] = sorted({*public, *homes})
     if short in AMENDED:
         import_module(f"{__name__}.{short}")
+    if short in AMENDED_MODULES:
+        import_module(f"{__name__}.{AMENDED_MODULES[short]}")
 
 
 def _is_public(name: str) -> bool:

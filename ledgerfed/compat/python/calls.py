@@ -49,7 +49,7 @@ def amends(today: type) -> Callable[[Kind], Kind]:
 
     def decorate(members: Kind) -> Kind:
         for name, member in vars(members).items():
-            if callable(member) or isinstance(member, property):
+            if callable(member) or isinstance(member, (property, classmethod)):
                 setattr(today, name, member)
         return members
 
@@ -78,7 +78,8 @@ def _either(present: Signature, former: Signature) -> Signature:
             default=... if parameter.default is Parameter.empty else parameter.default,
         )
         for parameter in (*former.parameters.values(), *present.parameters.values())
-        if parameter.name not in taken and parameter.kind is not Parameter.VAR_KEYWORD
+        if parameter.name not in taken
+        and parameter.kind not in (Parameter.VAR_KEYWORD, Parameter.VAR_POSITIONAL)
     }
     return present.replace(
         parameters=[*shared, Parameter("args", Parameter.VAR_POSITIONAL), *others.values()]

@@ -1,33 +1,37 @@
-"""A node that is given its rows once, as a `bench`, and the ports that a release asked of a program."""
+"""A node that is given rows or a `bench` in place of a task, and a program's own ports and tasks.
+
+Every node imports this module, so forecasting is imported only when a released call needs it.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any
+from functools import wraps
+from typing import TYPE_CHECKING, Any
 
 from ledgerfed.compat.notes import warn
 from ledgerfed.compat.python.calls import amends, besides
 from ledgerfed.compat.python.node_context import keep_context
+from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import LedgerFedError
-from ledgerfed.exchange import Design
-from ledgerfed.forecasting.training.local import PreparedSeries, Reading
-from ledgerfed.forecasting.training.update import TrainingContext, UpdateMaker, honest_update
-from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.models import Family
+from ledgerfed.membership.federation_file import FederationFile, Validators
 from ledgerfed.node.agent import NodeAgent
 from ledgerfed.node.archive import Archive
-from ledgerfed.node.context import Ports
+from ledgerfed.node.context import NodeContext, Ports
 from ledgerfed.node.reporting import Progress
+from ledgerfed.node.task import NodeTask, TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.released import keep_released
 from ledgerfed.replay import FederationState
-from ledgerfed.series.arrays import Floats
+from ledgerfed.training.task import RoundStart
 
-
-def forecast(design_rows: Design, theta: Floats) -> Floats:
-    """Return one-step forecasts of the rows that count, float64 [n], in the node's standardised units."""
-    return design_rows.X[design_rows.rows] @ theta
+if TYPE_CHECKING:
+    from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, Reading
+    from ledgerfed.forecasting.training.update import UpdateMaker
+    from ledgerfed.models import Family
+    from ledgerfed.series.arrays import Floats
 
 
 class _Port:
@@ -71,14 +75,109 @@ def _completed(ports: Ports, members: Callable[[], int]) -> Ports:
     return replace(ports, **added)
 
 
+class _ReleasedTask(NodeTask):
+    """A program's own task, which has the methods of the released protocol and no base class."""
+
+    def __init__(self, task: Any) -> None:
+        self._task = task
+
+    def update(self, start: RoundStart) -> Any:
+        return self._task.update(start)
+
+    def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> Any:
+        return self._task.scores(index, given, held)
+
+    def news(self) -> Any:
+        return self._task.news()
+
+    def without_news(self) -> Any:
+        return self._task.without_news()
+
+    def renew(self) -> None:
+        self._task.renew()
+
+    def may_send(self) -> Any:
+        return self._task.may_send()
+
+    def may_score(self) -> Any:
+        return self._task.may_score()
+
+    def is_finished(self) -> Any:
+        return self._task.is_finished()
+
+    def close(self) -> None:
+        if hasattr(self._task, "close"):
+            self._task.close()
+
+
+def _taking_released_tasks(today: Callable[..., None]) -> Callable[..., None]:
+    """Return the agent's constructor, for a task of any class."""
+
+    @wraps(today)
+    def init(
+        self: NodeAgent,
+        config: FederationConfig,
+        index: int,
+        ports: Ports,
+        task: Any,
+        *args: Any,
+        **named: Any,
+    ) -> None:
+        def make(node: NodeContext) -> NodeTask:
+            made = task(node)
+            return made if isinstance(made, NodeTask) else _ReleasedTask(made)
+
+        today(self, config, index, ports, make, *args, **named)
+
+    return init
+
+
+_init = _taking_released_tasks(NodeAgent.__init__)
+
+
+def _forecast_task(rows: Callable[[], Reading], make_update: UpdateMaker | None, **options: Any) -> TaskMaker:
+    from ledgerfed.forecasting.training.update import honest_update
+    from ledgerfed.tasks.forecast.learner import forecast_task
+
+    return forecast_task(rows, make_update=make_update or honest_update, **options)
+
+
+def _has_rows(*args: Any, **named: Any) -> bool:
+    """Return whether a call has a family where today's has the block of the deployment."""
+    return "family" in named or (len(args) > 5 and not hasattr(args[5], "__index__"))
+
+
 def _has_bench(*args: Any, **named: Any) -> bool:
-    return "bench" in named or (len(args) > 4 and isinstance(args[4], PreparedSeries))
+    return "bench" in named or (len(args) > 4 and not callable(args[4]))
+
+
+@besides(_init, "NodeAgent(rows, family)", "task=tasks.forecast.learner.forecast_task(rows)", _has_rows)
+def _init_with_rows(
+    self: NodeAgent,
+    config: FederationConfig,
+    index: int,
+    ports: Ports,
+    rows: Callable[[], Reading],
+    family: Family | None,
+    deployed_in: int,
+    make_update: UpdateMaker | None = None,
+    on_progress: Callable[[Progress], None] = lambda _: None,
+    news_rows: int = 1,
+    named: Collection[Validators] = (),
+    statement: Callable[[], bytes] = lambda: b"",
+    horizon: int = 1,
+) -> None:
+    task = _forecast_task(rows, make_update, family=family, horizon=horizon, news_rows=news_rows)
+    _init(self, config, index, ports, task, deployed_in, on_progress, named=named, statement=statement)
 
 
 @amends(NodeAgent)
 class _Agent:
     @besides(
-        NodeAgent.__init__, "NodeAgent(bench)", "rows=lambda: Reading((bench,)) with news_rows=0", _has_bench
+        _init_with_rows,
+        "NodeAgent(bench)",
+        "task=tasks.forecast.learner.forecast_task(lambda: Reading((bench,)), news_rows=0)",
+        _has_bench,
     )
     def __init__(
         self: Any,
@@ -88,26 +187,48 @@ class _Agent:
         bench: PreparedSeries,
         family: Family,
         deployed_in: int,
-        make_update: UpdateMaker = honest_update,
+        make_update: UpdateMaker | None = None,
         on_progress: Callable[[Progress], None] = lambda _: None,
     ) -> None:
-        reading, ports = Reading((bench,)), _completed(ports, lambda: len(self.view.members))
-        parts = (family, deployed_in, make_update, on_progress)
+        from ledgerfed.forecasting.training.local import Reading
+
+        reading = Reading((bench,))
         # A bench never gets new rows, and its node took part in every round.
-        NodeAgent.__init__(self, config, index, ports, lambda: reading, *parts, news_rows=0)
+        task = _forecast_task(lambda: reading, make_update, family=family, news_rows=0)
+        ports = _completed(ports, lambda: len(self.view.members))
+        _init(self, config, index, ports, task, deployed_in, on_progress)
 
+    @classmethod
+    def for_task(
+        cls: Any,
+        config: FederationConfig,
+        index: int,
+        ports: Ports,
+        task: TaskMaker,
+        deployed_in: int,
+        on_progress: Callable[[Progress], None] = lambda _: None,
+        named: Collection[Validators] = (),
+        statement: Callable[[], bytes] = lambda: b"",
+    ) -> Any:
+        """The released name of the constructor; as then, that of a subclass is not run."""
+        warn("NodeAgent.for_task", "NodeAgent with the same arguments")
+        agent = cls.__new__(cls)
+        _init(agent, config, index, ports, task, deployed_in, on_progress, named=named, statement=statement)
+        return agent
 
-@amends(TrainingContext)
-class _Context:
-    @besides(TrainingContext.__init__, "TrainingContext(bench=)", "prepared=", lambda *_, **n: "bench" in n)
-    def __init__(self: Any, bench: PreparedSeries, **others: Any) -> None:
-        TrainingContext.__init__(self, **{**others, "prepared": bench})  # `replace` gives both
+    def local_model(self: Any) -> LocalModel:
+        """Return the model that the node has fitted to its first series; FitError: there is none."""
+        from ledgerfed.tasks.forecast.learner import first_fit
 
-    @property
-    def bench(self: Any) -> Any:
-        """The released name of `prepared`."""
-        warn("TrainingContext.bench", "prepared")
-        return self.prepared
+        return first_fit(self)[1]
+
+    def personal_model(self: Any) -> Floats:
+        """Return the coefficients of the node's first series with the global model as prior, float64 [d]."""
+        from ledgerfed.forecasting.personalisation import personalise
+        from ledgerfed.tasks.forecast.learner import first_fit
+
+        prepared, local = first_fit(self)
+        return personalise(prepared, local, self.base_model())
 
 
 @amends(Archive)
@@ -127,6 +248,4 @@ class _File:
 
 
 keep_context()
-
-Workbench = PreparedSeries
-"""What `ledgerfed.node.walk` called a prepared series."""
+keep_released(__name__)

@@ -6,10 +6,9 @@ from collections.abc import Callable
 from functools import wraps
 from inspect import signature
 from operator import attrgetter
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.compat.notes import warn
-from ledgerfed.forecasting.training.update import UpdateMaker
 from ledgerfed.node.challenger import Challenger
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.recovery import Recovery
@@ -19,9 +18,12 @@ from ledgerfed.node.statements import Statements
 from ledgerfed.node.trainer import Trainer
 from ledgerfed.node.validator import Validator
 from ledgerfed.node.witnesses import Witnesses
-from ledgerfed.tasks.forecast.learner import NodeForecasting
-from ledgerfed.tasks.forecast.local_data import OwnRows
-from ledgerfed.tasks.forecast.min_cohort import SeriesBehind
+
+if TYPE_CHECKING:
+    from ledgerfed.forecasting.training.update import UpdateMaker
+    from ledgerfed.node.task import NodeTask
+    from ledgerfed.tasks.forecast.local_data import OwnRows
+    from ledgerfed.tasks.forecast.min_cohort import SeriesBehind
 
 MEMBERS: Final = {
     "chain": "config view head obstacle is_validator rank",
@@ -34,10 +36,7 @@ MEMBERS: Final = {
     "reporter": "actions_taken report note sent",
 }
 """For each part of a `NodeContext`, the released members that it has today."""
-ROLES: Final = (
-    *(Challenger, News, OwnRows, Recovery, Relayer),
-    *(SeriesBehind, Statements, Trainer, Validator, Witnesses),
-)
+ROLES: Final = (Challenger, News, Recovery, Relayer, Statements, Trainer, Validator, Witnesses)
 _PLACES: Final = {
     **{part: part for part in (*MEMBERS, "archive")},
     **{port: f"ports.{port}" for port in ("ledger", "transport", "blobs")},
@@ -45,12 +44,18 @@ _PLACES: Final = {
 """Where a `NodeContext` has the argument of a role, by the parameter's name."""
 
 
+def _forecasting(*args: Any, **named: Any) -> NodeTask:
+    from ledgerfed.tasks.forecast.learner import NodeForecasting
+
+    return NodeForecasting.of(*args, **named)
+
+
 def _of_news(node: NodeContext, rows: OwnRows, behind: SeriesBehind, enough: int) -> tuple[object, ...]:
-    return (NodeForecasting.of(node, rows, behind, enough=enough),)
+    return (_forecasting(node, rows, behind, enough=enough),)
 
 
 def _of_validator(node: NodeContext, rows: OwnRows) -> tuple[object, ...]:
-    return (NodeForecasting.of(node, rows),)
+    return (_forecasting(node, rows),)
 
 
 def _of_trainer(
@@ -62,7 +67,7 @@ def _of_trainer(
     _make_update: UpdateMaker,
     _sat_out: bytes = b"",
 ) -> tuple[object, ...]:
-    return NodeForecasting.of(node, _rows, _behind, _make_update), _witnesses, _statements, _sat_out
+    return _forecasting(node, _rows, _behind, _make_update), _witnesses, _statements, _sat_out
 
 
 _WITH_TASK: Final[dict[type, Callable[..., tuple[object, ...]]]] = {
@@ -79,7 +84,7 @@ def keep_context() -> None:
         for name in names.split():
             setattr(NodeContext, name, _member(part, name))
     for role in ROLES:
-        _take_context(role)
+        take_context(role)
 
 
 def _member(part: str, name: str) -> property:
@@ -92,7 +97,8 @@ def _member(part: str, name: str) -> property:
     )
 
 
-def _take_context(role: Any) -> None:
+def take_context(role: Any) -> None:
+    """Let a role take a `NodeContext` in place of the parts that its constructor names."""
     today = role.__init__
     names = [name.removeprefix("_") for name in signature(role).parameters]
     parts = [_PLACES[name] for name in names if name in _PLACES]

@@ -2,50 +2,54 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-
 from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import ConfigurationError, FitError, InvalidValueError, NotFoundError
 from ledgerfed.node.context import NodeContext
+from ledgerfed.node.privacy import ModeSteps
 from ledgerfed.node.reporting import EVER
 from ledgerfed.node.secure.batches import Batches
 from ledgerfed.node.secure.dealer import Dealer
 from ledgerfed.node.secure.holder import Holder
 from ledgerfed.node.secure.opener import Opener
 from ledgerfed.node.secure.spending import Spendings
+from ledgerfed.node.task import NodeTask, Summands
 from ledgerfed.node.validator import SCORES
 from ledgerfed.protocol.entry import Entry
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.released import keep_released
 from ledgerfed.training.spent import Span, Spent
-from ledgerfed.training.sum_task import SumTask
 from ledgerfed.training.task import RoundStart
 
 
-class NodeSums:
-    """The `NodeTask` around a member's `SumTask`; `renew` reads its data again if that is due.
+class NodeSums(NodeTask, ModeSteps):
+    """The `NodeTask` that hides a member's `Summands`.
 
-    It adds three roles to a node: `dealer`, and on the committee `holder` and `opener`. `has_withdrawn`
-    is the dealer's.
+    It adds three roles to a node: `dealer`, and on the committee `holder` and `opener`.
     """
 
-    def __init__(
-        self,
-        node: NodeContext,
-        task: SumTask,
-        renew: Callable[[], None] = lambda: None,
-        has_withdrawn: Callable[[Sequence[str]], bool] = lambda _subjects: False,
-    ) -> None:
-        self._node, self._chain, self._renew = node, node.chain, renew
+    def __init__(self, node: NodeContext, summands: Summands) -> None:
+        self._node = node
+        self._chain = node.chain
+        self._summands = summands
+        self._task = task = summands.task
         self._batches = batches = Batches(node.chain, node.archive)
-        self._task, spans = task, (task.everything, self._upcoming)
-        self._spendings = Spendings(node.chain, node.signing, node.archive, node.reporter, *spans)
+        self._spendings = spendings = Spendings(
+            chain=node.chain,
+            signing=node.signing,
+            archive=node.archive,
+            reporter=node.reporter,
+            everything=task.everything,
+            upcoming=self._upcoming,
+        )
         if (shares := node.ports.shares) is None:
             raise ConfigurationError(
                 "a node of a secure federation keeps shares; give its `Ports` a `shares` store"
             )
-        self.dealer = Dealer(node, shares, batches, self._spendings, task, has_withdrawn)
+        self.dealer = Dealer(
+            node, shares, batches, spendings, task=task, has_withdrawn=summands.has_withdrawn
+        )
         self.holder = Holder(node, shares, batches, self.dealer.answer)
-        self.opener = Opener(node, shares, batches, self._spendings, self.holder)
+        self.opener = Opener(node, shares, batches, spendings, holder=self.holder)
         self._batch = 0
 
     def follow(self) -> None:
@@ -57,8 +61,17 @@ class NodeSums:
                 role.forget(batch)
             self._batch = batch
 
+    def before_opening(self) -> None:
+        self.dealer.show()
+
+    def while_scored(self) -> None:
+        self.opener.while_scored()
+
+    def has_changed(self) -> bool:
+        return self._summands.has_changed()
+
     def renew(self) -> None:
-        self._renew()
+        self._summands.renew()
 
     def may_send(self) -> bool:
         try:
@@ -79,13 +92,10 @@ class NodeSums:
     def news(self) -> object:
         return self._batches.current().name
 
-    def without_news(self) -> str:
-        return ""
-
     def is_finished(self) -> bool:
-        """Return whether a risk model has had its sums: too few members offer another batch."""
+        """Return whether a task that ends has had its sums: too few members offer another batch."""
         node, view = self._node, self._chain.view
-        if self._chain.config.risk is None or view.phase is not Phase.OPEN or not view.certified:
+        if not self._summands.ends_without_batch or view.phase is not Phase.OPEN or not view.certified:
             return False
         is_quiet = node.timing.is_idle() and not node.timing.should_wait()
         return is_quiet and not view.epoch.enough_updates.is_met(node.inbox.notebook.leaves)
@@ -105,3 +115,6 @@ class NodeSums:
         except (FitError, InvalidValueError):  # it would have sent nothing; its next turn says why
             return ()
         return () if summand is None else (*summand.spends, *summand.doubtful)
+
+
+keep_released(__name__)

@@ -8,13 +8,16 @@ Rules (ADR 24):
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
 import numpy as np
 
 from ledgerfed.consensus import RoundInput
+from ledgerfed.errors import FitError
 from ledgerfed.exchange import model_to_theta
+from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, Reading
 from ledgerfed.forecasting.training.scoring import give_verdicts
 from ledgerfed.forecasting.training.series_sum import series_updates
 from ledgerfed.forecasting.training.update import (
@@ -24,11 +27,15 @@ from ledgerfed.forecasting.training.update import (
     training_contexts,
 )
 from ledgerfed.modalities.same_ids import count_different
+from ledgerfed.models import Family
+from ledgerfed.node.agent import NodeAgent
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.fetching import Fetcher
+from ledgerfed.node.privacy import mode_of
 from ledgerfed.node.reporting import Reporter
 from ledgerfed.node.signing import Signing
+from ledgerfed.node.task import NodeTask, TaskMaker
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.payload import Update
 from ledgerfed.replay.rounds import CertifiedRound
@@ -38,8 +45,42 @@ from ledgerfed.training.self_check import unless_refused
 from ledgerfed.training.task import RoundStart
 
 
+def forecast_task(
+    read: Callable[[], Reading],
+    *,
+    family: Family | None = None,
+    horizon: int = 1,
+    news_rows: int = 1,
+    make_update: UpdateMaker = honest_update,
+) -> TaskMaker:
+    """Return what makes the task of a forecasting node for a `NodeAgent`, in either privacy mode.
+
+    `read` reads the member's rows at the start, and again when a round opens. Without a `family`, one is
+    selected for each series, for forecasts up to `horizon` rows ahead. `news_rows` new rows of a series make
+    it worth while to train again; with 0 the node takes part in every round. Secure sums use only `read`.
+    """
+
+    def make(node: NodeContext) -> NodeTask:
+        rows = OwnRows.of(node, read, family, horizon)
+        if mode_of(node.chain.config).hides_updates:
+            from ledgerfed.tasks.forecast.sums import NodeForecastSums
+
+            return NodeForecastSums(node, rows)
+        return NodeForecasting.of(node, rows, make_update=make_update, enough=news_rows)
+
+    return make
+
+
+def first_fit(agent: NodeAgent) -> tuple[PreparedSeries, LocalModel]:
+    """Return a forecasting node's first series, and the model fitted to it; FitError: there is none."""
+    rows = getattr(agent.task, "rows", None)
+    if not isinstance(rows, OwnRows):
+        raise FitError(f"node {agent.index} was given a task of its own, and fits no series")
+    return rows.fits()[0]
+
+
 @dataclass(eq=False)
-class NodeForecasting:
+class NodeForecasting(NodeTask):
     """The `NodeTask` of a member that forecasts; with `_enough` 0 it takes part in every round."""
 
     _chain: ChainView
@@ -65,7 +106,24 @@ class NodeForecasting:
     ) -> NodeForecasting:
         """Return the task of a node with these rows; `enough` new rows of a series are news."""
         behind = behind or SeriesBehind(node.chain, node.signing, node.reporter, rows)
-        return cls(node.chain, node.signing, node.fetcher, node.reporter, rows, behind, make_update, enough)
+        return cls(
+            _chain=node.chain,
+            _signing=node.signing,
+            _fetcher=node.fetcher,
+            _reporter=node.reporter,
+            _rows=rows,
+            _behind=behind,
+            _make_update=make_update,
+            _enough=enough,
+        )
+
+    @property
+    def rows(self) -> OwnRows:
+        """The member's rows as last read."""
+        return self._rows
+
+    def has_changed(self) -> bool:
+        return self._rows.has_changed()
 
     def renew(self) -> None:
         self._rows.renew()
@@ -76,9 +134,6 @@ class NodeForecasting:
     def may_score(self) -> bool:
         names = (prepared.name for prepared in self._rows.series)
         return count_different(names) >= self._chain.config.min_series
-
-    def is_finished(self) -> bool:
-        return False
 
     def news(self) -> object | None:
         if not self._enough:

@@ -24,13 +24,15 @@ from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, Rea
 from ledgerfed.modalities.same_ids import merged_note
 from ledgerfed.models import Family
 from ledgerfed.node.chain_view import ChainView
+from ledgerfed.node.context import NodeContext
 from ledgerfed.node.reporting import EVER, OLD_ROWS, Reporter
 from ledgerfed.node.signing import Signing
+from ledgerfed.node.trainer import SEEN
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
+from ledgerfed.released import keep_released
 from ledgerfed.replay.rounds import CertifiedRound
 from ledgerfed.series.arrays import Integers
 
-SEEN: Final = "seen"
 _BEFORE_ALL: Final = -(1 << 62)
 Newest = dict[str, int]
 """Maps each series' name to the time of its newest training row, in seconds since 1970 on its own clock."""
@@ -69,18 +71,31 @@ class OwnRows:
         self._trouble = ""
         self._fits: tuple[tuple[PreparedSeries, LocalModel], ...] = ()
 
+    @classmethod
+    def of(
+        cls, node: NodeContext, read: Callable[[], Reading], family: Family | None, horizon: int
+    ) -> OwnRows:
+        """Return the rows that `read` gives a node."""
+        return cls(node.chain, node.signing, node.reporter, read=read, family=family, horizon=horizon)
+
     @property
     def series(self) -> tuple[PreparedSeries, ...]:
         """Every series that takes part, as regression rows; empty while all are too short."""
         return self._reading.series
 
+    def has_changed(self) -> bool:
+        """Return whether the reader of the rows says that they may have changed since they were read."""
+        return isinstance(self._read_table, WatchedRows) and self._read_table.has_changed()
+
     def renew(self) -> None:
         """Read the rows again if they have changed, a quarter of the commit window is over, or a round."""
         chain = self._chain
-        opened_at, pause = chain.view.opened_at, max(1, chain.view.window // 4)
+        opened_at = chain.view.opened_at
         if self._read_at is not None:
-            has_changed = isinstance(self._read_table, WatchedRows) and self._read_table.has_changed()
-            if not has_changed and self._read_at[0] == opened_at and chain.head < self._read_at[1] + pause:
+            read_in_round, read_in_block = self._read_at
+            pause = max(1, chain.view.window // 4)
+            is_recent = read_in_round == opened_at and chain.head < read_in_block + pause
+            if not self.has_changed() and is_recent:
                 return
             self._read()
         else:
@@ -125,7 +140,8 @@ class OwnRows:
         self._reporter.note("left out", f"{prepared.name!r} is left out: {reason}", EVER)
 
     def _read(self) -> None:
-        before, self._trouble = self._trouble, ""
+        before = self._trouble
+        self._trouble = ""
         try:
             reading = self._read_table()
         except LedgerFedError as error:
@@ -135,14 +151,18 @@ class OwnRows:
             return
         self._reporter.unhindered(OLD_ROWS)
         if reading is not self._reading:
-            self._reading, self._fits = reading, ()
+            self._reading = reading
+            self._fits = ()
 
     def _fit(self) -> tuple[tuple[PreparedSeries, LocalModel], ...]:
-        fits, selected = [], selected_for_update([len(prepared.train.y) for prepared in self.series])
+        fits = []
+        selected = selected_for_update([len(prepared.train.y) for prepared in self.series])
         if self._family is None and selected < len(self.series):
             self._reporter.note("note", unselected(selected, len(self.series)), EVER)
         for place, prepared in enumerate(self._reporter.counted("fitting series", self.series)):
-            family = self._family or (None if place < selected else own_family(prepared.train.basis))
+            family = self._family
+            if family is None and place >= selected:
+                family = own_family(prepared.train.basis)
             try:
                 local, note = fit_or_select(prepared, family, self._horizon)
             except (FitError, InvalidValueError) as error:
@@ -162,3 +182,6 @@ def _trained_on(prepared: PreparedSeries) -> Integers:
     """Return the times of a series' training rows, int64 [n]."""
     rows = prepared.train
     return np.asarray(rows.times[rows.rows].astype("datetime64[s]").astype(np.int64))
+
+
+keep_released(__name__)

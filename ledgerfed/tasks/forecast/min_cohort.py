@@ -26,6 +26,7 @@ from ledgerfed.protocol.hashing import EMPTY, keccak, word
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.payload import Update, decode_update, encode_update, update_hash
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, clip_score
+from ledgerfed.released import keep_released
 from ledgerfed.series.arrays import Floats
 from ledgerfed.tasks.forecast.local_data import Newest, OwnRows
 
@@ -168,3 +169,6 @@ class SeriesBehind:
                 data = self._signing.journal.newest(link.federation, f"{_BEHIND}:")[1]
             self._last = None if data is None else parse_canonical(data)
         return self._last
+
+
+keep_released(__name__)

@@ -5,14 +5,27 @@ from __future__ import annotations
 from ledgerfed.forecasting.training.sums import ForecastSums
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.secure.sums import NodeSums
+from ledgerfed.node.task import Summands
+from ledgerfed.released import keep_released
 from ledgerfed.series import Panel
 from ledgerfed.tasks.forecast.local_data import OwnRows
 
 
-def forecast_sums(node: NodeContext, rows: OwnRows) -> NodeSums:
-    """Return the task of a node with these rows; no native model is fitted for it."""
+class NodeForecastSums(NodeSums):
+    """The `NodeTask` of a member whose `rows` go into secure sums."""
+
+    def __init__(self, node: NodeContext, rows: OwnRows) -> None:
+        super().__init__(node, forecast_summands(rows))
+        self.rows = rows
+
+
+def forecast_summands(rows: OwnRows) -> Summands:
+    """Return the summands of a member with these rows; no native model is fitted for them."""
 
     def panels() -> tuple[Panel, ...]:
         return tuple(prepared.panel for prepared in rows.series if prepared.panel is not None)
 
-    return NodeSums(node, ForecastSums(panels), rows.renew)
+    return Summands(task=ForecastSums(panels), renew=rows.renew, has_changed=rows.has_changed)
+
+
+keep_released(__name__)

@@ -10,15 +10,17 @@ from ledgerfed.consensus import RoundInput
 from ledgerfed.neural.learner import Learner
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.pacing import Pacing
+from ledgerfed.node.task import NodeTask
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.vector import VectorUpdate
+from ledgerfed.released import keep_released
 from ledgerfed.tasks.network.scoring import OwnLoss, Scoring
 from ledgerfed.tasks.network.shared_learner import SharedLearner
 from ledgerfed.tasks.network.training import Training
 from ledgerfed.training.task import RoundStart
 
 
-class NodeNetwork:
+class NodeNetwork(NodeTask):
     """The `NodeTask` of a member that trains a network.
 
     `learner` gets one call at a time. A `scorer` is a second learner on the same data, which evaluates while
@@ -33,7 +35,7 @@ class NodeNetwork:
         self._scoring = Scoring(node, evaluates)
         self._loss = OwnLoss(node, evaluates)
         self._opened_at = b""
-        self.pacing = Pacing(node)
+        self.pacing: Pacing = Pacing(node)
 
     def follow(self) -> None:
         """Take in what the work beside the agent has done, and tell the others this member's pace."""
@@ -59,7 +61,7 @@ class NodeNetwork:
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         return self._scoring.scores(index, given, held)
 
-    def is_evaluating(self) -> bool:
+    def has_more_to_tell(self) -> bool:
         """Return whether the newest model's loss on the member's data is still to be reported."""
         return self._loss.is_due()
 
@@ -68,12 +70,6 @@ class NodeNetwork:
         for part in (self._training, self._scoring, self._loss, self._node.fetcher.shards):
             part.close()
 
-    def renew(self) -> None:
-        pass
-
-    def may_send(self) -> bool:
-        return True
-
     def may_score(self) -> bool:
         self._scoring.begin()
         return True
@@ -81,8 +77,5 @@ class NodeNetwork:
     def news(self) -> object:
         return self._node.chain.view.opened_at
 
-    def without_news(self) -> str:
-        return ""
 
-    def is_finished(self) -> bool:
-        return False
+keep_released(__name__)

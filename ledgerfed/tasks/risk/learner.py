@@ -24,6 +24,7 @@ from ledgerfed.consensus import RoundInput
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.reporting import EVER, HELD_BACK, NO_UPDATE
+from ledgerfed.node.task import NodeTask
 from ledgerfed.node.work import PendingError
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.manifest import Manifest
@@ -123,7 +124,7 @@ class _Offer:
     drops: _Retractions
 
 
-class NodeRisk:
+class NodeRisk(NodeTask):
     """The `NodeTask` of a member that predicts risks; `read` returns the same object for unchanged files."""
 
     def __init__(self, node: NodeContext, basis: RiskBasis, read: Callable[[], Cohort]) -> None:
