@@ -80,11 +80,12 @@ def next_batch(
     needed = privacy.rows + rows_before(basis)
     if len(starts) < needed:
         raise InvalidValueError(_when(panels, border, len(starts), needed))
-    margin, series, cases = rows_between(basis.frequency), 0, 0
+    margin = rows_between(basis.frequency)
+    series = cases = 0
     parts = max(1, min(privacy.batches - opened, (len(starts) + margin) // (needed + margin)))
     for count in range(parts, 0, -1):  # a part with many gaps grows
         last = starts[(len(starts) + margin) // count - margin - 1]
-        batch = _batch(panels, basis, int(starts[0]), int(last), privacy.rows)
+        batch = _batch(panels, basis, first=int(starts[0]), last=int(last), rows=privacy.rows)
         series, cases = count_different(batch.names), batch.cases
         if series >= min_series and cases >= privacy.min_cases:
             return batch
@@ -115,18 +116,20 @@ def _when(panels: Sequence[Panel], border: int, have: int, needed: int) -> str:
 
 def _batch(panels: Sequence[Panel], basis: Basis, first: int, last: int, rows: int) -> Batch:
     """Return the batch of the periods that begin from second `first` to second `last`."""
-    series, names, end, cases = list[Design](), list[str](), last, 0
+    series, names = list[Design](), list[str]()
+    end = last
+    cases = 0
     for panel in panels:
         known, starts = _with_values(panel), _starts_of_values(panel)
         inside = known[(starts >= first) & (starts <= last)]
         if not inside.size:
             continue
         end = max(end, _end(panel, int(inside[-1])))
-        for design, own in _regression_rows(_cut(panel, basis, int(inside[0]), int(inside[-1])), basis):
-            if 2 * own >= rows:
+        for design, real in _regression_rows(_cut(panel, basis, int(inside[0]), int(inside[-1])), basis):
+            if 2 * real >= rows:
                 series.append(design)
                 names.append(panel.name)
-                cases += own
+                cases += real
     return Batch(Span(EVERY_SERIES, first, end), tuple(series), cases, tuple(names))
 
 
@@ -143,8 +146,10 @@ def _regression_rows(piece: Panel, basis: Basis) -> Iterator[tuple[Design, int]]
 
 def _cut(panel: Panel, basis: Basis, first: int, last: int) -> Panel:
     """Return the rows `first` to `last` of a panel, with what its covariates say of that time alone."""
-    times, used = panel.times[first : last + 1], {term.modality for term in basis.channels}
-    encodings, kept = {encoding.name: encoding for encoding in basis.encodings}, list[Modality]()
+    times = panel.times[first : last + 1]
+    used = {term.modality for term in basis.channels}
+    encodings = {encoding.name: encoding for encoding in basis.encodings}
+    kept: list[Modality] = []
     for modality in (one for one in panel.modalities if one.name in used):
         inside = (modality.times >= times[0]) & (modality.times <= times[-1])
         at, values = modality.times[inside], modality.values[inside]

@@ -113,7 +113,7 @@ def prepare(
     had = [column for column in basis.observed if train.present[column]]
     whole, train, fewer = (rows.where_standing(had) for rows in (whole, train, holdout))
     holdout = fewer if fewer.rows.any() else holdout
-    return PreparedSeries(whole, train, holdout, scale, panel.name, True, panel)
+    return PreparedSeries(whole, train, holdout, scale, panel.name, only_informed=True, panel=panel)
 
 
 def prepare_all(panel: Panel, seen: int, basis: Basis, scale: Standardisation) -> PreparedSeries:
@@ -126,7 +126,7 @@ def prepare_all(panel: Panel, seen: int, basis: Basis, scale: Standardisation) -
     spoiled = train.rows.any() and _blind_rows_spoil(train)
     had = [column for column in basis.observed if spoiled and train.present[column]]
     whole, train = (found.where_standing(had) for found in (whole, train))
-    return PreparedSeries(whole, train, train, scale, panel.name, bool(spoiled), panel)
+    return PreparedSeries(whole, train, train, scale, panel.name, only_informed=bool(spoiled), panel=panel)
 
 
 def _designs(
@@ -136,12 +136,15 @@ def _designs(
     whole = bridged_design(panel, basis, scale)
     real = basis.ahead or (panel.frequency.within_day and not sent)
     lived = panel if real else without_breaks(panel, seen)
-    return whole, whole if lived is panel else _repeating(with_targets(whole, lived, scale), whole)
+    if lived is panel:
+        return whole, whole
+    return whole, _repeating(with_targets(whole, lived, scale), whole)
 
 
 def _repeating(filled: Design, whole: Design) -> Design:
     """Return rows in which closed days repeat the observed covariates of the last open day, as its target."""
-    closed, columns = np.isnan(whole.y) & ~np.isnan(filled.y), list(filled.basis.observed)
+    closed = np.isnan(whole.y) & ~np.isnan(filled.y)
+    columns = list(filled.basis.observed)
     last_open = np.maximum.accumulate(np.where(closed, 0, np.arange(len(closed))))
     X = filled.X.copy()
     X[:, columns] = X[last_open][:, columns]

@@ -85,17 +85,19 @@ def _read(name: str, data: Data, names: Columns) -> ModalityTable:
     ids = names.series, _USUAL.series, *names.keys
     source = open_source(name, data, ids, names.time)
     dates = [column for column, cells in source.frame.items() if cells.dtype.kind == "M"]
-    time = (
-        source.find(names.time) or source.find(_USUAL.time) or (dates[0] if len(dates) == 1 else names.time)
-    )
+    fallback = dates[0] if len(dates) == 1 else names.time
+    time = source.find(names.time) or source.find(_USUAL.time) or fallback
     if time != names.time and source.find(time):
         source = open_source(name, data, ids, time)
-    series, frame, notes = source.find(ids[0]) or source.find(ids[1]), source.frame, source.notes
+    series = source.find(ids[0]) or source.find(ids[1])
+    frame, notes = source.frame, source.notes
     if any(keys := [source.find(key) for key in names.keys]) and not source.find(ids[0]):
         units = row_names([frame[key].tolist() if key else None for key in keys])
-        series, frame = ids[0], frame.drop(columns=[key for key in keys if key]).assign(**{ids[0]: units})
+        series = ids[0]
+        frame = frame.drop(columns=[key for key in keys if key]).assign(**{ids[0]: units})
     if series is None:
-        series, frame = ids[0], frame.assign(**{ids[0]: _EVERY_SERIES})
+        series = ids[0]
+        frame = frame.assign(**{ids[0]: _EVERY_SERIES})
         notes += (f"{source.origin} has no column {ids[0]!r}, so it applies to all series",)
     table = read_modality(source.origin, frame, id_col=series, time_col=time)
     said = (note.replace(table.origin, source.origin) for note in table.notes)
@@ -206,8 +208,8 @@ def with_modalities(
         if encoding.name in tables:
             names, values, said = _features(panels, encoding, tables[encoding.name], work, zone)
             panels = [
-                with_readings(panel, encoding.name, names, own)
-                for panel, own in zip(panels, values, strict=True)
+                with_readings(panel, encoding.name, names, readings)
+                for panel, readings in zip(panels, values, strict=True)
             ]
             notes += said
     return Added(tuple(panels), tuple(notes))
@@ -217,7 +219,8 @@ def _features(
     panels: Sequence[Panel], encoding: Encoding, table: ModalityTable, work: Work, zone: str | None
 ) -> tuple[list[str], list[Floats], list[str]]:
     """Return the names of a modality's features, their values [T, features] for each panel, and notes."""
-    frequency, rows = panels[0].frequency, [len(panel) for panel in panels]
+    frequency = panels[0].frequency
+    rows = [len(panel) for panel in panels]
     clocks = [panel.zone or (Zone.named(zone) if zone else None) for panel in panels]
     bounds = [_bounds(p, clock if table.zoned else None) for p, clock in zip(panels, clocks, strict=True)]
     ends, lengths = np.concatenate([b[1:] for b in bounds]), np.concatenate([np.diff(b) for b in bounds])
@@ -225,7 +228,8 @@ def _features(
     owners = np.repeat(owners, rows)
     first, places = _distinct_rows(owners, ends, np.where(lengths > 0, lengths, frequency.period))
     # Hours without a zone may be those of UTC, which needs none; dates have no zone unless one is named.
-    zoned = table.zoned if all(clocks) else False if frequency.period >= DAY else None
+    without_clock = False if frequency.period >= DAY else None
+    zoned = table.zoned if all(clocks) else without_clock
     cases = Cases(units[owners[first]], ends[first] - _BEFORE_END, _clock(frequency), zoned)
     found = _encoded(encoding, table, cases, work, frequency, lengths[first])
     values = np.where(_repeats(table, cases, found.values)[:, None], np.nan, found.values)[places]
@@ -240,7 +244,8 @@ def _features(
 
 def _units(panels: Sequence[Panel], table: ModalityTable) -> Texts:
     """Return the name under which a modality has the rows for each series."""
-    example, shared = next(iter(table.units), ""), set(table.units) == {_EVERY_SERIES}
+    example = next(iter(table.units), "")
+    shared = set(table.units) == {_EVERY_SERIES}
     return np.array([_EVERY_SERIES if shared else named_like(p.name, example) for p in panels], dtype=object)
 
 
@@ -284,8 +289,8 @@ def _encoded(
         return found
     values = found.values.copy()
     for length in np.setdiff1d(lengths, [0, frequency.period]).tolist():
-        own = replace(encoding, settings={**encoding.settings, "window": length_text(length, cases.clock)})
-        values[lengths == length] = encode(own, table, cases[lengths == length], work).values
+        fitted = replace(encoding, settings={**encoding.settings, "window": length_text(length, cases.clock)})
+        values[lengths == length] = encode(fitted, table, cases[lengths == length], work).values
     return replace(found, values=values)
 
 

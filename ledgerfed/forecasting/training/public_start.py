@@ -34,13 +34,13 @@ def public_start(basis: Basis, length: int) -> tuple[int, ...]:
     length = min(length, basis.reach + _MOST_ROWS)
     rng = np.random.RandomState(0)  # its numbers are the same in every release of numpy
     products = np.mean([_products(_generated(plain, length, rng), plain) for _ in range(SERIES)], axis=0)
-    own = [column for column in range(basis.width) if not 0 <= column - basis.past < len(basis.channels)]
+    fitted = [column for column in range(basis.width) if not 0 <= column - basis.past < len(basis.channels)]
     squares, theta = np.eye(basis.width), np.zeros(basis.width)
     for column, term in enumerate(basis.channels, basis.past):
         squares[column, column] = _MARKED if term.transform == ANY else 1.0
-    squares[np.ix_(own, own)] = products[:-1, :-1] + _RIDGE * np.eye(plain.width)
-    theta[own] = np.linalg.solve(squares[np.ix_(own, own)], products[:-1, -1])
-    errors = np.append(theta[own], -1.0)
+    squares[np.ix_(fitted, fitted)] = products[:-1, :-1] + _RIDGE * np.eye(plain.width)
+    theta[fitted] = np.linalg.solve(squares[np.ix_(fitted, fitted)], products[:-1, -1])
+    errors = np.append(theta[fitted], -1.0)
     metric = squares[np.triu_indices(basis.width)] / float(errors @ products @ errors)
     return tuple(np.rint(np.ldexp(np.append(theta, metric), START_SCALE)).astype(np.int64).tolist())
 

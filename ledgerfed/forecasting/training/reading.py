@@ -51,19 +51,11 @@ def read_rows(
     )
     added = with_modalities(found.panels, basis.encodings, tables, work, source.timezone)
     observed = [str(covariate) for covariate in observed_in(basis) if covariate.modality in tables]
-    notes = (
-        *([f"observed: {', '.join(observed)}"] if observed else []),
-        *(
-            f"no file of the modality {name!r} is given; your forecasts do without it"
-            for name in used
-            if name not in places
-        ),
-        *(
-            f"not used: the modality {name!r}, which the federation does not have"
-            for name in places
-            if name not in used
-        ),
-    )
+    notes = [f"observed: {', '.join(observed)}"] if observed else []
+    lacking = [name for name in used if name not in places]
+    notes += (f"no file of the modality {name!r} is given; your forecasts do without it" for name in lacking)
+    unknown = [name for name in places if name not in used]
+    notes += (f"not used: the modality {name!r}, which the federation does not have" for name in unknown)
     return replace(found, panels=added.panels, notes=(*found.notes, *notes, *added.notes))
 
 
@@ -85,9 +77,8 @@ def survey_with(
         return added.panels
 
     found = survey(source, add)
-    return replace(found, notes=(*found.notes, *notes, *unhelpful(encodings, found.observed))), tuple(
-        encodings
-    )
+    notes.extend(unhelpful(encodings, found.observed))
+    return replace(found, notes=(*found.notes, *notes)), tuple(encodings)
 
 
 def _names(series: str | None, time: str | None) -> Columns:

@@ -52,10 +52,11 @@ def give_verdicts(
     rows, lacked = _with_readings(rows, observed)
     spared = _explained(rows, observed)
     for candidate in survivors:
-        scores[candidate.index] = (
-            0
-            if candidate.index == index
-            else _improvement(rows, given.base, candidate.update, caps[candidate.index], lacked, spared)
+        if candidate.index == index:
+            scores[index] = 0
+            continue
+        scores[candidate.index] = _improvement(
+            rows, given.base, candidate.update, cap=caps[candidate.index], without=lacked, spared=spared
         )
     return tuple(scores)
 
@@ -65,7 +66,9 @@ def _with_readings(rows: Rows, observed: Sequence[int]) -> tuple[Rows, list[int]
     X, y = rows
     lacked = [column for column in observed if np.mean(X[:, column] != 0) < _HAS]
     seen = (X[:, [column for column in observed if column not in lacked]] != 0).all(axis=1)
-    return (X[seen], y[seen]) if seen.mean() >= _HAS / 2 else rows, lacked
+    if seen.mean() >= _HAS / 2:
+        rows = X[seen], y[seen]
+    return rows, lacked
 
 
 def _explained(rows: Rows, observed: Sequence[int]) -> float:
@@ -102,10 +105,12 @@ def _improvement(
     if not isinstance(update, Update):
         raise InvalidValueError("a candidate that passed the gates has no information")
     X, y = rows
-    (theta, precision), (own, eta), weight = _one_contributor(base), _products(update), cap / ONE
+    theta, precision = _one_contributor(base)
+    claimed, eta = _products(update)
+    weight = cap / ONE
     try:
         before = mean_square(y - X @ (_solved(precision, precision @ theta, without) if without else theta))
-        joined = _solved(precision + weight * own, precision @ theta + weight * eta, without)
+        joined = _solved(precision + weight * claimed, precision @ theta + weight * eta, without)
     except np.linalg.LinAlgError:  # what it claims drowns everything else in rounding
         return -ONE
     with np.errstate(over="ignore", invalid="ignore"):
@@ -124,8 +129,8 @@ def _one_contributor(base: GlobalModel) -> tuple[Floats, Floats]:
 @lru_cache(maxsize=256)
 def _products(update: Update) -> tuple[Floats, Floats]:
     """Return RᵀR [d, d] and Rᵀz [d]; cached, as every validator of a simulation needs the same."""
-    own = dequantise(update)
-    return own.precision(), own.eta()
+    information = dequantise(update)
+    return information.precision(), information.eta()
 
 
 def _solved(precision: Floats, eta: Floats, without: Collection[int]) -> Floats:

@@ -60,16 +60,17 @@ class ForecastSums:
         return span_of(self._panels())
 
     def _next(self, start: SumStart) -> Batch | str:
-        panels, before = tuple(self._panels()), start.before
+        panels = tuple(self._panels())
+        before = start.before
         config, opened = before.config, before.sums.opened
         asked = panels, start.spent.spans, opened, config
         if self._found is None or self._found[0] != asked:
             basis = Basis.from_bytes(config.basis)
             try:
-                self._found = (
-                    asked,
-                    next_batch(panels, basis, before.privacy, start.spent, opened, config.min_series),
+                batch = next_batch(
+                    panels, basis, before.privacy, start.spent, opened=opened, min_series=config.min_series
                 )
+                self._found = asked, batch
             except InvalidValueError as error:
                 self._found = asked, str(error)
         return self._found[1]
@@ -90,9 +91,11 @@ def slopes(batch: Batch, theta: Floats) -> tuple[Floats, Floats]:
 
 def _bounded(batch: Batch, plan: Plan) -> tuple[int, ...]:
     whitening = Whitening(plan.bounds)
-    (gradient, information), W = slopes(batch, model_to_theta(plan.base)), whitening.whitener
+    gradient, information = slopes(batch, model_to_theta(plan.base))
+    W = whitening.whitener
     values, axes = np.linalg.eigh(W @ information @ W.T)
     fitting = (cap for cap in _CAPS if np.linalg.norm(np.minimum(values, cap) - 1) <= INFORMATION / ONE)
     kept = 1 / np.maximum(1.0, values / next(fitting, _CAPS[-1]))
-    gradient, difference = (axes * kept) @ axes.T @ W @ gradient, (axes * (kept * values - 1)) @ axes.T
+    gradient = (axes * kept) @ axes.T @ W @ gradient
+    difference = (axes * (kept * values - 1)) @ axes.T
     return integers(*whitening.whitened_blocks(gradient, difference))

@@ -39,9 +39,15 @@ class ForecastTask:
 
     def contexts(self, start: RoundStart) -> list[TrainingContext]:
         """Return what the update of each series is made from."""
-        share, declared = start.config.gates.drift_share, start.last is not None and start.last.drift.declared
-        known = start.base, start.round, start.index, start.history
-        return training_contexts(self.fits, *known, drift_share=share, declared=declared)
+        return training_contexts(
+            self.fits,
+            start.base,
+            round_number=start.round,
+            index=start.index,
+            history=start.history,
+            drift_share=start.config.gates.drift_share,
+            declared=start.last is not None and start.last.drift.declared,
+        )
 
     def update(self, start: RoundStart) -> Update:
         """Return the sum of the series' updates, without those that fail or spoil it (`series_sum`)."""

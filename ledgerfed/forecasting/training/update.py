@@ -101,7 +101,8 @@ def make_update(
     does not fit its integers.
     """
     local, exact = _corrected(prepared, local)
-    whole, theta = inform(prepared, local, base, forgets=forgets), model_to_theta(base)
+    whole = inform(prepared, local, base, forgets=forgets)
+    theta = model_to_theta(base)
     whole = with_misfit_as_noise(whole, theta) if base.contributors else with_least_noise(whole)
     sent = apart_from_base(with_own_error(claimed(whole, theta), prepared.train, exact), theta)
     if prepared.train.basis.observed:
@@ -166,7 +167,14 @@ def training_contexts(
     drift = any(alarms) and sum(alarms) * ONE >= drift_share * len(alarms)
     return [
         TrainingContext(
-            prepared, local, base, round_number, index, history, drift, alarm or drift or declared
+            prepared,
+            local,
+            base,
+            round=round_number,
+            index=index,
+            history=history,
+            drift=drift,
+            forgets=alarm or drift or declared,
         )
         for (prepared, local), alarm in zip(fits, alarms, strict=True)
     ]
@@ -178,5 +186,11 @@ UpdateMaker = Callable[[TrainingContext], Update]
 
 def honest_update(context: TrainingContext) -> Update:
     """Return the update of an honest node."""
-    given = context.prepared, context.local, context.base, context.drift
-    return make_update(*given, forgets=context.forgets, history=context.history)
+    return make_update(
+        context.prepared,
+        context.local,
+        context.base,
+        drift=context.drift,
+        forgets=context.forgets,
+        history=context.history,
+    )
