@@ -159,25 +159,30 @@ class BallotBox:
     def _shown(
         self, motion: Motion, file: FederationFile, count: Count, cast: set[bytes], valid: set[bytes]
     ) -> dict[str, Any]:
-        standing, command = count.standing, motion.command(file)
+        standing = count.standing
+        command = motion.command(file)
         if isinstance(motion, Amendment):
             theirs = f"{DEFAULT_HOME}/{PROPOSALS}/{label(motion)}.json"
             command += f" {theirs if count.own in cast else shlex.quote(str(self.proposal(motion)))}"
-        is_owners = not standing.quorum or (
-            standing.owner in cast and is_up_to_owner(motion, file, standing.owner)
-        )
-        deciders = {standing.owner} if is_owners else {*standing.voters}
-        voters = deciders & (cast if is_owners else valid)
-        concerned = {*file.addresses[motion.index :][:1]} if isinstance(motion, Removal | NewKey) else set()
-        is_spared = not is_owners and standing.threshold.is_met(deciders - concerned)  # it may be gone
+        has_owner_voted = standing.owner in cast
+        if not standing.quorum or (has_owner_voted and is_up_to_owner(motion, file, standing.owner)):
+            deciders = {standing.owner}
+            voters = deciders & cast
+            needed = 1
+            awaited = deciders - cast
+        else:
+            deciders = {*standing.voters}
+            voters = deciders & valid
+            needed = standing.quorum
+            awaited = deciders - cast - _excused(motion, file, standing)
         return {
             "id": label(motion),
             "what": motion.words(file),
             "votes": len(voters),
-            "needed": 1 if is_owners else standing.quorum,
+            "needed": needed,
             "command": command,
             "voters": _names(file, voters),
-            "awaited": _names(file, deciders - cast - (concerned if is_spared else set())),
+            "awaited": _names(file, awaited),
             "away": _names(file, deciders & cast - voters),
             "voted": count.own in cast,
         }
@@ -227,6 +232,17 @@ def in_words(motion: Mapping[str, Any]) -> str:
         some = "" if lacking == len(motion["awaited"]) else f"{lacking} of "
         parts.append(f"{some}{', '.join(motion['awaited'])} must run: {motion['command']}")
     return "; ".join(parts)
+
+
+def _excused(motion: Motion, file: FederationFile, standing: Standing) -> set[bytes]:
+    """Return the member that a motion removes or gives a new key, if a quorum is left without it.
+
+    Its vote is not awaited, since it may be gone.
+    """
+    if not isinstance(motion, Removal | NewKey) or motion.index >= len(file.addresses):
+        return set()
+    concerned: set[bytes] = {file.addresses[motion.index]}
+    return concerned if standing.threshold.is_met({*standing.voters} - concerned) else set()
 
 
 def _names(file: FederationFile, addresses: Collection[bytes]) -> list[str]:

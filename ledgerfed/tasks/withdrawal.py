@@ -8,14 +8,14 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.protocol.network_basis import NETWORK
+from ledgerfed.protocol.task import FORECAST, NETWORK, RISK
 from ledgerfed.tasks.products import product_in
 
 WAIT_SECONDS: Final = 300.0
 _REMEDIES: Final = {
     NETWORK: "its members' own clients read the data; remove the examples from your client's. What the "
     "network has learnt from them stays in its weights",
-    "forecast": "it forecasts; remove the series from your table, and delete the forecasts that you stored "
+    FORECAST: "it forecasts; remove the series from your table, and delete the forecasts that you stored "
     "of it. Its earlier updates and the models made from them stay in the history",
 }
 
@@ -56,10 +56,12 @@ class Withdrawal:
 
 def require_withdrawals(home: Path) -> None:
     """Raise ConfigurationError with the remedy if a directory's federation predicts no risks."""
-    if (product := product_in(home)) in _REMEDIES:
-        raise ConfigurationError(
-            f"nobody can be withdrawn from the federation of {home}: {_REMEDIES[product]}"
-        )
+    product = product_in(home)
+    if product is None or product == RISK:
+        return
+    of_others = f"its task {product!r} has no withdrawals; remove the rows from your table"
+    remedy = _REMEDIES.get(product, f"{of_others}. What was sent of them stays in the history")
+    raise ConfigurationError(f"nobody can be withdrawn from the federation of {home}: {remedy}")
 
 
 class WithoutWithdrawals:

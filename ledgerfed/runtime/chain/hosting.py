@@ -37,17 +37,19 @@ class Hosting:
         self, home: Path, address: str, number: int, file: FederationFile | None, signer: Signer
     ) -> None:
         host, _, port = address.rpartition(":")
-        local, chain_id = bound(host.strip("[]")), EMBEDDED_ID if file is None else file.federation.chain_id
+        local = bound(host.strip("[]"))
+        chain_id = EMBEDDED_ID if file is None else file.federation.chain_id
         key = TlsKey(signer) if is_private(home) else None
         is_closed = key is not None or chain_id == EMBEDDED_ID
-        self._own = signer.address
-        self._senders = {self._own, *(peer.address for peer in (file.members if file else ()))}
-        self._waiting: tuple[object, int] = None, 0
+        self._address = signer.address
+        self._senders = {self._address, *(peer.address for peer in (file.members if file else ()))}
+        self._state: object = None
+        self._state_since = 0
         self._server = DevnetServer(
             home / OWN_CHAIN,
-            local,
-            int(port),
-            chain_id,
+            host=local,
+            port=int(port),
+            chain_id=chain_id,
             block_time=BLOCK_SECONDS[chain_id],
             idle_time=IDLE_SECONDS,
             clock=lambda: int(time.time()),
@@ -60,15 +62,18 @@ class Hosting:
             tls=None if key is None else key.server_context(),
             label=label(number),
         )
-        scheme, pin = ("http", "") if key is None else ("https", key.pin)
+        scheme = "http" if key is None else "https"
+        pin = "" if key is None else key.pin
         near = "127.0.0.1" if local in ("0.0.0.0", "::") else local
-        self.own_url = f"{scheme}://{f'[{near}]' if ':' in near else near}:{port}{pin}"
+        if ":" in near:
+            near = f"[{near}]"
+        self.own_url = f"{scheme}://{near}:{port}{pin}"
         self.url = f"{scheme}://{address}{pin}"
-        self._place = local, int(port)
+        self._host, self._port = local, int(port)
 
     def require_port(self, remedy: str) -> None:
         """Raise ConfigurationError, which ends with the `remedy`, if the chain could not listen."""
-        listen(*self._place, remedy).close()
+        listen(self._host, self._port, remedy).close()
 
     def start(self) -> None:
         """Make blocks and answer."""
@@ -91,13 +96,14 @@ class Hosting:
         They do during a round and before an epoch. After a first leaf they do for a window; after more than f
         leaves for as long as they may pause between two attempts.
         """
-        view, leaves = agent.view, frozenset(agent.node.inbox.notebook.leaves)
+        view = agent.view
+        leaves = frozenset(agent.node.inbox.notebook.leaves)
         coming = () if view.next_epoch is None else view.next_epoch.addresses
-        self._senders = {self._own, *view.members, *coming, view.owner, view.successor}
-        if (state := (view.transcript, view.next_epoch, leaves)) != self._waiting[0]:
-            self._waiting = state, view.block
+        self._senders = {self._address, *view.members, *coming, view.owner, view.successor}
+        if (state := (view.transcript, view.next_epoch, leaves)) != self._state:
+            self._state, self._state_since = state, view.block
         is_busy = view.phase is not Phase.OPEN or view.next_epoch is not None
         is_called_for = at_least(agent.node.chain.config.faults + 1, view.epoch.present).is_met(leaves)
         windows = LONGEST_PAUSE + 1 if is_busy or is_called_for else 1
-        if (is_busy or leaves) and view.block < self._waiting[1] + windows * view.window:
+        if (is_busy or leaves) and view.block < self._state_since + windows * view.window:
             self._server.stay_awake(view.window)

@@ -71,10 +71,13 @@ def vote_for_host(home: Path, name: str, listen: str | None = None) -> Cast:
         NotFoundError: no member has that name.
     """
     require_home(home)
-    file, signer = require_founded(home), own_signer(home)
-    host, needed = _address_of(file, name), file.config.quorum
+    file = require_founded(home)
+    signer = own_signer(home)
+    host = _address_of(file, name)
+    needed = file.config.quorum
     with locked(home / f"{BALLOT}.lock"):
-        place, last = known_place(home, file), read_ballot(home)
+        place = known_place(home, file)
+        last = read_ballot(home)
         if place is None:
             raise ConfigurationError(
                 f"the federation of {home} is not on an embedded chain, so there is none to move; name other "
@@ -83,7 +86,8 @@ def vote_for_host(home: Path, name: str, listen: str | None = None) -> Cast:
         if listen is not None and host != signer.address:
             raise ConfigurationError(f"only {name} says where it listens; leave out --listen")
         last = last or Ballot(0, place.host, b"", None)
-        is_open, last = last.after == place.number, replace(last, listen=listen or last.listen)
+        last = replace(last, listen=listen or last.listen)
+        is_open = last.after == place.number
         address = None
         if host == signer.address:
             address = chain_address(home, _node_url(home, file, host), last.listen)
@@ -91,12 +95,14 @@ def vote_for_host(home: Path, name: str, listen: str | None = None) -> Cast:
                 _require_free(address)
         if host == place.host:
             keep(home, replace(last, after=None))
-            return Cast(WITHDRAWN if is_open else THERE, name, place.number, needed, address)
+            state = WITHDRAWN if is_open else THERE
+            return Cast(state, host=name, number=place.number, quorum=needed, listen=address)
         if signer.address not in (host, *file.validators[1]):
-            return Cast(NO_SEAT, name, place.number + 1, needed)
-        number = last.number if is_open and last.host == host else max(place.number, last.number) + 1
+            return Cast(NO_SEAT, host=name, number=place.number + 1, quorum=needed)
+        is_repeated = is_open and last.host == host
+        number = last.number if is_repeated else max(place.number, last.number) + 1
         keep(home, _signed(replace(last, number=number, host=host, after=place.number), file, signer))
-        return Cast(VOTED, name, number, needed, address)
+        return Cast(VOTED, host=name, number=number, quorum=needed, listen=address)
 
 
 def chain_address(home: Path, node_url: str | None, listen: str) -> str:
@@ -131,14 +137,16 @@ class ChainNotes:
         self._tell = tell
         self._heard: dict[bytes, Note] = {}  # by key: a replaced key's note is not its successor's
         self._told: Note | None = None
-        self._told_at, self._pause, self._crowd = -inf, SHORTEST_PAUSE, 1.0
+        self._told_at = -inf
+        self._pause = SHORTEST_PAUSE
+        self._crowd = 1.0
         transport.subscribe(TOPIC, index)
 
     def look(self, place: ChainPlace, *, away: bool) -> ChainPlace:
         """Exchange notes, without waiting; return where the chain is, which the directory then holds too."""
-        own = Note.of(place, read_ballot(self._home))
+        own_note = Note.of(place, read_ballot(self._home))
         before = dict(self._heard)
-        self._heard[self._signer.address] = own
+        self._heard[self._signer.address] = own_note
         messages = self._transport.receive(TOPIC, self._index)
         members = require_founded(self._home).addresses if messages else ()
         for message in messages:
@@ -149,19 +157,19 @@ class ChainNotes:
                 if self._lacks(note.place, place):
                     self._pause = SHORTEST_PAUSE
         if self._heard != before:
-            place = self._decide(place, own)
+            place = self._decide(place, own_note)
         self._publish(Note.of(place, read_ballot(self._home)), away=away)
         return place
 
-    def _lacks(self, theirs: ChainPlace, own: ChainPlace) -> bool:
-        is_host = own.host == self._signer.address
-        return theirs.number < own.number or (theirs.url != own.url and (is_host or not theirs.url))
+    def _lacks(self, theirs: ChainPlace, known: ChainPlace) -> bool:
+        is_host = known.host == self._signer.address
+        return theirs.number < known.number or (theirs.url != known.url and (is_host or not theirs.url))
 
     def _notes(self, file: FederationFile) -> dict[int, Note]:
         """Return the newest notes of the file's members, by registry index."""
         return {index: self._heard[key] for index, key in enumerate(file.addresses) if key in self._heard}
 
-    def _decide(self, place: ChainPlace, own: Note) -> ChainPlace:
+    def _decide(self, place: ChainPlace, own_note: Note) -> ChainPlace:
         file = require_founded(self._home)
         self._crowd = max(1.0, len(file.members) / MANY)
         newest = newest_place(file, place, self._notes(file))
@@ -171,32 +179,36 @@ class ChainNotes:
             keep(self._home, newest)
         if newest.number == place.number:
             self._tell_votes(file, place)
-            self._follow(file, own)
+            self._follow(file, own_note)
             return newest
         host = name_of(file, newest.host)
         self._tell("moving", f"a quorum has moved the chain to {host}", host=host, move=newest.number)
-        if own.vote is not None and own.vote.host != newest.host:
-            lapsed = f"this member's vote for {name_of(file, own.vote.host)} has lapsed"
+        if own_note.vote is not None and own_note.vote.host != newest.host:
+            lapsed = f"this member's vote for {name_of(file, own_note.vote.host)} has lapsed"
             self._tell("move", f"{lapsed}; vote again if the chain is to move once more")
         return newest
 
-    def _follow(self, file: FederationFile, own: Note) -> None:
+    def _follow(self, file: FederationFile, own_note: Note) -> None:
         """Vote for the same host under the higher number that another member has taken."""
         notes = self._notes(file)
-        if own.vote is None or (number := number_to_follow(file, own.vote, notes)) == own.vote.number:
+        if (
+            own_note.vote is None
+            or (number := number_to_follow(file, own_note.vote, notes)) == own_note.vote.number
+        ):
             return
         with locked(self._home / f"{BALLOT}.lock"):
             ballot = read_ballot(self._home)
-            if (
-                ballot is not None and Note.of(own.place, ballot) == own
-            ):  # else the member has just voted anew
+            has_voted_anew = Note.of(own_note.place, ballot) != own_note
+            if ballot is not None and not has_voted_anew:
                 keep(self._home, _signed(replace(ballot, number=number), file, self._signer))
 
     def _tell_votes(self, file: FederationFile, place: ChainPlace) -> None:
-        notes, enough = self._notes(file), quorum(file.validators[1])
+        notes = self._notes(file)
+        enough = quorum(file.validators[1])
         votes = [n.vote for n in notes.values() if n.vote is not None and n.vote.number > place.number]
         for vote in {vote.host: vote for vote in sorted(votes, key=lambda vote: vote.number)}.values():
-            signed, host = votes_for(file, vote, notes), name_of(file, vote.host)
+            signed = votes_for(file, vote, notes)
+            host = name_of(file, vote.host)
             count, needed = enough.count(signed), enough.needed
             if signed:
                 lacking = "" if vote.host in signed else f", and {host} must vote too"
@@ -205,7 +217,9 @@ class ChainNotes:
 
     def _publish(self, note: Note, *, away: bool) -> None:
         """Publish what has changed at once, and repeat it ever less often; not for ever if it is no news."""
-        longest = SHORTEST_PAUSE if away else VOTING_PAUSE if note.vote else LONGEST_PAUSE
+        longest = VOTING_PAUSE if note.vote else LONGEST_PAUSE
+        if away:
+            longest = SHORTEST_PAUSE
         if note.place.number or longest < LONGEST_PAUSE:
             self._pause = min(self._pause, longest)
         is_due = self._pause <= longest and time.monotonic() - self._told_at >= self._crowd * self._pause
@@ -230,8 +244,9 @@ def _address_of(file: FederationFile, name: str) -> bytes:
 
 
 def _node_url(home: Path, file: FederationFile, address: bytes) -> str | None:
-    startup = remembered(home)
-    return next(p.url for p in file.members if p.address == address) if startup is None else startup.url
+    if (startup := remembered(home)) is not None:
+        return startup.url
+    return next(peer.url for peer in file.members if peer.address == address)
 
 
 def _require_free(address: str) -> None:

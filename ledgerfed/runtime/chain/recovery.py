@@ -11,6 +11,7 @@ import shutil
 import time
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack, closing, suppress
+from dataclasses import dataclass
 from functools import partial
 from itertools import count
 from math import inf
@@ -103,25 +104,35 @@ def bring_back(
 
     `address` is where its node listens, as HOST:PORT or a URL; None if it only dials.
     """
-    file, mark = founded(home), home / BEHIND
+    file = founded(home)
+    mark = home / BEHIND
     if file is None:  # nobody has a copy yet
         mark.unlink(missing_ok=True)
         return
-    own = next((index for index, peer in enumerate(file.members) if peer.address == signer.address), None)
     is_whole = (home / OWN_CHAIN / FILE_NAME).exists() and not mark.exists()
-    if is_whole or own is None or file.federation.chain_id not in BLOCK_SECONDS:
+    if is_whole or signer.address not in file.addresses or file.federation.chain_id not in BLOCK_SECONDS:
         return
     mark.touch()
     tell("catching up", "this chain may lack its newest blocks; asking the members for them")
-    who = file.federation, own, signer, file.members, os.urandom(32), address and peer_url(address)
-    with ZenohTransport(*who, bind=address and listening(address.split("://")[-1]), links=links) as network:
 
-        def waits(missing: int) -> None:
-            tell.once("waiting", WAITING.format(missing=missing, mark=mark))
+    def on_waiting(missing: int) -> None:
+        tell.once("waiting", WAITING.format(missing=missing, mark=mark))
 
-        copies = _copies(network, own, file.config, BLOCKS, PATIENCE_SECONDS, mark.exists, waits, pause)
+    index = file.addresses.index(signer.address)
+    with ZenohTransport(
+        federation=file.federation,
+        index=index,
+        signer=signer,
+        peers=file.members,
+        session=os.urandom(32),
+        url=address and peer_url(address),
+        bind=address and listening(address.split("://")[-1]),
+        links=links,
+    ) as network:
+        members = _MemberCopies(network, index, file.config, pause)
+        copies = members.lengths(BLOCKS, PATIENCE_SECONDS, on_waiting=on_waiting, is_wanted=mark.exists)
         network.require_sound()
-        ask = _telling(partial(_ask, network, own, pause), partial(tell, "catching up"), pause)
+        ask = _with_progress(members.blocks, partial(tell, "catching up"), pause)
         blocks, rounds = catch_up(home / OWN_CHAIN, file, copies, ask)
     mark.unlink(missing_ok=True)
     tell("caught up", f"blocks that the members gave back: {blocks:,}; certified rounds in them: {rounds}")
@@ -139,24 +150,25 @@ def take_over(
 ) -> None:
     """Make the chain of the move `number` in its new host's directory, from its `copy` and the members'.
 
-    NotFoundError: the copies end before the founding.
+    `own` is the new host's registry index. NotFoundError: the copies end before the founding.
     """
+    members = _MemberCopies(network, own, file.config, pause)
 
-    def waits(missing: int) -> None:
+    def on_waiting(missing: int) -> None:
         tell.once("waiting", f"waiting for the copies of {missing} more committee members; start their nodes")
 
-    def ask(member: int, first: int) -> Part:
+    def read(member: int, first: int) -> Part:
         if member == own:
             return Part.from_bytes(hand_out(copy, own, question(first)))
-        return _ask(network, own, pause, member, first)
+        return members.blocks(member, first)
 
     tell("catching up", "asking the members for their copies of the chain")
-    asked = after_move(number)
-    copies = _copies(network, own, file.config, asked, MOVE_PATIENCE_SECONDS, lambda: True, waits, pause)
-    arriving, until = home / ARRIVING, max(_newest_time(copy), int(time.time()) + CLOCKS_DIFFER_SECONDS)
+    copies = members.lengths(after_move(number), MOVE_PATIENCE_SECONDS, on_waiting=on_waiting)
+    until = max(_newest_time(copy), int(time.time()) + CLOCKS_DIFFER_SECONDS)
+    arriving = home / ARRIVING
     shutil.rmtree(arriving, ignore_errors=True)  # of a process that was killed
-    told = _telling(ask, partial(tell, "catching up"), pause)
-    blocks, rounds = catch_up(arriving, file, {own: ask(own, NO_BLOCK), **copies}, told, until)
+    ask = _with_progress(read, partial(tell, "catching up"), pause)
+    blocks, rounds = catch_up(arriving, file, {own: read(own, NO_BLOCK), **copies}, ask, until=until)
     if blocks < file.deployed_in:
         raise NotFoundError(
             f"the members' copies agree on {blocks:,} blocks, and the federation was founded in block "
@@ -189,9 +201,14 @@ def clear_for_founding(home: Path) -> None:
 
 def replay(copy: BlockCopy, directory: Path, file: FederationFile, tell: Callable[[str], None]) -> None:
     """Make a chain in an empty directory by executing a member's own copy again."""
-    place, length = file.federation, len(copy)
-    ask = _telling(lambda _, first: Part(length, b"", (*copy.read(first, 200),)), tell, lambda _: None)
-    with closing(History(directory, place.contract, place.chain_id, _newest_time(copy))) as chain:
+    length = len(copy)
+
+    def read(_member: int, first: int) -> Part:
+        return Part(length, b"", tuple(copy.read(first, 200)))
+
+    ask = _with_progress(read, tell, pause=lambda _: None)
+    place = file.federation
+    with closing(History(directory, place.contract, place.chain_id, until=_newest_time(copy))) as chain:
         while len(chain) < length and (blocks := ask(0, len(chain)).blocks):
             chain.extend(blocks)
 
@@ -214,7 +231,7 @@ def _newest_time(copy: BlockCopy) -> int:
     return max((decode_block(raw)[0].timestamp for raw in copy.read(len(copy) - 1, 1)), default=0)
 
 
-def _telling(ask: Ask, tell: Callable[[str], None], pause: Pause) -> Ask:
+def _with_progress(ask: Ask, tell: Callable[[str], None], pause: Pause) -> Ask:
     """Return `ask`, which now says how far the execution has come, and can be stopped."""
     told = -inf
 
@@ -230,45 +247,52 @@ def _telling(ask: Ask, tell: Callable[[str], None], pause: Pause) -> Ask:
     return asking
 
 
-def _copies(
-    network: ZenohTransport,
-    own: int,
-    config: FederationConfig,
-    protocol: str,
-    patience: float,
-    is_wanted: Callable[[], bool],
-    waits: Callable[[int], None],
-    pause: Pause,
-) -> dict[int, Part]:
-    """Return what each member has, once enough have answered or their answers are no longer wanted.
+@dataclass(frozen=True, slots=True)
+class _MemberCopies:
+    """Asks the other members for their copies, as the member with the registry `index`."""
 
-    `waits` is called with the number of those that are missing, if that takes long.
-    """
-    found: dict[int, Part] = {}
-    began = newest = time.monotonic()
-    while is_wanted():
-        known = len(found)
-        for member, answer in network.request_all(protocol, question(NO_BLOCK), own):
-            with suppress(InvalidValueError):
-                found[member] = Part.from_bytes(answer)
-        now = time.monotonic()
-        newest = now if len(found) > known else newest
-        missing = still_missing(found, config, own, now - newest, patience)
-        if not missing:
-            break
-        if now - began > TELL_SECONDS:
-            waits(missing)
-        pause(LOOK_SECONDS)
-    return found
+    network: ZenohTransport
+    index: int
+    config: FederationConfig
+    pause: Pause
 
+    def lengths(
+        self,
+        protocol: str,
+        patience: float,
+        *,
+        on_waiting: Callable[[int], None],
+        is_wanted: Callable[[], bool] = lambda: True,
+    ) -> dict[int, Part]:
+        """Return what each member has, once enough have answered or their answers are no longer wanted.
 
-def _ask(network: ZenohTransport, own: int, pause: Pause, member: int, first: int) -> Part:
-    """Return blocks of a member's copy; WaitTimeoutError: it does not answer, however often it is asked."""
-    for _ in range(ATTEMPTS - 1):
-        with suppress(WaitTimeoutError):
-            return Part.from_bytes(network.request(member, BLOCKS, question(first), own))
-        pause(LOOK_SECONDS)
-    return Part.from_bytes(network.request(member, BLOCKS, question(first), own))
+        `on_waiting` is called with the number of those that are missing, if that takes long.
+        """
+        found: dict[int, Part] = {}
+        began = newest = time.monotonic()
+        while is_wanted():
+            known = len(found)
+            for member, answer in self.network.request_all(protocol, question(NO_BLOCK), self.index):
+                with suppress(InvalidValueError):
+                    found[member] = Part.from_bytes(answer)
+            now = time.monotonic()
+            if len(found) > known:
+                newest = now
+            missing = still_missing(found, self.config, self.index, quiet=now - newest, patience=patience)
+            if not missing:
+                break
+            if now - began > TELL_SECONDS:
+                on_waiting(missing)
+            self.pause(LOOK_SECONDS)
+        return found
+
+    def blocks(self, member: int, first: int) -> Part:
+        """Return blocks of a member's copy; WaitTimeoutError: it answers none of the ATTEMPTS."""
+        for _ in range(ATTEMPTS - 1):
+            with suppress(WaitTimeoutError):
+                return Part.from_bytes(self.network.request(member, BLOCKS, question(first), self.index))
+            self.pause(LOOK_SECONDS)
+        return Part.from_bytes(self.network.request(member, BLOCKS, question(first), self.index))
 
 
 def catch_up(
@@ -293,10 +317,11 @@ def catch_up(
             except OSError as error:
                 raise StoreError(f"cannot copy {chain}: {error}; make room and start again") from error
 
-        own, numbers = opened(chain), count()
-        best = best_history(own, copies, file.config, ask, begin)
-        gained = len(best) - len(own), len(best.certificates()) - len(own.certificates())
-    if best is not own:
+        numbers = count()
+        present = opened(chain)
+        best = best_history(present, copies, file.config, ask, begin)
+        gained = len(best) - len(present), len(best.certificates()) - len(present.certificates())
+    if best is not present:
         (best.directory / FILE_NAME).replace(chain / FILE_NAME)
         sync_directory(chain)
     shutil.rmtree(scratch, ignore_errors=True)

@@ -94,7 +94,8 @@ class Blocks(Protocol):
 
 def hand_out(blocks: Blocks, _sender: int, asked: bytes) -> bytes:
     """Answer a member's request for blocks."""
-    first, count = int.from_bytes(asked[:_COUNTED], "big"), len(blocks)
+    first = int.from_bytes(asked[:_COUNTED], "big")
+    count = len(blocks)
     kept = blocks.read(first, min(PART_BLOCKS, count - first)) if first < count else []
     before = accumulate(map(len, kept), initial=0)
     found = [raw for raw, size in zip(kept, before, strict=False) if size < PART_BYTES]

@@ -26,7 +26,8 @@ def stopped_chain(directory: Path, file: FederationFile, number: int) -> Iterato
     """Yield the URL of the embedded chain whose host's node is stopped; `number` is that of its last move."""
     from chain_devnet import DevnetServer
 
-    chain_id, members = file.federation.chain_id, {peer.address for peer in file.members}
+    chain_id = file.federation.chain_id
+    members = set(file.addresses)
     is_closed = is_private(directory) or chain_id == EMBEDDED_ID
     server = DevnetServer(
         directory / OWN_CHAIN,

@@ -91,7 +91,7 @@ def write_chain_files(folder: Path, files: Mapping[str, str]) -> Written:
     is_kept = before is not None and is_same_chain(before, files[GENESIS])
     if not is_kept:
         _require_no_chain(folder, has_genesis=before is not None, edited=edited)
-    texts = {name + NEW * (name in edited): text for name, text in files.items()}
+    texts = {name + NEW if name in edited else name: text for name, text in files.items()}
     if is_kept:
         del texts[GENESIS]
     allowed_before = _allowed(_text(folder / PERMISSIONS))

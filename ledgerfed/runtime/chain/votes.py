@@ -88,7 +88,9 @@ class Note:
         if max(number, vote.number if vote else 0) > LAST_NUMBER:
             raise InvalidValueError(f"moves of the chain are numbered up to {LAST_NUMBER}")
         is_web = all(part.startswith(("http://", "https://")) for part in url.split(","))
-        return Note(ChainPlace(number, host, url if is_web and url.isprintable() else "", signatures), vote)
+        if not (is_web and url.isprintable()):
+            url = ""
+        return Note(ChainPlace(number, host, url, signatures), vote)
 
 
 def vote_digest(federation: Federation, number: int, host: bytes) -> bytes:
@@ -100,7 +102,8 @@ def supporters(
     file: FederationFile, number: int, host: bytes, signatures: Iterable[bytes]
 ) -> dict[bytes, bytes]:
     """Return those of the signatures that count for a move, by the address of who has signed."""
-    digest, counting = vote_digest(file.federation, number, host), {*file.validators[1], host}
+    digest = vote_digest(file.federation, number, host)
+    counting = {*file.validators[1], host}
     found: dict[bytes, bytes] = {}
     for signature in signatures:
         with suppress(VerificationError):

@@ -91,7 +91,14 @@ class ChainWatch:
             now, patience = self._clock(), self._patience()
             is_failing = self._looked is None or now - self._failing_since >= GRACE_SECONDS
             is_away = (bool(self._error) and is_failing) or now - self._moved > patience
-            return ChainSight(self._looked, self._block, self._moved, patience, self._error, is_away)
+            return ChainSight(
+                looked=self._looked,
+                block=self._block,
+                moved=self._moved,
+                patience=patience,
+                error=self._error,
+                is_away=is_away,
+            )
 
     def is_due(self) -> bool:
         """Return whether the watch must ask the chain itself."""
@@ -115,7 +122,8 @@ class ChainWatch:
 
         pause = ASK_SECONDS
         while not over.wait(pause):
-            pause, url = ASK_SECONDS / 6, self.url
+            pause = ASK_SECONDS / 6
+            url = self.url
             if url is not None and self.is_due():
                 pause = ASK_SECONDS
                 try:

@@ -48,9 +48,11 @@ class Attendance:
         wanted: tuple[float | None, int | None] = (None, None),
         clock: Callable[[], float] = time.time,
     ) -> None:
-        self._node, self._clock, self._run = node, clock, os.urandom(_RUN_BYTES)
+        self._node, self._clock = node, clock
+        self._run = os.urandom(_RUN_BYTES)
         self._heard: dict[int, tuple[bytes, Attends, float]] = {}
-        self._word, self._told_at, self._pause = Attends.READY, 0.0, 0.0
+        self._word = Attends.READY
+        self._told_at = self._pause = 0.0
         self._since, self._after = wanted
         self._sent: Collection[int] = ()
         self._wanted_at = clock()
@@ -59,18 +61,25 @@ class Attendance:
 
     def look(self) -> Turnout:
         """Exchange messages, and return the turnout now; for the node's own thread."""
-        node, now = self._node, self._clock()
+        now = self._clock()
         self._listen(now)
         self._tell(now)
         said = {index: word for index, (_, word, at) in self._heard.items() if now - at < FORGOTTEN_AFTER}
-        said[node.index] = self._word
+        said[self._node.index] = self._word
         self._follow_round(now)
-        sent, faults = tuple(sorted(self._sent)), node.chain.config.faults
-        return Turnout(faults, said, sent, self._since, self._coming(said), self._unsigned())
+        return Turnout(
+            faults=self._node.chain.config.faults,
+            said=said,
+            sent=tuple(sorted(self._sent)),
+            since=self._since,
+            coming=self._coming(said),
+            unsigned=self._unsigned(),
+        )
 
     def verdicts(self) -> tuple[Verdict, ...]:
         """Return those of the last certified round; none until it is here, and none of a secure sum."""
-        node, certified = self._node, self._node.chain.view.certified
+        node = self._node
+        certified = node.chain.view.certified
         if not certified or node.chain.config.privacy is not None:
             return ()
         digest = certified[-1].manifest
@@ -80,7 +89,8 @@ class Attendance:
         return self._verdicts[1] if self._verdicts[0] == digest else ()
 
     def _listen(self, now: float) -> None:
-        node, words = self._node, {word.encode(): word for word in Attends}
+        node = self._node
+        words = {word.encode(): word for word in Attends}
         for message in node.ports.transport.receive(ATTENDANCE, node.index):
             run, word = message.data[:_RUN_BYTES], message.data[_RUN_BYTES:]
             if message.sender >= len(node.chain.view.members):
@@ -93,15 +103,17 @@ class Attendance:
         if (word := self._own_word()) is not self._word:
             self._word, self._pause = word, 0.0
         if abs(now - self._told_at) >= self._pause:  # the clock may have been set back
-            self._told_at, self._pause = now, min(max(1.0, 2 * self._pause), LONGEST_PAUSE)
+            self._told_at = now
+            self._pause = min(max(1.0, 2 * self._pause), LONGEST_PAUSE)
             self._node.ports.transport.publish(ATTENDANCE, self._node.index, self._run + word.encode())
 
     def _own_word(self) -> Attends:
         found = self._node.reporter.hindrances
         waits = NO_UPDATE in found and isinstance(found[NO_UPDATE][1], Awaited)
         has_failed_now = SIT_OUT in found and found[SIT_OUT][0] == self._node.chain.view.round
+        is_held = TERMS in found or has_failed_now or (NO_UPDATE in found and not waits)
         for holds, word in (
-            (TERMS in found or has_failed_now or (NO_UPDATE in found and not waits), Attends.HELD),
+            (is_held, Attends.HELD),
             (waits and ALL_SPENT in found, Attends.SPENT),
             (IN_DOUBT in found, Attends.RESTORED),
             (OLD_ROWS in found, Attends.OLD_DATA),
@@ -123,7 +135,8 @@ class Attendance:
         has_no_model = not view.certified and config.predecessor is None
         is_called = callers.is_met(leaves) or has_no_model or config.network is not None
         if view.phase is Phase.OPEN and is_called:
-            self._since, self._wanted_at = self._since or now, now
+            self._since = self._since or now
+            self._wanted_at = now
         elif self._since is not None and now - self._wanted_at < REGATHER_SECONDS:
             leaves.update(self._sent)
         else:

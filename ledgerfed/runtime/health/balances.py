@@ -22,7 +22,8 @@ class Balances:
     """Asks the chain that `connect` returns once in KEPT_SECONDS, in a thread."""
 
     def __init__(self, connect: Callable[[], JsonRpc]) -> None:
-        self._connect, self._asked = connect, -inf
+        self._connect = connect
+        self._asked = -inf
         self._known: dict[bytes, int] = {}
 
     def __call__(self, accounts: Sequence[bytes]) -> Sequence[int]:

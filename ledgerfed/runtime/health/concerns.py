@@ -88,15 +88,18 @@ def concerns_in(
     `chain` and `standing` are what a server knows by itself, besides what the node has noted down. Why the
     member sits out concerns its data, so it is told only `at_home`.
     """
-    motions, unread = list[dict[str, Any]](), list[Concern]()
+    motions: list[dict[str, Any]] = []
+    unread: list[Concern] = []
     try:
         motions = open_motions(home)
     except LedgerFedError as error:
         unread.append(Concern(CHANGE_WAITS, "The votes here cannot be read.", f"{error}."))
-    name, node, terms = namer(read_names(home)), read_sight(home), tuple(_terms(home))
-    found = (*terms, *concerns(node, chain, standing, motions, name, time.time()), *unread)
+    node = read_sight(home)
+    terms = tuple(_terms(home))
+    of_federation = concerns(node, chain, standing, motions, name=namer(read_names(home)), now=time.time())
+    found = (*terms, *of_federation, *unread)
     if node is not None and node.runs:
-        found += tuple(_own(node.note, at_home=at_home, is_told=any(one.stops for one in terms)))
+        found += tuple(_of_this_member(node.note, at_home=at_home, is_told=any(one.stops for one in terms)))
     found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
     if disk_usage(home).free >= FULL_BYTES:
         return found
@@ -120,22 +123,25 @@ def concerns(
         what = f"This member's node last ran {span(node.age)} ago."
         found.append(Concern(NODE_STOPPED, what, "`ledgerfed up` starts it again.", stops=True))
     live = node if node is not None and node.runs else None
-    away = next((seen for seen in (live and live.chain, chain) if seen and seen.is_away), None)
-    if away is not None:
-        found.append(_chain_away(away, now))
+    for seen in (None if live is None else live.chain, chain):
+        if seen is not None and seen.is_away:
+            found.append(_chain_away(seen, now))
+            break
     if live is not None and live.standing is not None:
         found += _too_few(live.standing, live.away, name)
         if live.obstacle:
             remedy = "It asks the other members for them; if nobody has them, announce other rules."
             what = f"This member's node cannot follow the rules in force: {live.obstacle}."
             found.append(Concern(RULES_MISSING, what, remedy, stops=True))
-    if live is not None and live.standing is not None:
         is_explained = any(one.stops for one in found)
-        found += _turnout(live.standing, live.turnout, live.away, name, now, is_explained=is_explained)
+        found += _turnout(
+            live.standing, live.turnout, away=live.away, name=name, now=now, is_explained=is_explained
+        )
     elif standing is not None:
-        found += _turnout(standing, None, frozenset(), name, now, is_explained=False)
+        found += _turnout(standing, None, away=frozenset(), name=name, now=now, is_explained=False)
     noted = node.standing if node else None
-    newest = (noted or standing) if live else (standing or noted)
+    is_note_newest = noted is not None and (live is not None or standing is None)
+    newest = noted if is_note_newest else standing
     return (*found, *_changes(newest, motions))
 
 
@@ -155,7 +161,9 @@ def listed(members: Iterable[int], name: Names) -> str:
 def _chain_away(seen: ChainSight, now: float) -> Concern:
     since = "yet" if seen.looked is None else f"for {span(now - seen.looked)}"
     if seen.error or seen.looked is None or now - seen.looked > seen.patience:
-        what = f"The chain has not answered {since}{f': {seen.error}' if seen.error else ''}"
+        what = f"The chain has not answered {since}"
+        if seen.error:
+            what += f": {seen.error}"
     else:
         what = f"The chain has made no block after {seen.block} for {span(now - seen.moved)}"
     remedy = (
@@ -175,19 +183,21 @@ def _too_few(standing: Standing, away: frozenset[int], name: Names) -> Iterator[
         if not at_least(needed, among).without(silent).is_met(among):
             said = f"A round needs {needed} {what}, and only {len(among) - len(silent)} {who} can take part."
             if silent:
-                yield Concern(QUORUM_MISSING, f"{said} Not heard: {listed(silent, name)}.", remedy, True)
+                yield Concern(
+                    QUORUM_MISSING, f"{said} Not heard: {listed(silent, name)}.", remedy, stops=True
+                )
             else:
-                yield Concern(QUORUM_MISSING, said, "Announce an epoch with another committee.", True)
+                yield Concern(QUORUM_MISSING, said, "Announce an epoch with another committee.", stops=True)
             return
 
 
 def _turnout(
     standing: Standing,
     turnout: Turnout | None,
+    *,
     away: frozenset[int],
     name: Names,
     now: float,
-    *,
     is_explained: bool,
 ) -> Iterator[Concern]:
     """Yield what follows from the members' updates; `is_explained`: another concern says why they lack."""
@@ -195,13 +205,21 @@ def _turnout(
     since = None if is_explained else lacking_since(standing, seen, away, now)
     out = sitting_out(standing, seen, away, is_lacking=since is not None)
     names = tuple(map(name, out))
-    if since is not None or (not is_explained and turnout and are_too_many_held(standing, seen, away)):
+    are_held = not is_explained and turnout is not None and are_too_many_held(standing, seen, away)
+    if since is not None or are_held:
         what = _too_few_updates(standing, seen, since, name)
-        what += f" Heard, but sitting out: {', '.join(names)}." if out else ""
-        what += f" Not heard: {listed(silent, name)}." if (silent := away & {*standing.members}) else ""
-        remedy = f"No round is certified until more members send. {_ASK_THEM}"
+        if out:
+            what += f" Heard, but sitting out: {', '.join(names)}."
+        if silent := away & {*standing.members}:
+            what += f" Not heard: {listed(silent, name)}."
         yield Concern(
-            TOO_FEW_UPDATES, what, remedy, True, names, (standing.round,), int(since) if since else None
+            TOO_FEW_UPDATES,
+            what,
+            remedy=f"No round is certified until more members send. {_ASK_THEM}",
+            stops=True,
+            members=names,
+            rounds=(standing.round,),
+            since=int(since) if since else None,
         )
     if failed := failed_rounds(standing, since):
         yield _given_up(failed, seen.unsigned, name)
@@ -226,39 +244,44 @@ def _too_few_updates(standing: Standing, turnout: Turnout, since: float | None, 
 
 
 def _given_up(failed: Sequence[Abort], unsigned: Sequence[int], name: Names) -> Concern:
-    first, last, numbers = failed[0], failed[-1], tuple(abort.round for abort in failed)
+    first, last = failed[0], failed[-1]
     what = f"Round {first.round} was given up at {_clock(first.at)}"
     if len(failed) > 1:
         which = f"from round {first.round} at {_clock(first.at)} to round {last.round}"
         what = f"The last {len(failed)} rounds were given up, {which}"
     what += f": {'; '.join(dict.fromkeys(_FAILURES[abort.phase] for abort in failed))}."
-    what += f" In the last one, this node missed {listed(unsigned, name)}." if unsigned else ""
+    if unsigned:
+        what += f" In the last one, this node missed {listed(unsigned, name)}."
     remedy = (
         "The nodes try again by themselves. If that fails too, `ledgerfed peers` shows who is silent, and "
         "`ledgerfed status` on each member's machine why it sits out."
     )
-    stops = len(failed) >= FAILED_IN_A_ROW
-    return Concern(ROUNDS_ABORT, what, remedy, stops, tuple(map(name, unsigned)), numbers, first.at)
+    return Concern(
+        ROUNDS_ABORT,
+        what,
+        remedy,
+        stops=len(failed) >= FAILED_IN_A_ROW,
+        members=tuple(map(name, unsigned)),
+        rounds=tuple(abort.round for abort in failed),
+        since=first.at,
+    )
 
 
-def _own(note: Mapping[str, Any], *, at_home: bool, is_told: bool) -> Iterator[Concern]:
+def _of_this_member(note: Mapping[str, Any], *, at_home: bool, is_told: bool) -> Iterator[Concern]:
     """Yield what keeps this member from sending; `is_told`: the concern about its terms says that."""
-    there = "`ledgerfed status` on its machine gives the reason."
-    why = None if is_told or peers_note.awaits_batch(note) else peers_note.sitting_out(note)
-    for kind, what, remedy in (
-        (NODE_SITS_OUT, why, "It sends again by itself once that is over or mended; no restart is needed."),
-        (
-            DATA_UNREADABLE,
-            note.get("unread") and f"This member's data cannot be read: {note['unread']}",
-            "Mend the file or the database; the node reads it again by itself.",
-        ),
-    ):
-        if what:
-            yield (
-                Concern(kind, f"{what.rstrip('.')}.", remedy)
-                if at_home
-                else Concern(kind, TITLES[kind], there)
-            )
+
+    def concern(kind: str, what: str, remedy: str) -> Concern:
+        if at_home:
+            return Concern(kind, f"{what.rstrip('.')}.", remedy)
+        return Concern(kind, TITLES[kind], "`ledgerfed status` on its machine gives the reason.")
+
+    is_excused = is_told or peers_note.awaits_batch(note)
+    if not is_excused and (why := peers_note.sitting_out(note)):
+        remedy = "It sends again by itself once that is over or mended; no restart is needed."
+        yield concern(NODE_SITS_OUT, why, remedy)
+    if unread := note.get("unread"):
+        remedy = "Mend the file or the database; the node reads it again by itself."
+        yield concern(DATA_UNREADABLE, f"This member's data cannot be read: {unread}", remedy)
 
 
 def _terms(home: Path) -> Iterator[Concern]:

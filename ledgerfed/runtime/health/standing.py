@@ -61,19 +61,20 @@ class Standing:
         """Return how a state stands, with its last certified round's `verdicts`; None before the founding."""
         if state.genesis is None:
             return None
+        has_owner = state.owner not in (VACANT, state.federation.contract)
         return cls(
-            state.contract.version,
-            state.contract.quorum_governs,
-            state.epoch.number,
-            state.round,
-            state.phase.name.lower(),
-            state.certified[-1].round if state.certified else None,
-            tuple(index for index, address in enumerate(state.members) if address != VACANT),
-            state.active_validators,
-            state.epoch.quorum,
-            state.epoch.min_updates,
-            None if state.owner in (VACANT, state.federation.contract) else to_hex(state.owner),
-            state.proposed is not None,
+            contract_version=state.contract.version,
+            quorum_governs=state.contract.quorum_governs,
+            epoch=state.epoch.number,
+            round=state.round,
+            phase=state.phase.name.lower(),
+            last_certified=state.certified[-1].round if state.certified else None,
+            members=tuple(index for index, address in enumerate(state.members) if address != VACANT),
+            committee=state.active_validators,
+            quorum=state.epoch.quorum,
+            min_updates=state.epoch.min_updates,
+            owner=to_hex(state.owner) if has_owner else None,
+            announced=state.proposed is not None,
             announced_by_owner=state.proposed is not None and not state.proposed_by,
             aborts=tuple(
                 Abort(one.round, Phase(one.phase).name.lower(), one.at.timestamp) for one in state.aborted
@@ -147,16 +148,15 @@ def read_sight(home: Path) -> NodeSight | None:
     """Return what the node of a directory has noted down; None if there is no note that can be read."""
     try:
         age, note = read_note(home)
-        chain, standing = note.get("chain"), note.get("standing")
         return NodeSight(
-            age,
-            age < STOPPED_SECONDS and not note.get("stopped"),
-            ChainSight(**chain) if chain else None,
-            _standing(standing) if standing else None,
-            frozenset(note.get("away", ())),
-            note.get("obstacle", ""),
-            note,
-            Turnout.from_note(note["turnout"]) if note.get("turnout") else None,
+            age=age,
+            runs=age < STOPPED_SECONDS and not note.get("stopped"),
+            chain=ChainSight(**note["chain"]) if note.get("chain") else None,
+            standing=_standing(note["standing"]) if note.get("standing") else None,
+            away=frozenset(note.get("away", ())),
+            obstacle=note.get("obstacle", ""),
+            note=note,
+            turnout=Turnout.from_note(note["turnout"]) if note.get("turnout") else None,
         )
     except (OSError, ValueError, KeyError, TypeError, AttributeError):  # a node writes it anew
         return None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from shutil import disk_usage
@@ -40,38 +41,54 @@ def read_status(home: Path) -> Status:
         raise NotFoundError(
             f"the federation of {home} is not founded yet; `ledgerfed up` says who is awaited"
         )
-    file, node = read_federation_file(home / FOUNDED), read_sight(home)
-    return Status(file, node, concerns_in(home), weak_points(_layout(home, file, node), namer(file.names)))
-
-
-def _layout(home: Path, file: FederationFile, node: NodeSight | None) -> Layout:
-    names = {to_hex(peer.address): name for peer, name in zip(file.members, file.names, strict=True)}
-    standing, startup = node.standing if node else None, remembered(home)
-    away = node.away if node is not None and node.runs else frozenset[int]()
-    host, backup = chain_host(home), last_backup(home)
-    runs_chain = "this member" if (home / OWN_CHAIN).exists() else None
-    rpc = remembered_chain(home) or (startup.rpc if startup else "")
-    contacts = (node and node.note.get("contacts")) or (startup.links.contacts if startup else ())
-    owner = standing.owner if standing else None
-    return Layout(
-        runs_chain if host is None else names.get(to_hex(host), to_hex(host)),
-        len(endpoints(rpc)) if rpc else 0,
-        _dialled(file, node, away, contacts),
-        standing,
-        owner and names.get(owner, owner),
-        away,
-        None if backup is None else time.time() - backup,
-        is_private(home),
-        disk_usage(home).free,
-        file.config.privacy is not None,
+    file = read_federation_file(home / FOUNDED)
+    node = read_sight(home)
+    return Status(
+        file=file,
+        node=node,
+        concerns=concerns_in(home),
+        weak_points=weak_points(_dependencies(home, file, node), namer(file.names)),
     )
+
+
+def _dependencies(home: Path, file: FederationFile, node: NodeSight | None) -> Layout:
+    names = {to_hex(peer.address): name for peer, name in zip(file.members, file.names, strict=True)}
+    standing = None if node is None else node.standing
+    away = node.away if node is not None and node.runs else frozenset[int]()
+    rpc = remembered_chain(home)
+    contacts = () if node is None else node.note.get("contacts") or ()
+    if (startup := remembered(home)) is not None:
+        rpc = rpc or startup.rpc
+        contacts = contacts or startup.links.contacts
+    owner = None if standing is None else standing.owner
+    backed_up_at = last_backup(home)
+    return Layout(
+        chain_host=_host_name(home, names),
+        endpoints=len(endpoints(rpc)) if rpc else 0,
+        dialled=_dialled(file, node, away, contacts),
+        standing=standing,
+        owner=None if owner is None else names.get(owner, owner),
+        away=away,
+        backup_age=None if backed_up_at is None else time.time() - backed_up_at,
+        is_private=is_private(home),
+        free_bytes=disk_usage(home).free,
+        is_secure=file.config.privacy is not None,
+    )
+
+
+def _host_name(home: Path, names: Mapping[str, str]) -> str | None:
+    """Return the member whose node runs the chain, None on other chains; `names` are by address."""
+    if (host := chain_host(home)) is not None:
+        return names.get(to_hex(host), to_hex(host))
+    return "this member" if (home / OWN_CHAIN).exists() else None
 
 
 def _dialled(
     file: FederationFile, node: NodeSight | None, away: frozenset[int], contacts: tuple[str, ...]
 ) -> tuple[str, ...]:
     """Return the names of the present members that listen, and the places of relays."""
-    name, note = namer(file.names), {} if node is None else node.note
+    name = namer(file.names)
+    note = {} if node is None else node.note
     urls = {index: peer.url for index, peer in enumerate(file.members)}
     known = set(urls.values())
     urls |= {peer["index"]: peer["url"] for peer in note.get("peers", ())}

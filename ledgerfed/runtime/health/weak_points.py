@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -82,15 +82,13 @@ def _members(layout: Layout, name: Names) -> Iterator[Concern]:
         return
     if not standing.quorum_governs:
         version = f"contract version {standing.contract_version}"
-        yield Concern(
-            "sole-owner",
-            f"Only {layout.owner} can admit or remove members and replace a lost key ({version})."
-            if layout.owner
-            else f"There is no owner, so nobody can admit or remove members, or replace a key ({version}).",
-            "`ledgerfed upgrade` moves the federation to a contract in which a quorum can."
-            if layout.owner
-            else "Only a new federation can have other members.",
-        )
+        if layout.owner:
+            what = f"Only {layout.owner} can admit or remove members and replace a lost key ({version})."
+            remedy = "`ledgerfed upgrade` moves the federation to a contract in which a quorum can."
+        else:
+            what = f"There is no owner, so nobody can admit or remove members, or replace a key ({version})."
+            remedy = "Only a new federation can have other members."
+        yield Concern("sole-owner", what, remedy)
     elif standing.owner is not None:
         yield Concern(
             "owner",
@@ -105,26 +103,40 @@ def _members(layout: Layout, name: Names) -> Iterator[Concern]:
             "The former owner has announced a change alone, which still begins and may restore its powers.",
             "Once it is in force, check the committee with `ledgerfed config show`.",
         )
-    for kind, among, needed, what, remedy in (
-        (
-            "committee",
-            standing.committee,
-            standing.quorum,
-            "signatures",
-            "Enlarge the committee to at least four",
-        ),
-        ("min-updates", standing.members, standing.min_updates, "updates", "Admit another member"),
-    ):
-        silent = layout.away.intersection(among)
-        there = set(among) - silent
-        if not at_least(needed + 1, among).is_met(there):
-            back = f"Bring back or replace {listed(silent, name)}" if silent else remedy
-            left = listed(there, name) or "nobody"
-            yield Concern(
-                kind,
-                f"A round needs {needed} {what}, and nobody can be spared; it can count on {left}.",
-                f"{back} (`ledgerfed invite`, `ledgerfed config propose`).",
-            )
+    yield from _reserves(standing, layout.away, name)
+
+
+def _reserves(standing: Standing, away: frozenset[int], name: Names) -> Iterator[Concern]:
+    """Yield a concern for each threshold of a round that the loss of one more member would break."""
+
+    def check(kind: str, *, among: Sequence[int], needed: int, what: str, remedy: str) -> Iterator[Concern]:
+        silent = away.intersection(among)
+        heard = set(among) - silent
+        if at_least(needed + 1, among).is_met(heard):
+            return
+        if silent:
+            remedy = f"Bring back or replace {listed(silent, name)}"
+        left = listed(heard, name) or "nobody"
+        yield Concern(
+            kind,
+            f"A round needs {needed} {what}, and nobody can be spared; it can count on {left}.",
+            f"{remedy} (`ledgerfed invite`, `ledgerfed config propose`).",
+        )
+
+    yield from check(
+        "committee",
+        among=standing.committee,
+        needed=standing.quorum,
+        what="signatures",
+        remedy="Enlarge the committee to at least four",
+    )
+    yield from check(
+        "min-updates",
+        among=standing.members,
+        needed=standing.min_updates,
+        what="updates",
+        remedy="Admit another member",
+    )
 
 
 def _directory(layout: Layout) -> Iterator[Concern]:

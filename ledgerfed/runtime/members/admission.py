@@ -53,7 +53,9 @@ def approve_partners(
     require_home(directory)
     if names:
         require_joinable(directory, file)
-    book, own, cast = GuestBook(directory), own_signer(directory).address, set[str]()
+    book = GuestBook(directory)
+    approver = own_signer(directory).address
+    cast: set[str] = set()
     for name in names:
         peer = _chosen(name, _awaited(directory, name, waiting, timeout), key)
         before = _motion(founded(directory), peer)
@@ -62,19 +64,23 @@ def approve_partners(
         compare(name, fingerprint(peer.address))
         guest = book.read().get(name)
         if guest is not None and (guest.address == peer.address or before is None):
-            book.approve(name, peer.address, [own])
+            book.approve(name, peer.address, [approver])
         if (motion := _motion(founded(directory), peer)) is not None:
             BallotBox(directory).cast(motion)
             cast.add(label(motion))
-    for note in unless_running(directory) if cast else ():
+    if not cast:
+        return []
+    for note in unless_running(directory):
         tell(note)
-    return [one for one in open_motions(directory) if one["id"] in cast] if cast else []
+    return [one for one in open_motions(directory) if one["id"] in cast]
 
 
 def _motion(file: FederationFile | None, peer: Peer) -> Admission | NewKey | None:
     """Return the motion that lets an invitee in; None if it needs none. ConflictError: none can."""
-    index = None if file is None else file.places.get(peer.name or "")
-    if file is None or (index is not None and file.addresses[index] == peer.address):
+    if file is None:
+        return None
+    index = file.places.get(peer.name or "")
+    if index is not None and file.addresses[index] == peer.address:
         return None
     motion = Admission(peer) if index is None else NewKey(index, peer)
     motion.applied(file)
@@ -96,7 +102,8 @@ def _chosen(name: str, peers: list[Peer], key: str | None) -> Peer:
 
 def _awaited(directory: Path, name: str, waiting: Callable[[str], None], timeout: float | None) -> list[Peer]:
     """Return the nodes that ask to join under a name, at this member's door or in the others' motions."""
-    began, told = time.monotonic(), False
+    began = time.monotonic()
+    told = False
     may_hear = founded(directory) is not None and not unless_running(directory)
     while True:
         guest = GuestBook(directory).read().get(name)  # once: the invitee may ask between two readings
@@ -104,13 +111,15 @@ def _awaited(directory: Path, name: str, waiting: Callable[[str], None], timeout
             return peers
         waited = time.monotonic() - began
         is_late = timeout is not None and waited >= timeout
-        if (guest is None or guest.node) and (is_late or not may_hear or waited >= HEAR_SECONDS):
+        is_expected_here = guest is not None and guest.node is None
+        may_still_hear = may_hear and not is_late and waited < HEAR_SECONDS
+        if not is_expected_here and not may_still_hear:
             return [_settled(directory, name, None if guest is None else guest.node)]
         if is_late:
             raise WaitTimeoutError(
                 f"{name} has not asked to join in {timeout:g} s; its node and the inviting member's must run"
             )
-        if not told and guest is not None and guest.node is None:
+        if is_expected_here and not told:
             waiting(name)
             told = True
         time.sleep(LOOK_SECONDS)
@@ -128,13 +137,15 @@ def _settled(directory: Path, name: str, node: Peer | None) -> Peer:
 
 
 def _asking(directory: Path, name: str, guest: Guest | None) -> list[Peer]:
-    box, file = BallotBox(directory), founded(directory)
+    box = BallotBox(directory)
+    file = founded(directory)
     found = list[Peer]()
     if guest is not None and guest.node is not None and (file is None or not guest.approved):
         found.append(replace(guest.node, name=name))
     if file is not None:
         count = box.count()
-        for motion in (*box.own(), *(vote.motion for vote in (count.votes if count else ()))):
+        of_others = [] if count is None else [vote.motion for vote in count.votes]
+        for motion in (*box.own(), *of_others):
             if isinstance(motion, Admission) and motion.peer.name == name and name not in file.places:
                 found.append(motion.peer)
             elif isinstance(motion, NewKey) and file.places.get(name) == motion.index:

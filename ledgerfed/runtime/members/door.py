@@ -16,14 +16,13 @@ from typing import Final
 from ledgerfed.errors import shown_url
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.membership.door_note import DoorNote, write_door_note
-from ledgerfed.membership.invitation import fingerprint
 from ledgerfed.membership.invitees import GuestBook
 from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, reception, require_silent
 from ledgerfed.membership.settings_file import Founder
 from ledgerfed.network import Peer
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.runtime.control import Control, Pause
-from ledgerfed.runtime.members.doorkeeper import Doorkeeper, host_of
+from ledgerfed.runtime.members.doorkeeper import Doorkeeper, host_of, tell_request
 from ledgerfed.runtime.members.inviting import founders_url
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.running import Look, Running
@@ -37,13 +36,17 @@ LOOK_SECONDS: Final = 0.5
 @contextmanager
 def founders_door(home: Path, founder: Founder, rpc: str, told: str, control: Control) -> Iterator[None]:
     """Answer invited partners; `rpc` is the founder's own endpoint, and `told` the one for them."""
-    signer, decisions = own_signer(home), founder.decisions
+    signer = own_signer(home)
+    decisions = founder.decisions
     anchors = for_partners(decisions.anchor_chain, founder.public_anchor_chain)
     if decisions.anchor_every:
         decisions = replace(decisions, anchor_chain=anchors or NO_ANCHOR_CHAIN)
     note = DoorNote(decisions, told, founder.at(0))
     write_door_note(home, note)
-    _tell_withheld((rpc, told), (founder.decisions.anchor_chain, anchors), control.tell)
+    if rpc and not told:
+        _tell_withheld(control.tell, rpc, flag="--rpc", setting="--public-rpc")
+    if (url := founder.decisions.anchor_chain) and not anchors:
+        _tell_withheld(control.tell, url, flag="--anchor-chain", setting="`public_anchor_chain` in [own]")
     tls = TlsKey(signer).server_context() if is_private(home) else None
     with reception(partial(host_of, home, signer, note), bound(founder.host), founder.port, tls):
         if founded(home) is None:  # else the running node says it
@@ -65,18 +68,13 @@ def door_duty(running: Running) -> Iterator[Look]:
         yield keeper.look
 
 
-def _tell_withheld(chain: tuple[str, str], anchors: tuple[str, str], tell: Reporter) -> None:
-    """Say of which chains partners are told no URL, and what they need then; each is (own, told)."""
-    for own, told, flag, setting in (
-        (*chain, "--rpc", "--public-rpc"),
-        (*anchors, "--anchor-chain", "`public_anchor_chain` in [own]"),
-    ):
-        if own and not told:
-            tell(
-                "endpoint",
-                f"partners are not told your URL of {shown_url(own)}, which may hold a key: each gives its "
-                f"own with `join {flag}`, unless you name a public one with {setting}",
-            )
+def _tell_withheld(tell: Reporter, url: str, *, flag: str, setting: str) -> None:
+    """Say that partners are not told the founder's URL of a chain, and what they need then."""
+    tell(
+        "endpoint",
+        f"partners are not told your URL of {shown_url(url)}, which may hold a key: each gives its "
+        f"own with `join {flag}`, unless you name a public one with {setting}",
+    )
 
 
 def await_partners(book: GuestBook, wanted: int, tell: Reporter, pause: Pause) -> list[Peer]:
@@ -88,8 +86,7 @@ def await_partners(book: GuestBook, wanted: int, tell: Reporter, pause: Pause) -
         tell.once("partners", f"{len(approved)} partners are approved, {wanted} are needed{remedy}")
         for name, guest in guests.items():
             if guest.address and not guest.approved:
-                key, remedy = fingerprint(guest.address), f"`ledgerfed approve {name}` lets it in"
-                tell.once("partners", f"{name} asks to join, its key is {key}; {remedy}")
+                tell_request(tell, name, guest.address)
         if len(approved) >= wanted:
             return approved[:wanted]
         pause(LOOK_SECONDS)

@@ -31,6 +31,7 @@ from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.runtime.chain.access import chain_host, endpoints_for_partners
 from ledgerfed.runtime.members.inviting import door_address
+from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.running import Running
 from ledgerfed.runtime.storage.closing import tell_if_open
 from ledgerfed.runtime.storage.directory import JOINED, bound, founded, remembered
@@ -47,31 +48,37 @@ FIRST_PAUSE, LONGEST_PAUSE = 1.0, 120.0
 
 def host_of(home: Path, signer: Signer, note: DoorNote) -> Host:
     """Return who answers at a member's door now: with the endpoints that it knows."""
-    file, startup = founded(home), remembered(home)
-    members = () if file is None else file.members
-    own_chain, own_anchors = ("", "") if startup is None else (startup.rpc, startup.anchor_chain)
+    file = founded(home)
+    members = () if file is None else file.addresses
+    startup = remembered(home)
     door = door_address(note, None if startup is None else startup.address) or ""
-    anchors = "" if note.decisions.anchor_chain == NO_ANCHOR_CHAIN else note.decisions.anchor_chain
-    notices = read_notices(home, [peer.address for peer in members]) if is_private(home) else {}
-    chain = _told(door, note.chain, own_chain)
+    chain = _told(door, note.chain, private="" if startup is None else startup.rpc)
     if members and (embedded := endpoints_for_partners(home)):
         is_named = startup is None and chain_host(home) == signer.address  # `--public-rpc` may name another
         chain = note.chain if is_named else embedded
+    anchors = "" if note.decisions.anchor_chain == NO_ANCHOR_CHAIN else note.decisions.anchor_chain
+    notices = read_notices(home, members) if is_private(home) else {}
     return Host(
-        signer,
-        GuestBook(home),
-        note.decisions,
-        chain,
-        lambda: file,
-        _told(door, anchors, own_anchors),
-        notices.values,
+        signer=signer,
+        book=GuestBook(home),
+        decisions=note.decisions,
+        chain_url=chain,
+        federation=lambda: file,
+        public_anchor_chain=_told(door, anchors, private="" if startup is None else startup.anchor_chain),
+        notices=notices.values,
     )
 
 
-def _told(door: str, public: str, own: str) -> str:
-    """Return the `public` endpoints, and the own ones that hold no secret and that an invitee can reach."""
+def tell_request(tell: Reporter, name: str, address: bytes) -> None:
+    """Say once that an invitee asks to join with the key of this address, and what lets it in."""
+    remedy = f"`ledgerfed approve {name}` lets it in"
+    tell.once("partners", f"{name} asks to join, its key is {fingerprint(address)}; {remedy}")
+
+
+def _told(door: str, public: str, *, private: str) -> str:
+    """Return the `public` endpoints, and the `private` ones that hold no secret and an invitee can reach."""
     is_near = _is_loopback(f"//{door}")
-    reached = [url for url in endpoints(for_partners(own, None)) if is_near or not _is_loopback(url)]
+    reached = [url for url in endpoints(for_partners(private, None)) if is_near or not _is_loopback(url)]
     return ",".join(endpoints(",".join(filter(None, (*public.split(","), *reached)))))
 
 
@@ -83,18 +90,24 @@ class Doorkeeper:
     """The door of a running node; `look` is called after its steps, and `close` at its end."""
 
     def __init__(self, running: Running) -> None:
-        self._running, self._home, self._tell = running, running.home, running.control.tell
+        self._running = running
+        self._home = running.home
+        self._tell = running.control.tell
         self._transport, self._index = running.transport, running.agent.index
-        self._book, self._key = GuestBook(self._home), TlsKey(running.own.signer)
-        self._is_partner, self._is_private = (self._home / JOINED).exists(), is_private(self._home)
-        self._door, self._open_at = ExitStack(), ""
+        self._book = GuestBook(self._home)
+        self._key = TlsKey(running.own.signer)
+        self._is_partner = (self._home / JOINED).exists()
+        self._is_private = is_private(self._home)
+        self._door = ExitStack()
+        self._open_at = ""
         self._stamps: object = None
         self._note = read_door_note(self._home)
         self._guests: dict[str, Guest] = {}
         self._peers = self._transport.peers
         self._notices = read_notices(self._home, [peer.address for peer in self._transport.peers])
         self._said: object = None
-        self._looked, self._due, self._pause = -inf, -inf, FIRST_PAUSE
+        self._looked = self._due = -inf
+        self._pause = FIRST_PAUSE
         self._transport.subscribe(NOTICES, self._index)
         self._transport.serve(self._index, TERMS, self._terms)
 
@@ -116,9 +129,8 @@ class Doorkeeper:
         waiting = self._waiting(heard)
         address = self._note and door_address(self._note, self._running.own.url)
         if self._is_partner:
-            is_wanted = (
-                any(not one.passed_on or one.approved for one in waiting.values()) or self._stands_in()
-            )
+            expects = any(not one.passed_on or one.approved for one in waiting.values())
+            is_wanted = expects or self._stands_in()
             self._keep_open(address if address and is_wanted else "")
         if address:
             self._announce(address, waiting, len(heard))
@@ -163,8 +175,7 @@ class Doorkeeper:
                 continue
             waiting[name] = guest
             if guest.address and not guest.approved and all(p.address != guest.address for p in self._peers):
-                key, remedy = fingerprint(guest.address), f"`ledgerfed approve {name}` lets it in"
-                self._tell.once("partners", f"{name} asks to join, its key is {key}; {remedy}")
+                tell_request(self._tell, name, guest.address)
         return waiting
 
     def _stands_in(self) -> bool:
@@ -182,9 +193,10 @@ class Doorkeeper:
         host, _, port = address.rpartition(":")
         answering = partial(host_of, self._home, self._running.own.signer, self._note)
         remedy = "name another port with `ledgerfed invite NAME --door HOST:PORT`"
+        local = bound(host.strip("[]"))
         try:
-            place = bound(host.strip("[]")), int(port)
-            self._door.enter_context(reception(answering, *place, self._key.server_context(), remedy))
+            tls = self._key.server_context()
+            self._door.enter_context(reception(answering, local, int(port), tls, remedy))
         except ConfigurationError as error:
             self._tell.once("warning", f"invitees cannot ask this node: {error}")
             return
@@ -198,14 +210,17 @@ class Doorkeeper:
             for name, guest in waiting.items()
             if not guest.passed_on
         }
-        notice = (
-            DoorNotice(f"https://{address}{self._key.pin}", expected) if self._is_private else DoorNotice()
-        )
+        notice = DoorNotice()
+        if self._is_private:
+            notice = DoorNotice(f"https://{address}{self._key.pin}", expected)
         if (notice, listeners) != self._said:
-            self._said, self._due, self._pause = (notice, listeners), -inf, FIRST_PAUSE
+            self._said = notice, listeners
+            self._due = -inf
+            self._pause = FIRST_PAUSE
         if time.monotonic() >= self._due:
             self._transport.publish(NOTICES, self._index, json.dumps(notice.document()).encode())
-            self._due, self._pause = time.monotonic() + self._pause, min(2 * self._pause, LONGEST_PAUSE)
+            self._due = time.monotonic() + self._pause
+            self._pause = min(2 * self._pause, LONGEST_PAUSE)
 
 
 def _arrived(guest: Guest, known: Guest | None) -> Guest:

@@ -42,7 +42,8 @@ class FileKeeper:
     """The federation file of a running node; `file` is what `founded.json` says."""
 
     def __init__(self, running: Running, file: FederationFile) -> None:
-        self.file, self._running, self._agent = file, running, running.agent
+        self.file = file
+        self._running, self._agent = running, running.agent
         transport, index = running.transport, running.agent.index
         self._handovers = Handovers(running.home, running.own.signer)
         self._bulletins = Repeater(transport, BULLETIN, index, LONGEST_PAUSE)
@@ -67,33 +68,38 @@ class FileKeeper:
 
         `chosen` are the files that this member has given to its node, or voted for.
         """
-        view, is_asked = self._agent.view, self._listen()
+        view = self._agent.view
+        is_asked = self._listen()
         coming = view.next_epoch
         if coming is not None:
             self._get_rules(coming.config_hash, coming.apply(view.members), chosen)
-        sure, due = self._agent.witnesses.confirm_epoch(), settled_transcript(view, view.block)
+        is_confirmed = self._agent.witnesses.confirm_epoch()
+        due = settled_transcript(view, view.block)
         urls = {one.index: one.url for one in self._running.transport.sights() if one.delay is not None}
-        seen = view.epoch, view.owner, sure, due, urls, tuple(chosen), self._agent.node.chain.obstacle
+        seen = view.epoch, view.owner, is_confirmed, due, urls, tuple(chosen), self._agent.node.chain.obstacle
         if seen != self._seen:
             for epoch in view.epochs:
                 self._get_rules(epoch.config_hash, epoch.members, chosen)
             self._follow_handovers()
             self._update(chosen, urls | {self._agent.index: self._running.transport.url})
-            self._seen, self._bulletin = seen, self._own_bulletin()
+            self._bulletin = self._own_bulletin()
+            self._seen = seen
         self._speak()
         return is_asked
 
     def _listen(self) -> bool:
-        transport, own = self._running.transport, self._agent.index
-        for message in transport.receive(BULLETIN, own):
+        transport, index = self._running.transport, self._agent.index
+        for message in transport.receive(BULLETIN, index):
             if author := message.author(self._agent.witnesses.members()):
                 with suppress(LedgerFedError, IndexError):  # a faulty member's, or a later release's
-                    self._told[author], self._seen = Bulletin.from_bytes(message.data), None
-        inquiries = transport.receive(INQUIRY, own)
+                    self._told[author] = Bulletin.from_bytes(message.data)
+                    self._seen = None
+        inquiries = transport.receive(INQUIRY, index)
         if inquiries:
             self._bulletins.again()
-        if not self._is_wanted and any(b"%d" % own in one.data.split() for one in inquiries):
-            self._is_wanted, self._seen = True, None
+        if not self._is_wanted and any(b"%d" % index in one.data.split() for one in inquiries):
+            self._is_wanted = True
+            self._seen = None
         return bool(inquiries)
 
     def _get_rules(self, digest: bytes, members: Sequence[bytes], chosen: Sequence[FederationFile]) -> None:
@@ -116,22 +122,27 @@ class FileKeeper:
         witnesses.follow_handovers(self._handovers.signers)
 
     def _update(self, chosen: Sequence[FederationFile], urls: dict[int, str | None]) -> None:
-        view, file = self._agent.view, self._of_this_epoch(chosen)
+        view = self._agent.view
+        file = self._of_this_epoch(chosen)
         if file is None:
             return
         told = {
             i: self._told[address].file for i, address in enumerate(view.members) if address in self._told
         }
-        own, index = file.members[self._agent.index], self._agent.index
+        index = self._agent.index
+        lacks_pin = file.members[index].tls is None
         file = completed(filled_in(file, chosen), told, view.owner)
-        if own.tls is None and self.is_current:  # it shows its pass to those whose files lack it too
+        if lacks_pin and self.is_current:  # it shows its pass to those whose files lack it too
             file = with_peer(file, index, replace(file.members[index], tls=None))
         for index, url in urls.items():  # where a member listens, it says itself
-            if url and view.members[index : index + 1] == self.file.addresses[index : index + 1] != (VACANT,):
+            on_chain = view.members[index : index + 1]  # empty beyond the registry's end
+            is_known = on_chain == self.file.addresses[index : index + 1] and on_chain != (VACANT,)
+            if url and is_known:
                 file = with_peer(file, index, replace(file.members[index], url=url))
         if file != self.file:
             write_federation_file(self._running.home / FOUNDED, file)
-            before, self.file, self._rules = self.file, file, file.config.hash()
+            before, self.file = self.file, file
+            self._rules = file.config.hash()
             self._tell(before)
 
     def _of_this_epoch(self, chosen: Sequence[FederationFile]) -> FederationFile | None:
@@ -139,9 +150,9 @@ class FileKeeper:
         epoch, chain = self._agent.view.epoch, self._agent.node.chain
         if self.is_current:
             return self.file
-        if own := next((file for file in chosen if describes(file, epoch)), None):
-            self._agent.witnesses.trust(own.validators)
-            return as_registered(self.file, epoch.members, own.config)
+        if voted := next((file for file in chosen if describes(file, epoch)), None):
+            self._agent.witnesses.trust(voted.validators)
+            return as_registered(self.file, epoch.members, voted.config)
         if self._agent.witnesses.confirm_epoch() and chain.config.hash() == epoch.config_hash:
             return None if chain.obstacle else as_registered(self.file, epoch.members, chain.config)
         return None
@@ -158,9 +169,12 @@ class FileKeeper:
 
     def _own_bulletin(self) -> bytes:
         """Return what this node has to say; nothing if its word has no weight, or nothing has changed."""
-        view, own = self._agent.view, self._agent.index
-        counts = own in {*view.committee, *self.file.config.committee} or view.members[own] == view.owner
-        if not (counts or self._is_wanted) or not (view.epoch.number or self._handovers.held):
+        view, index = self._agent.view, self._agent.index
+        has_weight = (
+            index in {*view.committee, *self.file.config.committee} or view.members[index] == view.owner
+        )
+        has_news = view.epoch.number > 0 or bool(self._handovers.held)
+        if not has_news or not (has_weight or self._is_wanted):
             return b""
         number = max((epoch.number for epoch in view.epochs if describes(self.file, epoch)), default=0)
         return Bulletin(number, self.file, self._handovers.held).to_bytes()

@@ -6,8 +6,8 @@ They leave a motion in the member's directory; its node does the rest (`runtime.
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
-from contextlib import suppress
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
@@ -83,6 +83,22 @@ class Moved:
     notes: tuple[str, ...] = ()
 
 
+@dataclass(frozen=True, slots=True)
+class _Voter:
+    """The member of a `directory`, with its federation's contract and its key."""
+
+    directory: Path
+    ledger: LedgerGateway
+    signer: Signer
+
+
+@contextmanager
+def _connected(directory: Path, rpc: str | None) -> Iterator[tuple[_Voter, FederationFile]]:
+    """Yield a directory's member, and the federation file that it keeps."""
+    with owned(directory, rpc) as (kept, ledger, signer):
+        yield _Voter(directory, ledger, signer), kept
+
+
 def remove_member(directory: Path, name: str, rpc: str | None = None, output: Path | None = None) -> Moved:
     """Remove a member, or vote for it. The owner also gets the next federation file at `output`.
 
@@ -93,10 +109,13 @@ def remove_member(directory: Path, name: str, rpc: str | None = None, output: Pa
     require_home(directory)
     if founded(directory) is None:
         raise ConflictError(f"nothing is founded yet; `ledgerfed invite {name} --again` takes {name} back")
-    with owned(directory, rpc) as (kept, ledger, signer):
-        file, owner = _in_force(directory, kept, ledger), ledger.owner()
+    with _connected(directory, rpc) as (voter, kept):
+        ledger = voter.ledger
+        file = _in_force(voter, kept)
+        owner = ledger.owner()
         motion = Removal(place_of(file, name))
-        after, leaving = motion.applied(file), file.addresses[motion.index]
+        after = motion.applied(file)
+        leaving = file.addresses[motion.index]
         if leaving == chain_host(directory):
             raise ConflictError(
                 f"{name} runs the chain; first move it to another member (`ledgerfed chain move`)"
@@ -108,19 +127,17 @@ def remove_member(directory: Path, name: str, rpc: str | None = None, output: Pa
             )
         if leaving == owner:
             note = f"{name} is the owner; afterwards nobody is, and a quorum of the committee decides alone"
-            return _vote(directory, motion, file, ledger, signer, note)
-        if signer.address != owner or needs_quorum(file, after):
-            return _vote(directory, motion, file, ledger, signer)
+            return _vote(voter, motion, file, note)
+        if voter.signer.address != owner or needs_quorum(file, after):
+            return _vote(voter, motion, file)
         if output is not None:
             write_federation_file(output, after)
         if ledger.successor() == leaving:
-            ledger.propose_owner(signer, NOBODY)
-        if (
-            ledger.state().notice is not Notice.NONE
-            and ledger.proposal() != change_to(file.addresses, after).hash()
-        ):
-            return _vote(directory, motion, file, ledger, signer)
-        return _announce(directory, motion, after, ledger, signer)
+            ledger.propose_owner(voter.signer, NOBODY)
+        is_announced = ledger.state().notice is not Notice.NONE
+        if is_announced and ledger.proposal() != change_to(file.addresses, after).hash():
+            return _vote(voter, motion, file)
+        return _announce(voter, motion, after)
 
 
 def propose_file(directory: Path, following: Path, rpc: str | None = None) -> Moved:
@@ -132,31 +149,26 @@ def propose_file(directory: Path, following: Path, rpc: str | None = None) -> Mo
         ConflictError: this member has no vote.
     """
     after = read_federation_file(following)
-    with owned(directory, rpc) as (file, ledger, signer):
-        require_next_epoch(following, after, file)
-        return _propose(directory, str(following), after, file, ledger, signer)
+    with _connected(directory, rpc) as (voter, kept):
+        require_next_epoch(following, after, kept)
+        return _propose(voter, kept, after, what=str(following))
 
 
 def propose_plan(directory: Path, plan: NetworkPlan, rpc: str | None = None) -> Moved:
     """Let a network's next epoch have the settings of a plan, or vote for it; raises as `propose_file`."""
-    with owned(directory, rpc) as (file, ledger, signer):
-        now = _in_force(directory, file, ledger)
+    with _connected(directory, rpc) as (voter, kept):
+        now = _in_force(voter, kept)
         after = replace(now, configuration=plan.applied(now.config))
         if after == now:
             raise ConflictError("these settings are in force already; `ledgerfed config show` lists them")
         now.config.require_successor(after.config)
-        return _propose(directory, "these settings", after, file, ledger, signer)
+        return _propose(voter, kept, after, what="these settings")
 
 
-def _propose(
-    directory: Path,
-    what: str,
-    after: FederationFile,
-    file: FederationFile,
-    ledger: LedgerGateway,
-    signer: Signer,
-) -> Moved:
-    members, motion = ledger.members(), Amendment(ledger.state().epoch, after)
+def _propose(voter: _Voter, file: FederationFile, after: FederationFile, *, what: str) -> Moved:
+    ledger = voter.ledger
+    members = ledger.members()
+    motion = Amendment(ledger.state().epoch, after)
     change = change_to(members, after)
     notes = [
         f"{old.name} keeps its name on the nodes that know it"
@@ -164,19 +176,18 @@ def _propose(
         if old.name not in (None, new.name)
     ]
     is_open = file.config.privacy is None
-    if signer.address == ledger.owner() and (
-        is_open or not needs_quorum(_in_force(directory, file, ledger), after)
-    ):
-        replaced = _announced_votes(directory, file, ledger)
-        moved = _announce(directory, motion, after, ledger, signer)
-        BallotBox(directory).drop(one for one in replaced if label(one) != label(motion))
+    is_owner = voter.signer.address == ledger.owner()
+    if is_owner and (is_open or not needs_quorum(_in_force(voter, file), after)):
+        replaced = _announced_votes(voter, file)
+        moved = _announce(voter, motion, after)
+        BallotBox(voter.directory).drop(one for one in replaced if label(one) != label(motion))
         return replace(moved, notes=(*notes, *moved.notes))
     try:
         require_applicable(change, members, file.config.capacity)
     except VerificationError as error:
         raise InvalidValueError(f"{what} cannot be the next epoch: {error}") from error
     notes.append("this vote holds until another epoch begins")
-    return _vote(directory, motion, _in_force(directory, file, ledger), ledger, signer, *notes)
+    return _vote(voter, motion, _in_force(voter, file), *notes)
 
 
 def replace_owner(directory: Path, name: str, rpc: str | None = None) -> Moved:
@@ -186,16 +197,17 @@ def replace_owner(directory: Path, name: str, rpc: str | None = None) -> Moved:
         NotFoundError: no member has that name, or the federation is closed.
         ConflictError: it is the owner already, or this member has no vote.
     """
-    with owned(directory, rpc) as (kept, ledger, signer):
-        file, owner = _in_force(directory, kept, ledger), ledger.owner()
+    with _connected(directory, rpc) as (voter, kept):
+        ledger = voter.ledger
+        file = _in_force(voter, kept)
+        owner = ledger.owner()
         index = place_of(file, name)
         if file.addresses[index] == owner:
             raise ConflictError(f"{name} is the owner already")
-        if signer.address == owner:
-            return Moved(
-                offer=Offer(file.addresses[index], ledger.propose_owner(signer, file.addresses[index]))
-            )
-        return _vote(directory, NewOwner(index), file, ledger, signer)
+        if voter.signer.address == owner:
+            successor = file.addresses[index]
+            return Moved(offer=Offer(successor, ledger.propose_owner(voter.signer, successor)))
+        return _vote(voter, NewOwner(index), file)
 
 
 def renounce_ownership(directory: Path, rpc: str | None = None) -> Moved:
@@ -206,8 +218,11 @@ def renounce_ownership(directory: Path, rpc: str | None = None) -> Moved:
         NotFoundError: the federation is closed.
         ConflictError: there is no owner any more, the contract knows no quorum, or this member has no vote.
     """
-    with owned(directory, rpc) as (kept, ledger, signer):
-        file, owner, nobody = _in_force(directory, kept, ledger), ledger.owner(), kept.federation.contract
+    with _connected(directory, rpc) as (voter, kept):
+        ledger = voter.ledger
+        file = _in_force(voter, kept)
+        owner = ledger.owner()
+        nobody = kept.federation.contract
         if not ledger.contract.quorum_governs:
             raise ConflictError(
                 f"under contract version {ledger.contract.version} nobody but the owner could change the "
@@ -215,9 +230,9 @@ def renounce_ownership(directory: Path, rpc: str | None = None) -> Moved:
             )
         if owner == nobody:
             raise ConflictError("there is no owner any more; only a quorum of the committee decides")
-        if signer.address != owner:
-            return _vote(directory, NoOwner(), file, ledger, signer, NO_RESCUE)
-        return Moved(offer=Offer(nobody, ledger.propose_owner(signer, nobody)), notes=(NO_RESCUE,))
+        if voter.signer.address != owner:
+            return _vote(voter, NoOwner(), file, NO_RESCUE)
+        return Moved(offer=Offer(nobody, ledger.propose_owner(voter.signer, nobody)), notes=(NO_RESCUE,))
 
 
 def list_motions(directory: Path) -> list[dict[str, Any]]:
@@ -233,12 +248,14 @@ def withdraw_vote(directory: Path, motion_id: str) -> str:
         NotFoundError: it has not voted for such a motion.
         ConflictError: the motion is announced already.
     """
-    waiting, box, book = list_motions(directory), BallotBox(directory), GuestBook(directory)
-    own = {label(motion): motion for motion in box.own()}
-    if motion_id not in own:
-        yours = f"yours are for {', '.join(own)}" if own else "you have none"
+    waiting = list_motions(directory)
+    box, book = BallotBox(directory), GuestBook(directory)
+    voted = {label(motion): motion for motion in box.own()}
+    if motion_id not in voted:
+        yours = f"yours are for {', '.join(voted)}" if voted else "you have none"
         raise NotFoundError(f"you have no vote for a motion with the id {motion_id!r}; {yours}")
-    motion, what = own[motion_id], own[motion_id].words(require_founded(directory))
+    motion = voted[motion_id]
+    what = motion.words(require_founded(directory))
     if any(one["id"] == motion_id and one["note"] == ANNOUNCED for one in waiting):
         raise ConflictError(f"the motion to {what} is announced already; only another change undoes it")
     if any(one["id"] == motion_id and one["note"] == RENOUNCED for one in waiting):
@@ -252,7 +269,8 @@ def withdraw_vote(directory: Path, motion_id: str) -> str:
 
 def announced(after: FederationFile, ledger: LedgerGateway, signer: Signer) -> Announcement:
     """Announce the epoch of a federation file as the owner."""
-    change, epoch = change_to(ledger.members(), after), ledger.state().epoch + 1
+    change = change_to(ledger.members(), after)
+    epoch = ledger.state().epoch + 1
     return Announcement(epoch, change, ledger.propose(signer, epoch, change))
 
 
@@ -264,13 +282,12 @@ def unless_running(directory: Path) -> tuple[str, ...]:
     return ("your node seems not to run; the others hear of this once it does (`ledgerfed up`)",)
 
 
-def _announce(
-    directory: Path, motion: Motion, after: FederationFile, ledger: LedgerGateway, signer: Signer
-) -> Moved:
+def _announce(voter: _Voter, motion: Motion, after: FederationFile) -> Moved:
     """Send the owner's change. Its node gets the motion last, or it might send the change too."""
+    directory = voter.directory
     with open_store(directory) as store:
         store.blobs.put(after.config.to_bytes())
-    made = announced(after, ledger, signer)
+    made = announced(after, voter.ledger, voter.signer)
     BallotBox(directory).cast(motion)
     notes = unless_running(directory) if isinstance(motion, Amendment) else ()
     return Moved(made, notes=(*_discloses_more(require_founded(directory), after), *notes))
@@ -287,20 +304,21 @@ def _discloses_more(before: FederationFile, after: FederationFile) -> tuple[str,
     )
 
 
-def _announced_votes(directory: Path, file: FederationFile, ledger: LedgerGateway) -> list[Motion]:
+def _announced_votes(voter: _Voter, file: FederationFile) -> list[Motion]:
     """Return the owner's votes for the change that is announced."""
-    proposal, found = ledger.proposal(), list[Motion]()
-    for motion in BallotBox(directory).own():
+    proposal = voter.ledger.proposal()
+    found: list[Motion] = []
+    for motion in BallotBox(voter.directory).own():
         with suppress(*OBSTACLES):
             if change_to(file.addresses, motion.applied(file)).hash() == proposal:
                 found.append(motion)
     return found
 
 
-def _vote(
-    directory: Path, motion: Motion, file: FederationFile, ledger: LedgerGateway, signer: Signer, *notes: str
-) -> Moved:
-    standing, box = _standing(file, ledger), BallotBox(directory)
+def _vote(voter: _Voter, motion: Motion, file: FederationFile, *notes: str) -> Moved:
+    directory, ledger, signer = voter.directory, voter.ledger, voter.signer
+    standing = _standing(file, ledger)
+    box = BallotBox(directory)
     if signer.address != standing.owner:
         if not standing.quorum:
             raise ConflictError(
@@ -323,14 +341,17 @@ def _vote(
 
 
 def _standing(file: FederationFile, ledger: LedgerGateway) -> Standing:
-    removed, committee = ledger.state().removed, file.config.committee
+    removed = ledger.state().removed
+    committee = file.config.committee
     voters = tuple(file.addresses[index] for seat, index in enumerate(committee) if not removed >> seat & 1)
     return Standing(ledger.owner(), voters, file.config.quorum if ledger.contract.quorum_governs else 0)
 
 
-def _in_force(directory: Path, file: FederationFile, ledger: LedgerGateway) -> FederationFile:
+def _in_force(voter: _Voter, file: FederationFile) -> FederationFile:
     """Return the directory's file with the members and rules on the chain, which it may not have yet."""
-    members, wanted = ledger.members(), ledger.config_hash()
+    directory, ledger = voter.directory, voter.ledger
+    members = ledger.members()
+    wanted = ledger.config_hash()
     config = file.config if file.config.hash() == wanted else resized(file.config, members)
     if config.hash() != wanted:
         with open_store(directory) as store:

@@ -55,12 +55,13 @@ class Handovers:
         before = {later.transcript: view.epochs[later.number - 1] for later in view.epochs[1:]}
         due = settled_transcript(view, view.block) if view.phase is Phase.OPEN else EMPTY
         coming = {} if due == EMPTY else {due: view.epoch}
-        count, known = len(self._held), before | coming
+        known = before | coming
+        count = len(self._held)
         for transcript, epoch in (known if is_confirmed else coming).items():
-            own = epoch.index_of(self._signer.address)
-            if own is not None and (transcript, own) not in self._held:
+            index = epoch.index_of(self._signer.address)
+            if index is not None and (transcript, index) not in self._held:
                 signature = self._signer.sign_digest(handover_digest(view.federation, transcript))
-                self._held[transcript, own] = Handover(transcript, own, signature)
+                self._held[transcript, index] = Handover(transcript, index, signature)
         for one in told:
             if one.transcript in known and (one.transcript, one.validator) not in self._held:
                 self._take(view, known[one.transcript], one)

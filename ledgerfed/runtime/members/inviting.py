@@ -61,8 +61,10 @@ def invite_partners(
         require_open(founder, directory)
         signer = own_signer(directory)
         settle_founders_privacy(directory, founder.private, file)
-        url, is_secure = founders_url(directory, founder, signer), founder.decisions.privacy is not None
-    federation, book = founded(directory), GuestBook(directory)
+        url = founders_url(directory, founder, signer)
+        is_secure = founder.decisions.privacy is not None
+    federation = founded(directory)
+    book = GuestBook(directory)
     members = {} if federation is None else members_by_name(federation)
     if federation is not None:
         is_secure = federation.config.privacy is not None
@@ -141,9 +143,10 @@ def _own_door(home: Path, given: str | None) -> str:
         file = founded(home)
         known = () if file is None else file.members
         others = ", ".join(peer.name for peer in known if peer.url and peer.name and peer.address != VACANT)
+        listeners = f" ({others})" if others else ""
         raise ConfigurationError(
             "this node opens no port, so an invitee cannot reach it; name one with --door HOST:PORT, or let "
-            f"a member that listens invite{f' ({others})' if others else ''}"
+            f"a member that listens invite{listeners}"
         )
     return address
 
@@ -160,12 +163,12 @@ def _checked_door(given: str, listen: str | None) -> str:
     return given
 
 
-def _require_replaceable(names: list[str], members: dict[str, Peer], own: bytes) -> None:
+def _require_replaceable(names: list[str], members: dict[str, Peer], inviter: bytes) -> None:
     for name in names:
         if name not in members:
             there = f"there are {', '.join(members)}" if members else "nothing is founded yet"
             raise NotFoundError(f"no member is called {name!r} ({there}); invite it without --new-key")
-        if members[name].address == own:
+        if members[name].address == inviter:
             raise ConflictError(f"{name} is this member; another one invites it with --new-key")
 
 

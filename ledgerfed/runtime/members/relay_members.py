@@ -39,7 +39,9 @@ class RelayMembers:
     """Follows the federation of the file at `given`, and keeps what it learns in the directory `home`."""
 
     def __init__(self, home: Path, given: Path) -> None:
-        self._path, self._given, self._lock = home / FILE, given, threading.Lock()
+        self._path = home / FILE
+        self._given = given
+        self._lock = threading.Lock()
         self._told: dict[bytes, Bulletin] = {}
         self._followed: Followed | None = None
         try:
@@ -60,7 +62,8 @@ class RelayMembers:
             if envelope.topic == BULLETIN and keccak(data := message.payload.to_bytes()) == envelope.data:
                 file = followed.file
                 require_authentic(envelope, signature, file.federation, file.addresses, EVERYONE)
-                sender, said = file.addresses[envelope.sender], Bulletin.from_bytes(data)
+                sender = file.addresses[envelope.sender]
+                said = Bulletin.from_bytes(data)
                 with self._lock:
                     if said.epoch >= self._told.get(sender, said).epoch:  # anybody can send an old one again
                         self._told[sender] = said
@@ -68,7 +71,8 @@ class RelayMembers:
     def file(self) -> FederationFile:
         """Return the present federation file; raises as `read_federation_file` does for the given one."""
         given = read_federation_file(self._given)
-        digest, before = document_hash(given.document()), self._followed
+        digest = document_hash(given.document())
+        before = self._followed
         if before is None or before.given != digest:
             before = Followed(digest, 0, given)
         file = before.file

@@ -57,14 +57,15 @@ class Voting:
 
     def __init__(self, running: Running) -> None:
         self._running, self._agent, self._signer = running, running.agent, running.own.signer
-        self._tell, self._box = running.control.tell, BallotBox(running.home)
+        self._tell = running.control.tell
+        self._box = BallotBox(running.home)
         self._ballots = Repeater(running.transport, BALLOT, running.agent.index, LONGEST_PAUSE)
         self._count = self._box.count()
         self._heard: dict[bytes, tuple[Vote, ...]] = {}
         for vote in () if self._count is None else self._count.votes:
             self._heard[vote.voter] = (*self._heard.get(vote.voter, ()), vote)
         self._stamps: dict[str, object] = {}
-        self._own: tuple[Motion, ...] = ()
+        self._votes: tuple[Motion, ...] = ()
         self._planned: tuple[object, tuple[FederationFile, ...]] = None, ()
         self._seen: object = None
         self._ballot = b""
@@ -75,9 +76,9 @@ class Voting:
     def planned(self, file: FederationFile) -> tuple[FederationFile, ...]:
         """Read this member's votes, and return the files to which they may lead from `file`."""
         if self._has_changed(ballot_box.OWN):
-            self._own = self._box.own()
-        if self._planned[0] != (file, self._own):
-            self._planned = (file, self._own), planned(file, self._own)
+            self._votes = self._box.own()
+        if self._planned[0] != (file, self._votes):
+            self._planned = (file, self._votes), planned(file, self._votes)
         return self._planned[1]
 
     def look(self, file: FederationFile | None, *, is_asked: bool) -> None:
@@ -87,11 +88,11 @@ class Voting:
             return
         view = self._agent.view
         if self._has_changed(invitees.FILE):
-            self._box.change(lambda own: (*own, *self._approved(own, file)))
-        if has_renounced(view) and self._agent.node.chain.is_validator and NoOwner() not in self._own:
+            self._box.change(lambda motions: (*motions, *self._approved(motions, file)))
+        if has_renounced(view) and self._agent.node.chain.is_validator and NoOwner() not in self._votes:
             self._box.cast(NoOwner())
         powers = view.epoch, view.proposed, view.removed, view.owner, view.successor, view.owner_nonce
-        if (seen := (file, self._own, dict(self._heard), powers)) != self._seen:
+        if (seen := (file, self._votes, dict(self._heard), powers)) != self._seen:
             self._seen = seen  # first: a damaged file is an error once, and holds up no round
             self._recount(file, view)
         if is_asked:
@@ -103,7 +104,8 @@ class Voting:
             self._send(self._carried, view)
 
     def _has_changed(self, name: str) -> bool:
-        before, self._stamps[name] = self._stamps.get(name), file_stamp(self._running.home / name)
+        before = self._stamps.get(name)
+        self._stamps[name] = file_stamp(self._running.home / name)
         return before != self._stamps[name]
 
     def _listen(self) -> None:
@@ -113,9 +115,9 @@ class Voting:
                 votes = Ballot.from_bytes(message.data).votes[:MOST_VOTES]
                 self._heard[sender] = tuple(vote for vote in votes if vote.voter == sender)
 
-    def _approved(self, own: Sequence[Motion], file: FederationFile) -> Iterator[Motion]:
+    def _approved(self, motions: Sequence[Motion], file: FederationFile) -> Iterator[Motion]:
         """Yield a vote for each guest that was approved without one, as before the founding."""
-        voted = {*map(identity, own)}
+        voted = {*map(identity, motions)}
         for name, guest in invitees.GuestBook(self._running.home).read().items():
             if guest.approved and guest.node is not None and not guest.arrived and name not in file.places:
                 motion = Admission(replace(guest.node, name=name))
@@ -123,15 +125,18 @@ class Voting:
                     yield motion
 
     def _recount(self, file: FederationFile, view: FederationState) -> None:
-        me, own = self._signer.address, self._open(file, view)
+        me = self._signer.address
+        motions = self._open(file, view)
         heard = (vote for sender, votes in self._heard.items() if sender in view.members for vote in votes)
         others = [vote for vote in heard if not vote.motion.is_over(view)]
-        tally = Tally(file, view, (*(vote.motion for vote in others), *own))
-        digests = [(motion, tally.digest(motion, me)) for motion in own]
+        tally = Tally(file, view, (*(vote.motion for vote in others), *motions))
+        digests = [(motion, tally.digest(motion, me)) for motion in motions]
         mine = [Vote(me, motion, digest and self._signer.sign_digest(digest)) for motion, digest in digests]
         others = [*map(tally.checked, others)]
         self._ballot = Ballot(tuple(mine[:MOST_VOTES])).to_bytes() if self._box.has_voted() else b""
-        carried = tally.by_quorum([*mine, *others]) or (tally.by_owner(own) if view.owner == me else None)
+        carried = tally.by_quorum([*mine, *others])
+        if carried is None and view.owner == me:
+            carried = tally.by_owner(motions)
         if carried is not None and carried != self._carried:
             self._send_at = view.block + TURN_BLOCKS * [*carried.voters, me].index(me)
         self._carried = carried
@@ -145,14 +150,14 @@ class Voting:
 
     def _open(self, file: FederationFile, view: FederationState) -> list[Motion]:
         """Return this member's votes for motions that are not over, and drop the others."""
-        over = [motion for motion in self._own if motion.is_over(view)]
+        over = [motion for motion in self._votes if motion.is_over(view)]
         if over:
             self._box.drop(over)
         for lapsed in (motion for motion in over if isinstance(motion, Amendment)):
             if (lapsed.file.addresses, lapsed.file.config) != (file.addresses, file.config):
                 said = f"the vote to {lapsed.words(file)} has lapsed, because another epoch has begun"
                 self._tell.once("motion", f"{said}; change a new copy of founded.json, and propose that")
-        return [motion for motion in self._own if motion not in over]
+        return [motion for motion in self._votes if motion not in over]
 
     def _send(self, carried: Carried, view: FederationState) -> None:
         try:
@@ -161,9 +166,8 @@ class Voting:
             self._tell.once("motion", f"the motion to {carried.what} is sent again soon: {error}")
             return
         if mined is not None:
-            done = (
-                "the next epoch is announced" if isinstance(carried.step, Change) else "the owner is replaced"
-            )
+            is_epoch = isinstance(carried.step, Change)
+            done = "the next epoch is announced" if is_epoch else "the owner is replaced"
             self._tell("carried", f"carried: {carried.what}; {done}", gas=mined.gas_used)
 
     def _transact(self, carried: Carried, view: FederationState) -> MinedTransaction | None:

@@ -159,8 +159,10 @@ def _documents(
         blobs[digest] = fetch(digest)
         return blobs[digest]
 
-    rules, standing = FederationConfig.from_bytes(config), frozenset(standing_certificates(events))
-    new_rules, shards = EMPTY, [*rules.genesis_model().shards]
+    standing = frozenset(standing_certificates(events))
+    rules = FederationConfig.from_bytes(config)
+    new_rules = EMPTY
+    shards = [*rules.genesis_model().shards]
     for event in events:
         state = apply(state, event)
         if isinstance(event, Genesis):
@@ -169,18 +171,20 @@ def _documents(
             new_rules = event.config_hash
         elif isinstance(event, Certified) and event in standing:
             if new_rules != EMPTY:
-                rules, new_rules = FederationConfig.from_bytes(keep(new_rules)), EMPTY
+                rules = FederationConfig.from_bytes(keep(new_rules))
+                new_rules = EMPTY
             keep(event.model)
-            evidence = RoundEvidence.from_bytes(keep(Manifest.from_bytes(keep(event.manifest)).evidence))
+            manifest = Manifest.from_bytes(keep(event.manifest))
+            evidence = RoundEvidence.from_bytes(keep(manifest.evidence))
             for opening in held_openings(rules, evidence):
                 keep(opening.update_hash)
             shards += (digest for _, digest in available_shards(rules, evidence, blobs))
             for opening in evidence.openings:
-                blobs |= _said(opening, state, fetch)
+                blobs |= _statement_blobs(opening, state, fetch)
     return blobs, shards
 
 
-def _said(opening: Opening, state: FederationState, fetch: Fetch) -> dict[bytes, bytes]:
+def _statement_blobs(opening: Opening, state: FederationState, fetch: Fetch) -> dict[bytes, bytes]:
     """Return what an opened leaf binds of its author's statement: nothing if there is none."""
     found: dict[bytes, bytes] = {}
 

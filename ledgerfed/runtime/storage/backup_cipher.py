@@ -38,8 +38,10 @@ class Encrypting(io.RawIOBase):
 
     def __init__(self, target: IO[bytes], passphrase: str) -> None:
         salt = os.urandom(_SALT_BYTES)
-        self._target, self._cipher = target, _cipher(passphrase, salt)
-        self._numbers, self._held = count(), bytearray()
+        self._target = target
+        self._cipher = _cipher(passphrase, salt)
+        self._numbers = count()
+        self._held = bytearray()
         target.write(salt)
 
     def writable(self) -> bool:

@@ -20,7 +20,9 @@ def settle_founders_privacy(home: Path, setting: bool | None, file: Path) -> Non
         ConfigurationError: the setting is false, and the federation was founded in a private directory.
     """
     is_founded = any((home / name).exists() for name in (FOUNDED, EARLIER, SEED_FILE))
-    if setting or (setting is None and not is_founded and not GuestBook(home).read()):
+    if setting is None and not is_founded and not GuestBook(home).read():
+        setting = True
+    if setting:
         keep_private(home)
     elif setting is False and is_private(home):
         if is_founded:

@@ -86,8 +86,13 @@ def federation_file_of(path: Path, rpc: str | None) -> FederationFile:
                 f"{record.deployed_in}, as {path} says; check the chain's URL"
             )
         config = FederationConfig.from_bytes(_configuration(store, record))
-    members = tuple(map(Peer, state.members))
-    return FederationFile(record.federation, record.deployed_in, state.transcript, config, members)
+    return FederationFile(
+        federation=record.federation,
+        deployed_in=record.deployed_in,
+        genesis_transcript=state.transcript,
+        configuration=config,
+        members=tuple(map(Peer, state.members)),
+    )
 
 
 def _configuration(store: Store, record: FirstRecord) -> bytes:
@@ -116,7 +121,8 @@ def _indexed(store: Store, record: FirstRecord) -> list[LedgerEvent]:
 
 
 def _on_chain(store: Store, record: FirstRecord, rpc: str | None) -> tuple[LedgerEvent, ...]:
-    directory, place = store.directory, record.federation
+    directory = store.directory
+    place = record.federation
     if rpc is None and not (directory / OWN_CHAIN).exists():
         raise ChainUnreachableError(f"no chain is known for {directory}; say where it is with --rpc URL")
     with own_chain(directory) if rpc is None else nullcontext(rpc) as url:

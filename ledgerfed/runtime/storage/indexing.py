@@ -35,7 +35,8 @@ class Indexing:
         chain = file.federation.chain_id
         on_demand = chain in DEMO_CHAIN_IDS and not (store.directory / KEY).exists()  # a demo, a simulation
         self.watch = ChainWatch(source.url or None, is_embedded=chain in BLOCK_SECONDS, on_demand=on_demand)
-        self._began, self._caught_up = time.time(), threading.Event()
+        self._began = time.time()
+        self._caught_up = threading.Event()
         self._observer: Observer | None = None
 
     def connect(self) -> Observer:
@@ -101,8 +102,15 @@ class Indexing:
 
     def _observer_of(self, ledger: LedgerGateway) -> Observer:
         self._finality.newest_final(ledger, ledger.head().number)  # says if the chain lacks the tag
-        place = self._file.federation, self._file.deployed_in
-        return observe(self._store, ledger, *place, self._finality, movable=self.source.movable)
+        file = self._file
+        return observe(
+            self._store,
+            ledger,
+            file.federation,
+            file.deployed_in,
+            self._finality,
+            movable=self.source.movable,
+        )
 
     def _noting(self, observer: Observer, tell: Callable[[], None]) -> Callable[[], None]:
         """Return a `tell` that first hands each new look to the watch."""
@@ -134,6 +142,7 @@ class Indexing:
             except LedgerFedError as error:
                 self.watch.failed(error)
                 if said != str(error):
-                    _log.warning("the index waits: %s", said := str(error))
+                    said = str(error)
+                    _log.warning("the index waits: %s", said)
             stop.wait(RETRY_SECONDS)
         return None

@@ -6,7 +6,7 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.membership.modality_tables import resolved_places
@@ -14,9 +14,6 @@ from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.runtime.storage.directory import read_record, write_record
 from ledgerfed.store.directory_version import from_fields, require_known
 from ledgerfed.tables.source import Source
-
-if TYPE_CHECKING:
-    pass
 
 FILE: Final = "member.json"
 STATEMENT: Final = "statement.json"

@@ -59,7 +59,8 @@ def move(
         VerificationError: the history does not verify.
         ConflictError: the old federation went on meanwhile.
     """
-    old, url = files[0], ledger.endpoint
+    old = files[0]
+    url = ledger.endpoint
     if old.config.exchange is Exchange.NEWTON:
         raise ConfigurationError(
             f"{old.config.name!r} is a risk federation, whose nodes would forget which cases they have "
@@ -78,13 +79,26 @@ def move(
     tell(f"verifying the {state.round - 1} rounds on the old contract")
     export(store, ledger, old)
     due = succession(state, store.blobs.get)
-    config, owner = due.config, None if due.owner == VACANT else due.owner
-    root = reputation_tree(config.genesis_reputations(len(due.members)), config.depth).root
+    config = due.config
     tell("deploying the new contract")
-    made = deploy(url, signer, config, due.members, config.genesis_model().hash(), root, owner=owner)
-    place, block = made.federation, made.transaction.block_number
-    genesis = LedgerGateway.connect(url, place.contract, chain_id=place.chain_id).transcript(block)
-    new = FederationFile(place, block, genesis, config, peers_of(due.members, files))
+    made = deploy(
+        url,
+        signer,
+        config,
+        members=due.members,
+        model=config.genesis_model().hash(),
+        reputations=_first_reputations(config, due.members),
+        owner=None if due.owner == VACANT else due.owner,
+    )
+    block = made.transaction.block_number
+    successor = LedgerGateway.connect(url, made.federation.contract, chain_id=made.federation.chain_id)
+    new = FederationFile(
+        federation=made.federation,
+        deployed_in=block,
+        genesis_transcript=successor.transcript(block),
+        configuration=config,
+        members=peers_of(due.members, files),
+    )
     try:
         require_link(url, old, new, store.blobs.get)
     except VerificationError as error:
@@ -166,22 +180,32 @@ def require_link(url: str, old: FederationFile, new: FederationFile, fetch: Fetc
     before, after = connect(url, old), connect(url, new)
     deployment = after.read_events(new.deployed_in, new.deployed_in)
     state = reduce(apply, deployment, _unread(after, new))
-    config, members = new.config, tuple(peer.address for peer in new.members)
     try:
-        first = state.genesis
-        root = reputation_tree(config.genesis_reputations(len(members)), config.depth).root
-        told = config.hash(), members, config.genesis_model().hash(), root, new.genesis_transcript
-        if first is None or told != (
-            *(first.config_hash, state.epochs[0].members),
-            *(first.model, first.reputations, first.transcript),
-        ):
+        if not _is_deployed_as(state, new):
             raise VerificationError("its contract was deployed with other values than its file names")
         events = before.read_events(old.deployed_in, new.deployed_in)
-        deployed = Succession(config, members, state.owner)
+        deployed = Succession(new.config, new.addresses, state.owner)
         require_succession(deployed, new.deployed_in, _unread(before, old), events, fetch)
     except VerificationError as error:
         address = to_hex(new.federation.contract)
         raise VerificationError(f"the federation {address} is no successor: {error}") from error
+
+
+def _is_deployed_as(state: FederationState, file: FederationFile) -> bool:
+    """Return whether the state after a contract's deployment has the values that a federation file names."""
+    first, config = state.genesis, file.config
+    return (
+        first is not None
+        and first.config_hash == config.hash()
+        and state.epochs[0].members == file.addresses
+        and first.model == config.genesis_model().hash()
+        and first.reputations == _first_reputations(config, file.addresses)
+        and first.transcript == file.genesis_transcript
+    )
+
+
+def _first_reputations(config: FederationConfig, members: Sequence[bytes]) -> bytes:
+    return reputation_tree(config.genesis_reputations(len(members)), config.depth).root
 
 
 def _settled(

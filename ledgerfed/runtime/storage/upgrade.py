@@ -64,12 +64,15 @@ def upgrade_directory(
         stack.enter_context(held(directory))
         if (directory / FIRST_LOCK).exists():
             stack.enter_context(first_lock(directory))
-        url, store = stack.enter_context(chain_of(directory, rpc)), stack.enter_context(open_store(directory))
-        place, is_demo = old.federation, demo_seed(directory) is not None
+        url = stack.enter_context(chain_of(directory, rpc))
+        store = stack.enter_context(open_store(directory))
+        place = old.federation
+        is_demo = demo_seed(directory) is not None
         ledger = LedgerGateway.connect(url, place.contract, chain_id=place.chain_id, mine_on_demand=is_demo)
         if ledger.contract == NEWEST_CONTRACT:
             return Upgraded(old, moved=False)
-        new, bundle, kept = given, None, None
+        new = given
+        bundle = kept = None
         if not moving.continues(given, old):
             signer = payer() or _own_payer(directory, old, ledger)
             stopped = rpc is None and not is_demo and (directory / OWN_CHAIN).exists()
@@ -88,7 +91,8 @@ def upgrade_directory(
 
 def _own_payer(directory: Path, old: FederationFile, ledger: LedgerGateway) -> Signer:
     """Return the directory's key if it is the owner's, or without an owner among the members the first's."""
-    signer, owner = own_signer(directory), ledger.owner()
+    signer = own_signer(directory)
+    owner = ledger.owner()
     members = [member for member in ledger.members() if any(member)]
     chosen = owner if owner in members else members[0]
     if signer.address != chosen:
@@ -113,11 +117,8 @@ def _given(path: Path | None, old: FederationFile, directory: Path) -> tuple[Pat
         return None, old  # in a directory of the first release, this name is its record
     path = path or DEFAULT_FEDERATION
     given = read_federation_file(path)
-    if (
-        given.federation != old.federation
-        and not moving.continues(given, old)
-        and not moving.continues(old, given)
-    ):
+    is_related = moving.continues(given, old) or moving.continues(old, given)
+    if given.federation != old.federation and not is_related:
         raise ConfigurationError(
             f"{path} is for the federation {to_hex(given.federation.contract)}, {directory} for "
             f"{to_hex(old.federation.contract)}; name the right ones with --federation and --dir"

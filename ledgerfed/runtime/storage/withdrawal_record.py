@@ -48,7 +48,8 @@ class Record:
 
     def entry(self, unit: str, spellings: Collection[str] = ()) -> Entry:
         """Return the entry of an id, or the one that it would get now."""
-        withdrawn, now = self.withdrawn, datetime.now(UTC).isoformat(timespec="seconds")
+        withdrawn = self.withdrawn
+        now = datetime.now(UTC).isoformat(timespec="seconds")
         marks = sorted({withdrawn.mark_of_hash(short_hash(one.encode())) for one in (unit, *spellings)})
         new = Entry(withdrawn.mark(unit), now, tuple(marks))
         return next((entry for entry in self.entries if entry.mark == new.mark), new)

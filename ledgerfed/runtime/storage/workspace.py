@@ -34,7 +34,8 @@ def chain_of(directory: Path, rpc: str | None, *, or_copy: bool = False) -> Iter
     if rpc is not None:
         yield rpc
         return
-    file, known = require_founded(directory), remembered_chain(directory)
+    file = require_founded(directory)
+    known = remembered_chain(directory)
     place = known_place(directory, file)
     for url in filter(None, dict.fromkeys((known, None if place is None else place.url))):
         if (place is None or is_current(url, place)) and _holds(url, file):
@@ -42,11 +43,12 @@ def chain_of(directory: Path, rpc: str | None, *, or_copy: bool = False) -> Iter
             return
     with ExitStack() as stack:
         if (directory / OWN_CHAIN).exists() and (place is None or place.built):
-            is_members = place is not None or is_private(directory)
-            number = 0 if place is None else place.number
-            yield stack.enter_context(
-                stopped_chain(directory, file, number) if is_members else own_chain(directory)
-            )
+            if place is not None:
+                yield stack.enter_context(stopped_chain(directory, file, place.number))
+            elif is_private(directory):
+                yield stack.enter_context(stopped_chain(directory, file, number=0))
+            else:
+                yield stack.enter_context(own_chain(directory))
             return
         if or_copy and place is not None:
             copy = stack.enter_context(closing(BlockCopy(directory / FOLDER)))
@@ -55,9 +57,9 @@ def chain_of(directory: Path, rpc: str | None, *, or_copy: bool = False) -> Iter
                 return
     if known is None:
         raise ChainUnreachableError(f"no chain is known for {directory}; say where it is with --rpc URL")
-    remedy = (
-        "" if place is None else "; if its host is lost, a quorum moves it with `ledgerfed chain move NAME`"
-    )
+    remedy = ""
+    if place is not None:
+        remedy = "; if its host is lost, a quorum moves it with `ledgerfed chain move NAME`"
     raise ChainUnreachableError(
         f"the chain of {directory} does not answer at {shown_url(known)}; start it again, or say where it is "
         f"now with --rpc URL{remedy}"

@@ -173,17 +173,17 @@ class Member(WithoutWithdrawals):
         executor: Executor | None = None,
     ) -> Forecasts:
         """Return the `forecasts` from rows that were `read` before."""
-        panels, work, done = _only(rows, series).panels, work_in(None, self.tell), count(1)
+        panels = _only(rows, series).panels
+        work = work_in(None, self.tell)
+        done = count(1)
         found = forecast_all(
-            *(
-                panels,
-                self.basis,
-                self._shared(),
-                h or self.data.horizon,
-                level,
-                rows.newest,
-                added_models(),
-            ),
+            panels,
+            self.basis,
+            self._shared(),
+            steps=h or self.data.horizon,
+            levels=level,
+            after=rows.newest,
+            added=added_models(),
             family=self.data.family,
             executor=executor,
             on_progress=lambda _: work.on_progress("forecasting series", next(done), len(panels)),
@@ -200,12 +200,12 @@ class Member(WithoutWithdrawals):
         return adopt_model(BlobStore(self.directory / "blobs").get(digest), digest)
 
     def _shared(self) -> Shared:
-        model, network = self.global_model(), self._config.network
+        model = self.global_model()
+        network = self._config.network
         if network is None or self.plan is None:
             return model
-        return ForecastTransformer(
-            self.plan, read_model(network, model, BlobStore(self.directory / "blobs").get)
-        )
+        weights = read_model(network, model, BlobStore(self.directory / "blobs").get)
+        return ForecastTransformer(self.plan, weights)
 
     def forecast(
         self,

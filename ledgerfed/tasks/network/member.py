@@ -7,7 +7,7 @@ import os
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.files import require_spared
@@ -16,6 +16,7 @@ from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, adopt_model
 from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.runtime.storage.directory import CERTIFIED, OWN_MODEL, require_founded
 from ledgerfed.runtime.storage.inputs import node_inputs
 from ledgerfed.store import BlobStore
@@ -25,6 +26,12 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from ledgerfed.neural.client_calls import Array
+
+
+_WHERE_MODELS_ARE: Final = {
+    FORECAST: "`ledgerfed models` shows its model",
+    RISK: "`ledgerfed model` shows its model",
+}
 
 
 def certified_in(directory: Path) -> dict[int, bytes]:
@@ -55,8 +62,8 @@ def open_network(directory: str | Path) -> NetworkMember:
     config = require_founded(Path(directory)).config
     if config.network is None:
         raise NotFoundError(
-            f"the federation of {directory} trains no network, so it has no weights; `ledgerfed "
-            f"{'models' if config.risk is None else 'model'}` shows its model"
+            f"the federation of {directory} trains no network, so it has no weights; "
+            + _WHERE_MODELS_ARE.get(config.task_name, "`ledgerfed.open` gives its results")
         )
     return NetworkMember(Path(directory), config.network)
 
@@ -88,7 +95,9 @@ class NetworkMember(WithoutWithdrawals):
 
     def model(self, number: int | None = None) -> GlobalModel:
         """Return the document of a certified model, which names its shards."""
-        number, rounds = self.last_round() if number is None else number, certified_in(self.directory)
+        if number is None:
+            number = self.last_round()
+        rounds = certified_in(self.directory)
         if number == 0:
             return self._file().config.genesis_model()
         if number not in rounds:
@@ -138,7 +147,8 @@ class NetworkMember(WithoutWithdrawals):
         return pd.DataFrame(self.rows(), columns=["round", "model", "admitted", "refused"])
 
     def _whole(self, number: int | None) -> GlobalModel:
-        model, blobs = self.model(number), BlobStore(self.directory / "blobs")
+        model = self.model(number)
+        blobs = BlobStore(self.directory / "blobs")
         if not all(map(blobs.has, model.shards)):
             raise NotFoundError(
                 f"{self.directory} lacks the weights of round {number or self.last_round()}: a node keeps "

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from ledgerfed.risk.cohort import Cohort
     from ledgerfed.risk.predict import Predictions
 
+_OF_UPDATES: Final = ("round", "model", "admitted", "refused", "cases", "events", "step", "converged")
 _OF_SUMS: Final = ("round", "model", "batch", "sum", "members", "cases", "step", "converged", "without")
 
 
@@ -105,18 +106,21 @@ class RiskMember(Withdrawing):
         """Messages on what of the member's files is used, and the `model_notes` once there is a model."""
         from ledgerfed.tasks.risk.cohort_files import cohort_in_words
 
-        cohort, last = self.cohort(), self._last()
+        cohort = self.cohort()
+        last = self._last()
         of_files = cohort_in_words(cohort, self.data.modalities, self.basis, hidden=self.privacy is not None)
-        return (*of_files, *(self.model_notes(cohort) if last and last.fit else ()))
+        of_model = self.model_notes(cohort) if last and last.fit else ()
+        return (*of_files, *of_model)
 
     def model_notes(self, cohort: Cohort | None = None) -> tuple[str, ...]:
         """Return what weights, masks, limits and the ridge did to the model, and to the member's `cohort`."""
         from ledgerfed.measures.defence_notes import notes_on
         from ledgerfed.risk.own_defences import notes_on_own
 
-        done, name = self._defences(), self._names()
-        own = () if cohort is None else notes_on_own(done, cohort, self.data.index)
-        return (*notes_on(done, lambda node: repr(name(node))), *own)
+        defences = self._defences()
+        name = self._names()
+        of_cohort = () if cohort is None else notes_on_own(defences, cohort, self.data.index)
+        return (*notes_on(defences, lambda node: repr(name(node))), *of_cohort)
 
     def cases(self) -> pd.DataFrame:
         """Return each member's `cases`, those that it `sent`, as how many they `counted`, and `why` fewer.
@@ -132,7 +136,8 @@ class RiskMember(Withdrawing):
         from ledgerfed.risk.totals import in_units
         from ledgerfed.tasks.risk.cohort_files import own_cohort
 
-        data, work = self.data, work_in(self.directory, self.tell)
+        data = self.data
+        work = work_in(self.directory, self.tell)
         # as the node does, so that the same variables count as being in other units
         return in_units(own_cohort(data.source, data.modalities, self._founding, work), self.basis)
 
@@ -166,10 +171,13 @@ class RiskMember(Withdrawing):
         from ledgerfed.risk.since_entry import OwnLog
         from ledgerfed.tasks.risk.cohort_files import own_settings, own_tables
 
-        last, data, own, notes = last or self.certified(), self.data, None, []
+        last = last or self.certified()
+        data = self.data
+        notes = []
         try:
-            own = self.cohort()
+            cohort = self.cohort()
         except LedgerFedError as error:
+            cohort = None
             notes.append(
                 f"the risks are the shared model's alone, without the member's own outcomes: {error}"
             )
@@ -177,14 +185,15 @@ class RiskMember(Withdrawing):
         if unused := [name for name in data.modalities if modalities and name not in modalities]:
             notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
         settings = own_settings(data.source)
-        found = Predictor.of(self.basis, last.model, last.fit, own, last.weight).predict(
+        predictor = Predictor.of(self.basis, last.model, last.fit, cohort, last.weight)
+        found = predictor.predict(
             settings.cases(self._founding, cases),
             settings.each(modalities) if modalities else tables.modalities,
             level=level,
             work=work_in(self.directory, self.tell),
             id_col=tables.id_col,
             time_col=tables.time_col,
-            log=None if own is None else OwnLog.of(self.basis, tables, has_same_ids=not modalities),
+            log=None if cohort is None else OwnLog.of(self.basis, tables, has_same_ids=not modalities),
         )
         return Predictions(traced(found.frame, last.round, to_hex(last.model.hash())), (*notes, *found.notes))
 
@@ -236,23 +245,14 @@ class RiskMember(Withdrawing):
         names = self._file().names
         if self.privacy is not None:
             return pd.DataFrame(_sum_rows(self.manifests(), names, self.privacy), columns=_OF_SUMS)
-        rows = [
-            (
-                *(one.round, to_hex(one.model), sum(verdict.admitted for verdict in one.verdicts)),
-                "; ".join(refusals(one, names)),
-                *(one.fit.cases, one.fit.events, (one.fit.step / ONE) ** 0.5, one.fit.converged),
-            )
-            for one in self.manifests()
-            if one.fit is not None
-        ]
-        columns = ["round", "model", "admitted", "refused", "cases", "events", "step", "converged"]
-        return pd.DataFrame(rows, columns=columns)
+        return pd.DataFrame(_update_rows(self.manifests(), names), columns=_OF_UPDATES)
 
     @cached_property
     def _config(self) -> FederationConfig:
         """The configuration, for what no epoch changes."""
         config = self._file().config
         if config.risk is None:
+            require_own_data(self.directory)
             raise NotFoundError(f"the federation of {self.directory} forecasts; use `ledgerfed forecast`")
         return config
 
@@ -263,7 +263,8 @@ class RiskMember(Withdrawing):
     def _defences(self) -> Defences:
         from ledgerfed.measures.defences import Defences
 
-        last, blobs = self.certified(), BlobStore(self.directory / "blobs")
+        last = self.certified()
+        blobs = BlobStore(self.directory / "blobs")
         manifest = Manifest.from_bytes(self._blob(self.data.manifests[str(last.round)]))
         return Defences.published(self._config, self.basis, manifest, last.model, blobs.get)
 
@@ -301,16 +302,42 @@ class RiskMember(Withdrawing):
         return BlobStore(self.directory / "blobs").get(from_hex("a hash", digest, 32))
 
 
+def _update_rows(manifests: Sequence[Manifest], names: Sequence[str]) -> Iterator[dict[str, object]]:
+    """Yield the values of `_OF_UPDATES` for each round with a fit."""
+    for one in manifests:
+        if one.fit is not None:
+            yield {
+                "round": one.round,
+                "model": to_hex(one.model),
+                "admitted": sum(verdict.admitted for verdict in one.verdicts),
+                "refused": "; ".join(refusals(one, names)),
+                "cases": one.fit.cases,
+                "events": one.fit.events,
+                "step": _step(one.fit),
+                "converged": one.fit.converged,
+            }
+
+
 def _sum_rows(
     manifests: Sequence[Manifest], names: Sequence[str], privacy: SecureSum
-) -> Iterator[tuple[object, ...]]:
+) -> Iterator[dict[str, object]]:
     """Yield the values of `_OF_SUMS` for each sum; with noise, the declared cases are a constant."""
     for one in manifests:
         if (sums := one.sums) is not None:
             without = (v.index for v in one.verdicts if v.index not in sums.roster and v.index < len(names))
-            yield (
-                *(one.round, to_hex(one.model), sums.batch, "shared units" if is_totals(one) else "model"),
-                *(len(sums.roster), None if privacy.noise else sums.cases),
-                *((None, False) if one.fit is None else ((one.fit.step / ONE) ** 0.5, one.fit.converged)),
-                ", ".join(names[index] for index in without),
-            )
+            yield {
+                "round": one.round,
+                "model": to_hex(one.model),
+                "batch": sums.batch,
+                "sum": "shared units" if is_totals(one) else "model",
+                "members": len(sums.roster),
+                "cases": None if privacy.noise else sums.cases,
+                "step": None if one.fit is None else _step(one.fit),
+                "converged": one.fit is not None and one.fit.converged,
+                "without": ", ".join(names[index] for index in without),
+            }
+
+
+def _step(fit: Fit) -> float:
+    """Return the root mean square of the coefficients' moves, in standard errors."""
+    return float((fit.step / ONE) ** 0.5)

@@ -81,11 +81,11 @@ class TransformerRiskMember(Withdrawing):
         vector = np.concatenate([tensor.ravel() for tensor in self._weights.parameters(number)])
         model = to_hex(self._weights.model(number).hash())
         try:
-            own = self._examples()
+            examples = self._examples()
         except LedgerFedError as error:
             note = f"the member's own outcomes are not used: {error}"
             return Blended(number, model, Ensemble(self._network, vector), (note,))
-        return Blended(number, model, Ensemble.of(own, vector))
+        return Blended(number, model, Ensemble.of(examples, vector))
 
     def predictions(
         self,
@@ -94,12 +94,15 @@ class TransformerRiskMember(Withdrawing):
         last: Blended | None = None,
     ) -> Predictions:
         """Return what `predict` does with its notes beside it, by the ensemble `last` if one is given."""
-        last, data, work = last or self.blended(), self.data, work_in(self.directory, self.tell)
-        own, notes = risk_data(data.source, data.modalities), [*last.notes]
+        last = last or self.blended()
+        data = self.data
+        work = work_in(self.directory, self.tell)
+        files = risk_data(data.source, data.modalities)
+        notes = [*last.notes]
         if unused := [name for name in data.modalities if modalities and name not in modalities]:
             notes.append(f"only the modalities that are named are used; these are not: {', '.join(unused)}")
-        given = own_settings(data.source).each(modalities) if modalities else own.modalities
-        tables, asked, frame = asked_cases(cases, given, own.id_col, own.time_col)
+        given = own_settings(data.source).each(modalities) if modalities else files.modalities
+        tables, asked, frame = asked_cases(cases, given, files.id_col, files.time_col)
         tables, asked, frame, left_out = for_prediction(tables, asked, frame, work.withdrawn())
         encoded = encode_asked(self.basis.encodings, tables, asked, work, given.keys())
         design = design_of(self.basis, without(encoded, last.ensemble.left_out), len(asked))
@@ -139,7 +142,8 @@ class TransformerRiskMember(Withdrawing):
         return self._weights.rounds()
 
     def _examples(self) -> Examples:
-        data, work = self.data, work_in(self.directory, self.tell)
+        data = self.data
+        work = work_in(self.directory, self.tell)
         cohort = own_cohort(data.source, data.modalities, self.basis, work)
         return with_waveforms(self._network, cohort, risk_data(data.source, data.modalities), work)
 

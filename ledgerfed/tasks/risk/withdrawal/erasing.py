@@ -39,18 +39,21 @@ LOOK_SECONDS: Final = 1.0
 
 def withdraw(member: RiskNode, ids: Sequence[str | int], wait: float) -> tuple[Withdrawal, ...]:
     """Withdraw these ids, and return their states after so many seconds at most (`Withdrawing.withdraw`)."""
-    home, files = member.directory, _Files.of(member)
+    home = member.directory
+    files = _Files.of(member)
     record = read_record(home)
     if not ids or not all(isinstance(one, str | int) or hasattr(one, "item") for one in ids):
         raise InvalidValueError(f"name each patient or machine by its id, such as 'P023'; got {ids!r:.80}")
     units = {plain(unit): unit for unit in map(label, ids)}.values()
-    spelt, history = {unit: files.spellings(unit) for unit in units}, History(member, record.withdrawn)
+    spelt = {unit: files.spellings(unit) for unit in units}
+    history = History(member, record.withdrawn)
     for unit in units:
         entry = record.entry(unit)
         if not (spelt[unit] or entry in record.entries or history.has_sent(entry)):
             raise NotFoundError(files.unknown(unit))
     record = add_to_record(home, spelt)
-    entries, erased = [record.entry(unit) for unit in units], files.erase_encodings(record.withdrawn)
+    entries = [record.entry(unit) for unit in units]
+    erased = files.erase_encodings(record.withdrawn)
     found = _awaited(member, record.withdrawn, entries, wait)
     erased += files.erase_encodings(record.withdrawn)  # a running node may have been encoding
     done = (
@@ -72,7 +75,8 @@ def withdrawals(member: RiskNode) -> tuple[Withdrawal, ...]:
 
 def _states(member: RiskNode, withdrawn: Withdrawn, entries: Sequence[Entry]) -> tuple[Withdrawal, ...]:
     found = tuple(map(History(member, withdrawn).of, entries))
-    notes, node = dict[State, tuple[str, ...]](), read_sight(member.directory)
+    notes: dict[State, tuple[str, ...]] = {}
+    node = read_sight(member.directory)
     if any(one.state is State.WAITING for one in found):
         notes[State.WAITING] = _obstacles(member.directory) or ("`ledgerfed withdraw` gives the state later",)
     if node is not None and (held_back := node.note.get("held_back")):
@@ -92,15 +96,17 @@ def _awaited(
 ) -> tuple[Withdrawal, ...]:
     """Return the states once none waits, rounds cannot go on, or the time is over."""
     home, tell = member.directory, member.tell
-    deadline, told = time.monotonic() + seconds, None
+    deadline = time.monotonic() + seconds
+    told: set[int | None] = set()
     while True:
-        last, found = member.data.round, _states(member, withdrawn, entries)
+        last = member.data.round
+        found = _states(member, withdrawn, entries)
         if all(one.state is not State.WAITING for one in found):
             return found
-        if tell is not None and told != (last,) and seconds and not _obstacles(home):
+        if tell is not None and last not in told and seconds and not _obstacles(home):
             said = f"withdrawn; waiting for a refit, and the last certified round is {last or 'none yet'}"
             tell("waiting", said, round=last)
-            told = (last,)
+            told = {last}
         while member.data.round == last:
             if time.monotonic() >= deadline or _obstacles(home):
                 return _states(member, withdrawn, entries)
@@ -150,7 +156,8 @@ class _Files:
         )
 
     def erase_encodings(self, withdrawn: Withdrawn) -> int:
-        kept, erased = (self._named_files(withdrawn, is_withdrawn=side) for side in (False, True))
+        kept = self._named_files(withdrawn, is_withdrawn=False)
+        erased = self._named_files(withdrawn, is_withdrawn=True)
         return erase_all_but(self.home / ENCODINGS, kept, erased)
 
     def _named_files(self, withdrawn: Withdrawn, *, is_withdrawn: bool) -> Iterator[Path]:

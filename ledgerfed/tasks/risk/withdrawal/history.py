@@ -72,15 +72,19 @@ class History:
 
     def of(self, entry: Entry) -> Withdrawal:
         """Return the state of a withdrawal, and what remains of its unit."""
-        config, blank = self._config, Withdrawal(entry.mark[:8], entry.at, State.WAITING, "")
-        if config.network is not None:
+        blank = Withdrawal(reference=entry.mark[:8], withdrawn_at=entry.at, state=State.WAITING, summary="")
+        if self._config.network is not None:
             found = _in_transformer(blank)
+        elif self._config.privacy is None:
+            found = self._in_updates(entry, blank)
         else:
-            found = self._in_updates(entry, blank) if config.privacy is None else self._in_sums(entry, blank)
+            found = self._in_sums(entry, blank)
         return replace(found, remains=(*found.remains, *self._besides(entry)))
 
     def _in_updates(self, entry: Entry, blank: Withdrawal) -> Withdrawal:
-        manifests, index, known = self._manifests, self.member.data.index, self._units
+        manifests = self._manifests
+        index = self.member.data.index
+        known = self._units
         unknown = {one.round for one in manifests if has_update_of(one, index)} - known.keys()
         rounds = tuple(sorted(self._updates_with(entry) | unknown))
         remains = [
@@ -107,25 +111,21 @@ class History:
             return replace(found, summary=said)
         model = to_hex(first.model)
         said = f"the first model without it is that of round {first.round}, {model}"
-        tuned = "the ridge penalties were first tuned with it, and change only if others predict better"
-        return replace(
-            found,
-            state=State.OUT,
-            summary=said,
-            first_round=first.round,
-            first_model=model,
-            remains=(*found.remains, *[tuned] * (self.member.basis.ridge == AUTO)),
-        )
+        if self.member.basis.ridge == AUTO:
+            tuned = "the ridge penalties were first tuned with it, and change only if others predict better"
+            found = replace(found, remains=(*found.remains, tuned))
+        return replace(found, state=State.OUT, summary=said, first_round=first.round, first_model=model)
 
     def _in_sums(self, entry: Entry, blank: Withdrawal) -> Withdrawal:
-        index, batches = self.member.data.index, {one.batch for one in self._spendings_with(entry)}
-        own = {one.sums.batch: one for one in self._manifests if one.sums and index in one.sums.roster}
+        index = self.member.data.index
+        batches = {one.batch for one in self._spendings_with(entry)}
+        entered = {one.sums.batch: one for one in self._manifests if one.sums and index in one.sums.roster}
         is_lacking = (
             self._journal.is_behind
             or any(one.entry == EMPTY for one in self._spendings)
-            or own.keys() - {one.batch for one in self._spendings}
+            or entered.keys() - {one.batch for one in self._spendings}
         )
-        if sums := [manifest for batch, manifest in own.items() if batch in batches]:
+        if sums := [manifest for batch, manifest in entered.items() if batch in batches]:
             part = "the shared units" if is_totals(sums[0]) else "the model"
             said = (
                 f"it was in the sum of round {sums[0].round}, and stays in {part}: each patient enters one "
@@ -172,7 +172,8 @@ class History:
     @cached_property
     def _units(self) -> dict[int, set[str]]:
         """The marks of the units behind the member's updates, by round."""
-        found, marks = defaultdict[int, set[str]](set), dict[bytes, set[str]]()
+        found = defaultdict[int, set[str]](set)
+        marks: dict[bytes, set[str]] = {}
         for number, record in self._journal.cases:
             if record not in marks:
                 units = {case.unit for case in Behind.from_bytes(record).cases}
@@ -195,7 +196,8 @@ class History:
     def _manifests(self) -> Sequence[Manifest]:
         if self._config.network is not None:
             return ()
-        blobs, digests = BlobStore(self.member.directory / "blobs"), self.member.data.manifests.values()
+        blobs = BlobStore(self.member.directory / "blobs")
+        digests = self.member.data.manifests.values()
         return [Manifest.from_bytes(blobs.get(from_hex("a hash", digest, 32))) for digest in digests]
 
     @cached_property
@@ -230,4 +232,5 @@ def _spans(rounds: Sequence[int]) -> str:
     firsts = [number for number in rounds if number - 1 not in rounds]
     lasts = [number for number in rounds if number + 1 not in rounds]
     spans = (str(a) if a == b else f"{a} to {b}" for a, b in zip(firsts, lasts, strict=True))
-    return f"round{'s' * (len(rounds) > 1)} {', '.join(spans)}"
+    noun = "rounds" if len(rounds) > 1 else "round"
+    return f"{noun} {', '.join(spans)}"
