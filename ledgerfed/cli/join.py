@@ -77,7 +77,7 @@ def join(
     """
     from ledgerfed.membership.invitation import Invitation
     from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.runtime.equipment import Run
+    from ledgerfed.runtime.node_setup import Run
     from ledgerfed.runtime.partner import Partner, run_partner
     from ledgerfed.tables.source import Source
 

@@ -106,7 +106,7 @@ def up(
             f"--freq, --agg, --timezone, --country and --sheet belong to --simulate; otherwise edit {file}, "
             "or give them to `ledgerfed join`"
         )
-    from ledgerfed.runtime.equipment import Run
+    from ledgerfed.runtime.node_setup import Run
     from ledgerfed.runtime.start import start_node
 
     run = Run(rounds, poll, page, tuple(following or ()))

@@ -24,9 +24,9 @@ from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.runtime.control import Control, Stopped
-from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.members.admission import approve_partners
 from ledgerfed.runtime.members.inviting import invite_partners
+from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.partner import Partner, run_partner
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent
 from ledgerfed.runtime.start import start_node

@@ -18,7 +18,7 @@ MOVED: Final = {
     "cli.home": "compat.python.runtime runtime.storage.directory",
     "cli.lost_chain": "runtime.chain.recovery",
     "cli.node": (
-        "compat.python.runtime runtime.node runtime.equipment runtime.chain.access "
+        "compat.python.runtime runtime.node runtime.node_setup runtime.chain.access "
         "runtime.members.roster cli.process"
     ),
     "cli.renewing": "tasks.forecast.refresh",
@@ -170,6 +170,7 @@ MOVED: Final = {
     "runtime.doorkeeper": "runtime.members.doorkeeper",
     "runtime.embedded_chain": "runtime.chain.embedded",
     "runtime.encoding_work": "runtime.storage.encoding_work",
+    "runtime.equipment": "runtime.node_setup",
     "runtime.file_keeper": "runtime.members.file_keeper",
     "runtime.first_directory": "runtime.storage.first_directory",
     "runtime.forecast_founding": "tasks.forecast.founding",

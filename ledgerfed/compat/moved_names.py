@@ -24,6 +24,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "cli.join": {"cli.progress": "Teller=TerminalReporter", "runtime.partner": "ASK_SECONDS"},
     "cli.progress": {"cli.progress": "Teller=TerminalReporter step_teller=step_reporter"},
+    "compat.python.node": {"compat.python.node_bench": "Workbench forecast"},
     "datasets": {
         "compat.python.datasets": "TRANSIT_EVENTS_BASIS load_transit",
         "datasets.health": "load_health_patients load_health_wards",
@@ -57,7 +58,6 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "models": {"models.family": "Iterated family_names"},
     "network": {"compat.python.network": "Fault deliver"},
-    "compat.python.node": {"compat.python.node_bench": "Workbench forecast"},
     "node": {
         "forecasting.training.local": "Reading",
         "forecasting.training.update": "TrainingContext UpdateMaker honest_update",
@@ -71,6 +71,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "observer": {"observer.finality": "parse_finality=Finality.from_text"},
     "runtime.init_options": {"commands.init_options": "Wanted=InitOptions"},
     "runtime.progress": {"tasks.forecast.own_table": "tell_table"},
+    "runtime.running": {"runtime.running": "Look=DutyStep"},
     "runtime.task": {"runtime.task": "Keeper=Recorder"},
     "series": {
         "series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",
@@ -84,7 +85,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "tasks.forecast.simulation.nodes": "Member simulated_nodes",
         "tasks.network.simulation.nodes": "NetworkMember",
     },
-    "tasks.forecast.sums": {"tasks.forecast.sums": "forecast_sums=NodeForecastSums"},
     "tables.member": {"tables.source": "Source"},
+    "tasks.forecast.refresh": {"tasks.forecast.refresh": "Renewing=ForecastRecord"},
+    "tasks.forecast.sums": {"tasks.forecast.sums": "forecast_sums=NodeForecastSums"},
 }
 """For each module, where its released names are today; `old=new` where a name has changed."""

@@ -32,9 +32,9 @@ from ledgerfed.network.peer import TCP, TLS, Peer
 from ledgerfed.node.reporting import Progress
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.runtime.equipment import Equipment, Run
 from ledgerfed.runtime.members.roster import checked_members
 from ledgerfed.runtime.node import run_node
+from ledgerfed.runtime.node_setup import Equipment, Run
 from ledgerfed.runtime.storage import moving
 from ledgerfed.runtime.storage.directory import EARLIER, founded, held
 from ledgerfed.runtime.storage.first_directory import first_lock

@@ -15,10 +15,10 @@ from ledgerfed.membership.secure_settings import NEW_FEDERATION, hides_less, mod
 from ledgerfed.membership.settings_file import Founder, public_url, read_founder
 from ledgerfed.runtime.chain.access import ChainAccess, await_chain, block_seconds_in
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.founding import block_seconds, found, trial_payload
 from ledgerfed.runtime.members.door import await_partners, founders_door, require_only_founder
 from ledgerfed.runtime.node import run_node
+from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.progress import Reporter, tell_privacy
 from ledgerfed.runtime.storage.directory import (
     BLOCK_SECONDS,

@@ -37,19 +37,20 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import CONTRACT_1
 from ledgerfed.runtime.chain.access import ChainAccess
 from ledgerfed.runtime.control import Announce, Control, Stopped
-from ledgerfed.runtime.equipment import Equipment, Run
 from ledgerfed.runtime.health.condition import Condition
 from ledgerfed.runtime.members.door import door_duty
 from ledgerfed.runtime.members.roster import Roster
+from ledgerfed.runtime.node_setup import Equipment, Run
 from ledgerfed.runtime.progress import Reporter, tell_privacy
-from ledgerfed.runtime.running import Again, Duty, Look, Running
+from ledgerfed.runtime.running import Again, Duty, Running
+from ledgerfed.runtime.running import DutyStep as Look
 from ledgerfed.runtime.storage.directory import Startup
 from ledgerfed.runtime.storage.member_record import continued, signed_statement
 from ledgerfed.runtime.task import Recorder
 from ledgerfed.store import Store, open_store
 from ledgerfed.store.kept_history import KeptHistory
 from ledgerfed.tasks.forecast.local_data import WatchedRows
-from ledgerfed.tasks.forecast.refresh import Renewing
+from ledgerfed.tasks.forecast.refresh import ForecastRecord as Renewing
 from ledgerfed.tasks.risk.record import RiskRecord
 
 if TYPE_CHECKING:

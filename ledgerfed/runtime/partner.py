@@ -31,8 +31,8 @@ from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.node import run_node
+from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.progress import Reporter, tell_privacy
 from ledgerfed.runtime.storage.directory import (
     BLOCK_SECONDS,

@@ -10,8 +10,9 @@ from pathlib import Path
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.node import NodeAgent
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.equipment import Equipment, Run
+from ledgerfed.runtime.node_setup import Equipment, Run
 from ledgerfed.store import Store
 
 
@@ -30,11 +31,14 @@ class Running:
     names: Callable[[], dict[int, str]]
 
 
-Look = Callable[[], None]
+DutyStep = Callable[[], None]
 """Is called in the node's own thread after each step in which the chain answered."""
-Duty = Callable[[Running], AbstractContextManager[Look]]
+Duty = Callable[[Running], AbstractContextManager[DutyStep]]
 """Is entered before the node's first step, and left after its last."""
 
 
 class Again(BaseException):
-    """Unwinds a node that must connect anew, from a `Look` or from its pause; the process goes on."""
+    """Unwinds a node that must connect anew, from a `DutyStep` or from its pause; the process goes on."""
+
+
+keep_released(__name__)

@@ -15,8 +15,8 @@ from ledgerfed.membership.settings_file import Founder, read_founder
 from ledgerfed.network.peer import peer_url
 from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.node import run_node
+from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.partner import with_client
 from ledgerfed.runtime.storage.closing import settle_founders_privacy
 from ledgerfed.runtime.storage.directory import CHAIN_PORT, held, remember, remembered, require_key_kept

@@ -29,11 +29,11 @@ from ledgerfed.node.messages import BALLOT
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.versions import CONTRACT_1, CONTRACT_2, NEWEST_CONTRACT
 from ledgerfed.runtime import repeating
-from ledgerfed.runtime.equipment import Run
 from ledgerfed.runtime.health.standing import Standing
 from ledgerfed.runtime.health.weak_points import Layout, weak_points
 from ledgerfed.runtime.members import admission, governance, owner
 from ledgerfed.runtime.members.roster import Roster
+from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent
 from ledgerfed.runtime.storage.directory import KEY, PASSWORD
 

@@ -27,7 +27,7 @@ from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.models import load_family
 from ledgerfed.network import Links, Peer
 from ledgerfed.protocol.model import encode_model
-from ledgerfed.runtime.equipment import Equipment
+from ledgerfed.runtime.node_setup import Equipment
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.runtime.storage.directory import own_signer, remember, startup_of
 from ledgerfed.runtime.storage.member_record import continued
@@ -103,7 +103,9 @@ def trained(tmp_path_factory: pytest.TempPathFactory) -> SimpleNamespace:
     for name, node in nodes.items():
         home = plants.folder / name
         BlobStore(home / "blobs").put(encode_model(outcome.model))
-        renewing[name] = forecast_refresh.Renewing(home, continued(home, node.data), dict, lambda _: None)
+        renewing[name] = forecast_refresh.ForecastRecord(
+            home, continued(home, node.data), dict, lambda _: None
+        )
         renewing[name].after_round(outcome.manifest())
     return SimpleNamespace(
         plants=plants, folder=plants.folder, manifest=outcome.manifest(), renewing=renewing

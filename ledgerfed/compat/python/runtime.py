@@ -15,7 +15,7 @@ from ledgerfed.runtime.storage import directory
 if TYPE_CHECKING:
     from ledgerfed.ledger.gateway import LedgerGateway
     from ledgerfed.ledger.keys import Signer
-    from ledgerfed.runtime.equipment import Run
+    from ledgerfed.runtime.node_setup import Run
     from ledgerfed.runtime.running import Running
 
 

@@ -38,9 +38,10 @@ from ledgerfed.runtime.chain.embedded import (
 from ledgerfed.runtime.chain.move import ChainNotes, chain_address, name_of
 from ledgerfed.runtime.chain.replica import BLOCKS, Blocks, ChainCopy, after_move, hand_out
 from ledgerfed.runtime.control import Control, Pause
-from ledgerfed.runtime.equipment import Equipment
+from ledgerfed.runtime.node_setup import Equipment
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.running import Again, Look, Running
+from ledgerfed.runtime.running import Again, Running
+from ledgerfed.runtime.running import DutyStep as Look
 from ledgerfed.runtime.storage.directory import CHAIN_PORT, NODE_PORT, founded, own_signer, require_founded
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import (

@@ -21,10 +21,11 @@ from ledgerfed.node.reporting import HELD_BACK, OLD_ROWS
 from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS
 from ledgerfed.runtime.chain.watch import ChainWatch
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.equipment import Equipment
 from ledgerfed.runtime.health.attendance import Attendance
 from ledgerfed.runtime.health.standing import Standing, Turnout, read_sight
-from ledgerfed.runtime.running import Look, Running
+from ledgerfed.runtime.node_setup import Equipment
+from ledgerfed.runtime.running import DutyStep as Look
+from ledgerfed.runtime.running import Running
 
 LOOK_SECONDS: Final = 0.5
 AWAY_SECONDS: Final = 2 * LONGEST_PAUSE

@@ -25,7 +25,8 @@ from ledgerfed.runtime.control import Control, Pause
 from ledgerfed.runtime.members.doorkeeper import Doorkeeper, host_of, tell_request
 from ledgerfed.runtime.members.inviting import founders_url
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.running import Look, Running
+from ledgerfed.runtime.running import DutyStep as Look
+from ledgerfed.runtime.running import Running
 from ledgerfed.runtime.storage.closing import tell_if_open
 from ledgerfed.runtime.storage.directory import bound, founded, own_signer
 from ledgerfed.store.privacy import is_private

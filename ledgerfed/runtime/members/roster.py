@@ -20,10 +20,11 @@ from ledgerfed.membership.federation_file import (
 )
 from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.runtime.equipment import Equipment, Run
 from ledgerfed.runtime.members.file_keeper import FileKeeper
 from ledgerfed.runtime.members.voting import Voting
-from ledgerfed.runtime.running import Look, Running
+from ledgerfed.runtime.node_setup import Equipment, Run
+from ledgerfed.runtime.running import DutyStep as Look
+from ledgerfed.runtime.running import Running
 from ledgerfed.store import Store
 
 __all__ = ["Roster", "checked_members", "following_files", "open_motions", "present_names"]

@@ -19,6 +19,7 @@ from ledgerfed.forecasting.accuracy import LEVELS, is_kept, keep
 from ledgerfed.node import NodeAgent, Progress
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.progress import Reporter, round_in_words
 from ledgerfed.runtime.storage.inputs import file_stamp
 from ledgerfed.runtime.storage.member_record import MemberData, remembered
@@ -33,7 +34,7 @@ REST: Final = 20
 
 
 @dataclass(eq=False)
-class Renewing:
+class ForecastRecord:
     """Renews the forecasts in a node's directory, and tells about them; each note is told once.
 
     The `_reporter` hears of long work, and of a table that has shrunk.
@@ -103,3 +104,6 @@ class Renewing:
 
     def _say(self, manifest: Manifest, step: str, detail: str) -> None:
         self._tell(Progress(manifest.round, 0, step, detail))
+
+
+keep_released(__name__)

@@ -11,7 +11,7 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.node.task import TaskMaker
-from ledgerfed.runtime.equipment import Equipment
+from ledgerfed.runtime.node_setup import Equipment
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.tasks.network.gossip import Gossiping
 from ledgerfed.tasks.network.learner import NodeNetwork

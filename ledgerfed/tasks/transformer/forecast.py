@@ -16,7 +16,7 @@ from ledgerfed.neural.forecast_windows import Windows, trainable
 from ledgerfed.neural.schedule import Schedule
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.tables.source import Source
-from ledgerfed.tasks.forecast.refresh import Renewing
+from ledgerfed.tasks.forecast.refresh import ForecastRecord as Renewing
 from ledgerfed.tasks.forecast.settings import Decisions
 
 if TYPE_CHECKING:

@@ -21,6 +21,7 @@ from ledgerfed.node.task import TaskMaker
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import Startup, own_signer
 from ledgerfed.runtime.storage.member_record import MemberData
+from ledgerfed.runtime.task import Site
 from ledgerfed.tasks.forecast.own_table import OwnTable
 
 
@@ -36,6 +37,16 @@ class Run:
     poll: float
     page: bool = False
     following: tuple[Path, ...] = ()
+
+
+def member_data(site: Site) -> MemberData:
+    """Return what a starting node records of its member's files and options."""
+    return MemberData(
+        site.source,
+        horizon=site.options["horizon"],
+        modalities=site.modalities,
+        family=site.options["family"],
+    )
 
 
 @dataclass(frozen=True, slots=True)

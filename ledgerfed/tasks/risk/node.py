@@ -1,0 +1,71 @@
+"""The parts of a running node that predicts risks, as `runtime.task.Task` asks for them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.node.context import NodeContext
+from ledgerfed.node.task import Summands, TaskMaker
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.runtime.node_setup import member_data
+from ledgerfed.runtime.storage.member_record import continued
+from ledgerfed.runtime.storage.withdrawal_record import read_record
+from ledgerfed.runtime.task import Recorder, Seat, Site
+from ledgerfed.tasks.risk.cohort_files import told_files
+from ledgerfed.tasks.risk.kept_cohort import KeptCohort
+from ledgerfed.tasks.risk.learner import NodeRisk
+from ledgerfed.tasks.risk.record import RiskRecord
+
+BATCHES: Final = "risk batches"
+"""The purpose of the secret that decides which patients go into which sum."""
+
+
+@contextmanager
+def learner(site: Site, config: FederationConfig) -> Iterator[TaskMaker]:
+    """Read the member's files, and yield what makes its open updates and scores from them."""
+    basis = _basis_of(config)
+    files = told_files(site.home, site.source, site.modalities, basis, site.tell)
+    yield lambda node: NodeRisk(node, basis, files)
+
+
+def summands(site: Site, config: FederationConfig) -> Callable[[NodeContext], Summands]:
+    """Read the member's files, and return what cuts its cases into batches; each case is in one sum only."""
+    from ledgerfed.risk.sum_choice import sums_of, units_of
+
+    files = told_files(site.home, site.source, site.modalities, _basis_of(config), site.tell, hidden=True)
+    if config.privacy is not None and config.privacy.noise is not None:
+        from ledgerfed.risk.noise import require_guarantee
+
+        require_guarantee(config.privacy.noise)
+
+    def has_withdrawn(subjects: Sequence[str]) -> bool:
+        return bool(read_record(site.home).withdrawn.among(units_of(config, subjects)).any())
+
+    def make(node: NodeContext) -> Summands:
+        cohort = KeptCohort(node.reporter, files)
+        return Summands(
+            task=sums_of(config, cohort, node.signing.lasting_secret(BATCHES)),
+            renew=cohort.renew,
+            has_withdrawn=has_withdrawn,
+            ends_without_batch=True,
+        )
+
+    return make
+
+
+def recorder(site: Site, config: FederationConfig, seat: Seat) -> Recorder:
+    """Return what notes each certified round; it continues the record in the node's directory."""
+    del config
+    data = continued(site.home, replace(member_data(site), index=seat.index))
+    return RiskRecord(site.home, data, seat.names, seat.on_progress)
+
+
+def _basis_of(config: FederationConfig) -> RiskBasis:
+    if config.risk is None:
+        raise ConfigurationError(f"{config.name!r} predicts no risks; start its node with `ledgerfed up`")
+    return config.risk
