@@ -19,7 +19,7 @@ from ledgerfed.aggregation.bounded_step import RADIUS, ROOT_TWO
 from ledgerfed.consensus.newton import noisy_sums as noisy_risk
 from ledgerfed.consensus.newton.sums import plan_of
 from ledgerfed.consensus.newton.totals import TOTALS, refined, summed_columns, totals_are_due
-from ledgerfed.consensus.secure.rules import Before, Opened
+from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal
 from ledgerfed.measures.metrics import auroc, expit
 from ledgerfed.modalities.encoder import Work
 from ledgerfed.protocol.configuration import FederationConfig
@@ -146,7 +146,7 @@ class _Group:
     """The variance that is added to each feature, per patient."""
 
 
-def design_at(cohort: Cohort, basis: RiskBasis, before: Before) -> Floats:
+def design_at(cohort: Cohort, basis: RiskBasis, before: BatchStart) -> Floats:
     """Return the rows [n, d] as they enter the next sum."""
     basis = refined(basis, before.sums.totals)
     limit, design = basis.limit or np.inf, in_units(cohort, basis).design
@@ -186,7 +186,7 @@ def _observed(reading: Reading) -> tuple[list[Floats], float | None]:
     if before.privacy.noise:
         return [total[:, None] / CLIP], None
     if totals_are_due(before):
-        means = TOTALS.advance(before, Opened(reading.total, reading.members, (), ())).totals[1:]
+        means = TOTALS.advance(before, OpenedTotal(reading.total, reading.members, (), ())).totals[1:]
         return [np.array(means, float)[:, None] / ONE * reading.cases / reading.members], reading.cases
     plan = plan_of(before)
     bounds, weight = plan.bounds, plan.weight_of(reading.total, reading.members) / ONE
@@ -316,7 +316,7 @@ def _size(sites: Hospitals, batch: Batch, member: int) -> int:
     return len(patients_in(batch, member) & {*sites.everybody.cases.units[sites.own[member]]})
 
 
-def _is_whole(before: Before) -> bool:
+def _is_whole(before: BatchStart) -> bool:
     return not (before.privacy.noise or totals_are_due(before)) and plan_of(before).bounds.probes is None
 
 

@@ -20,7 +20,7 @@ from pathlib import Path
 import numpy as np
 
 from ledgerfed.audit.bundle import write_bundle
-from ledgerfed.consensus.secure.rules import Before
+from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.network import InProcessTransport
@@ -46,7 +46,7 @@ Vector = tuple[int, ...]
 class Reading:
     """The `total` of so many `members`' updates, who declared so many `cases`, as a reader has it."""
 
-    before: Before
+    before: BatchStart
     total: Vector
     members: int
     cases: int
@@ -60,7 +60,7 @@ class Batch:
     summands: dict[int, Summand] = field(default_factory=dict)
 
     @property
-    def before(self) -> Before:
+    def before(self) -> BatchStart:
         return next(iter(self.starts.values())).before
 
     def of(self, members: Collection[int]) -> Reading:

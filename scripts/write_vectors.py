@@ -26,9 +26,9 @@ from ledgerfed.aggregation.differences import encode_difference
 from ledgerfed.aggregation.shards import encode_shard
 from ledgerfed.consensus import RoundInput, decide
 from ledgerfed.consensus.reputation import influence, train_step
-from ledgerfed.consensus.secure.entries import batch_terms
-from ledgerfed.consensus.secure.outcome import VerifiedSum, conclude
-from ledgerfed.consensus.secure.rules import Opened
+from ledgerfed.consensus.secure.outcome import VerifiedSum
+from ledgerfed.consensus.secure.rules import OpenedTotal
+from ledgerfed.consensus.summed_round import batch_terms, conclude
 from ledgerfed.protocol import merkle, opened_sum, transcript, typed_data
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.change import VACANT, Change
@@ -825,12 +825,14 @@ def secure_sum_vectors() -> dict[str, Any]:
     }
 
 
-def secure_steps(name: str, config: FederationConfig) -> Iterator[tuple[tuple[Block, ...], Opened, Outcome]]:
+def secure_steps(
+    name: str, config: FederationConfig
+) -> Iterator[tuple[tuple[Block, ...], OpenedTotal, Outcome]]:
     """Yield blocks, total and outcome of a federation's first sums."""
     base, last, cases = config.genesis_model(), None, (21, 16, 40, 9)
     for batch in range(1, 3 if name == "sketch" else 5):
         blocks = batch_terms(config, FEDERATION, batch, tuple(map(address_of, KEYS)), base, last).blocks
-        opened = Opened(
+        opened = OpenedTotal(
             _numbers(blocks, f"{name} {batch}", len(cases)), len(cases), cases, ((),) * len(cases)
         )
         nothing = RoundEvidence(FEDERATION, batch, EMPTY, (), (), (), (), ())

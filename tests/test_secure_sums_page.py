@@ -17,8 +17,8 @@ from support.recorded_nodes import recorded, recording
 
 import ledgerfed as lf
 from ledgerfed.consensus.newton.totals import refined
-from ledgerfed.consensus.secure.rules import Before
-from ledgerfed.consensus.sum_tasks import sum_rules
+from ledgerfed.consensus.scheme import sum_rules
+from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.measures.metrics import auroc
 from ledgerfed.node.archive import Archive
 from ledgerfed.node.secure.spending import SPENT, Spending
@@ -92,13 +92,17 @@ class Clinics:
     def home(self, member: int) -> Path:
         return self.folder / f"c{member + 1}" / "node"
 
-    def sums(self) -> Iterator[tuple[int, Before, OpenedSum]]:
+    def sums(self) -> Iterator[tuple[int, BatchStart, OpenedSum]]:
         """Yield each certified sum with its batch, and what it began with."""
         archive, last = Archive(BlobStore(self.home(0) / "blobs").get), None
         config = require_founded(self.home(0)).config
         for manifest in lf.open(self.home(0)).manifests():
             base = archive.model(manifest.base_model) if last else config.genesis_model()
-            yield manifest.sums.batch, Before.of(config, base, last), archive.evidence(manifest.hash()).opened
+            yield (
+                manifest.sums.batch,
+                BatchStart.of(config, base, last),
+                archive.evidence(manifest.hash()).opened,
+            )
             last = manifest
 
     def spendings(self, member: int) -> list[Spending]:

@@ -15,12 +15,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache, partial
+from functools import cache
 from typing import Final
 
 import numpy as np
 
 from ledgerfed.consensus.authenticate import effective_leaves
+from ledgerfed.consensus.gates import pass_gates
 from ledgerfed.consensus.newton.scoring import score_inputs
 from ledgerfed.consensus.round_input import RoundInput
 from ledgerfed.consensus.scores import counted_scores, weigh_scorers
@@ -97,7 +98,8 @@ class _Computed:
         unscored = replace(evidence, history=forced, commitments=(), reveals=())
         here = {opening.index for opening in evidence.openings if opening.update_hash in given.payloads}
         self.missing = effective_leaves(evidence).keys() - here
-        self._inputs = cache(partial(score_inputs, replace(given, evidence=unscored, faulted=frozenset())))
+        scored = replace(given, evidence=unscored, faulted=frozenset())
+        self._inputs = cache(lambda held: score_inputs(scored, pass_gates(scored, held)))
         self.scores, self.is_stable = cache(self._scores), cache(self._is_stable)
 
     def _scores(self, held: frozenset[int]) -> Scores | None:

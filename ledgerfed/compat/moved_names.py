@@ -25,6 +25,19 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "cli.join": {"cli.progress": "Teller=TerminalReporter", "runtime.partner": "ASK_SECONDS"},
     "cli.progress": {"cli.progress": "Teller=TerminalReporter step_teller=step_reporter"},
     "compat.python.node": {"compat.python.node_bench": "Workbench forecast"},
+    "consensus.information.sums": {"consensus.information.sums": "FORECAST=LEAST_SQUARES"},
+    "consensus.newton.noisy_sums": {"consensus.newton.noisy_sums": "NOISY_RISK=NOISY_STEPS"},
+    "consensus.newton.sums": {"consensus.newton.sums": "RISK=ONE_PASS"},
+    "consensus.scheme": {
+        "compat.python.schemes": "task_of",
+        "consensus.information": "FORECAST=OPEN",
+        "consensus.newton": "RISK=OPEN",
+        "consensus.open_rules": "TaskRules=OpenRules",
+        "consensus.vector": "NETWORK=OPEN",
+    },
+    "consensus.secure.rules": {
+        "consensus.secure.rules": "Before=BatchStart After=BatchResult Opened=OpenedTotal"
+    },
     "datasets": {
         "compat.python.datasets": "TRANSIT_EVENTS_BASIS load_transit",
         "datasets.health": "load_health_patients load_health_wards",

@@ -3,29 +3,29 @@
 Rules:
 - with fewer than 2f + 1 score reveals the round aborts;
 - V3 an update counts as available when f + 1 reveals hold it;
-- the task judges the updates that pass the gates V1-V6, weighs them and makes the model (`consensus.scheme`);
+- the scheme judges the updates that pass the gates V1-V6, weighs them and makes the model
+  (`consensus.scheme`);
 - the round aborts if fewer than `min_updates` admitted updates have influence, or if none keeps any weight;
-  it never falls back to a plain mean. An aborted round changes nothing. A network counts its updates before
-  V7 and V8 (`consensus.vector.decision`);
-- hidden updates are not judged: their sum is verified (`consensus.secure.verification`), and the task takes
-  it whole.
+  it never falls back to a plain mean. An aborted round changes nothing. The scheme `vector` counts its
+  updates before V7 and V8 (`consensus.vector.decision`);
+- hidden updates are not judged: their sum is verified (`consensus.secure.verification`), and the scheme
+  takes it whole.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ledgerfed.consensus import reputation as rule
+from ledgerfed.consensus import reputation
 from ledgerfed.consensus.gates import pass_gates
 from ledgerfed.consensus.history import shown_openings
 from ledgerfed.consensus.round_input import (
     Decision,
     RoundInput,
 )
-from ledgerfed.consensus.scheme import task_of
+from ledgerfed.consensus.scheme import scheme_of
 from ledgerfed.consensus.scores import scorers, validated, weigh_scorers
-from ledgerfed.consensus.secure.outcome import conclude
-from ledgerfed.consensus.secure.verification import verified_sum
+from ledgerfed.consensus.summed_round import conclude, verified_sum
 from ledgerfed.errors import InvalidValueError, RoundAbortedError, VerificationError
 from ledgerfed.protocol.manifest import Outcome, Scorer
 from ledgerfed.protocol.quorum import honest_majority
@@ -40,7 +40,8 @@ def decide(given: RoundInput) -> Outcome:
             the integers of the model.
         VerificationError: the evidence holds a false sum, or one where updates are open.
     """
-    enough, revealed = honest_majority(given.config.committee), [one.index for one in given.evidence.reveals]
+    enough = honest_majority(given.config.committee)
+    revealed = [one.index for one in given.evidence.reveals]
     if not enough.is_met(revealed):
         raise RoundAbortedError(
             f"{enough.count(revealed)} score reveals, {enough.needed} are needed; the round aborts"
@@ -51,14 +52,14 @@ def decide(given: RoundInput) -> Outcome:
         raise VerificationError(
             f"round {given.evidence.round}: the evidence holds a sum, and updates are open"
         )
-    task = task_of(given.config)
+    rules = scheme_of(given.config).open
     candidates = pass_gates(given, available(given))
-    scorer_weights = weigh_scorers(given, private=task.private_scores)
+    scorer_weights = weigh_scorers(given, private=rules.private_scores)
     try:
-        decided = task.decision(given, candidates, scorer_weights)
+        decided = rules.decision(given, candidates, scorer_weights)
     except InvalidValueError as error:
         raise RoundAbortedError(f"the updates cannot be added up; the round aborts: {error}") from error
-    conduct = scorers(given, scorer_weights, decided.verdicts, task.leeway)
+    conduct = scorers(given, scorer_weights, decided.verdicts, rules.leeway)
     return Outcome(
         federation=given.evidence.federation,
         round=given.evidence.round,
@@ -87,7 +88,7 @@ def _new_reputations(
 ) -> tuple[Reputation, ...]:
     verdicts, number = decided.verdicts, given.evidence.round
     trained = [
-        rule.train_step(given.reputations[v.index], v.reason, decided.qualities.get(v.index, 0), number)
+        reputation.train_step(given.reputations[v.index], v.reason, decided.qualities.get(v.index, 0), number)
         for v in verdicts
     ]
     return tuple(validated(given, verdicts, conduct, index, r) for index, r in enumerate(trained))

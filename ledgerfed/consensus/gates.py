@@ -6,19 +6,19 @@ Rules, in this order; the first that fails gives the reason:
 - V3 opened and available (the caller decides what that means: held here, or held by f + 1 validators);
 - V4 canonical bytes of bounded size, the federation's schema, and as base model the round's or one of the
   last `stale_rounds` before it;
-- V5 values that real rows can give, and V6 no copy: both are the task's (`consensus.scheme`).
+- V5 values that real rows can give, and V6 no copy: both are the scheme's (`consensus.scheme`).
 
-V7 (robust distance) and V8 (scores) need all updates that pass these gates and are in the task's decision.
+V7 (robust distance) and V8 (scores) need all updates that pass these gates and are in the scheme's decision.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import lru_cache
 
 from ledgerfed.aggregation.information import ExactInformation
-from ledgerfed.aggregation.space import expand
+from ledgerfed.consensus.absence import absence
 from ledgerfed.consensus.authenticate import effective_leaves, equivocators
 from ledgerfed.consensus.copies import Copied
 from ledgerfed.consensus.round_input import (
@@ -30,19 +30,15 @@ from ledgerfed.consensus.round_input import (
     measured,
     order_key,
 )
-from ledgerfed.consensus.scheme import task_of
-from ledgerfed.consensus.vector.gates import with_square
+from ledgerfed.consensus.scheme import scheme_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.newton import NewtonUpdate
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.transition import Force
 from ledgerfed.protocol.update import read_payload
-from ledgerfed.protocol.vector import VectorUpdate
-from ledgerfed.protocol.versions import rules_of
 
 __all__ = [
     "COPY_OF",
@@ -88,20 +84,7 @@ def _passed(given: RoundInput, available: frozenset[int]) -> tuple[Candidate, ..
 def refusal(config: FederationConfig, base: GlobalModel, update: Update) -> Reason | None:
     """Return why gates V5 and V6 would refuse an update for its own values, whatever others send."""
     candidate = Candidate(0, None, None, update, ExactInformation(update))
-    return task_of(config).check_values(config, base, candidate).reason
-
-
-def absence(
-    given: RoundInput, index: int, leaves: Mapping[int, bytes], twice: frozenset[int]
-) -> Reason | None:
-    """Return why the node takes no part in the round, whatever it opens (V1, V2); None if it does."""
-    if index in given.faulted:
-        return Reason.FAULT
-    if given.reputations[index].quarantined_until >= given.evidence.round:
-        return Reason.QUARANTINED
-    if index not in leaves:
-        return Reason.ABSENT
-    return Reason.EQUIVOCATION if index in twice else None
+    return scheme_of(config).open.check_values(config, base, candidate).reason
 
 
 def _examine(given: RoundInput, index: int, opening: Opening | None) -> Candidate:
@@ -113,48 +96,48 @@ def _examine(given: RoundInput, index: int, opening: Opening | None) -> Candidat
     staleness = given.staleness(opening.base_model)
     if staleness is None:
         return replace(candidate, reason=Reason.WRONG_BASE)
-    current = replace(candidate, staleness=staleness)
-    if isinstance(candidate.update, VectorUpdate):
-        current = with_square(given, current)
-    else:
-        current = replace(current, information=expand(candidate.update))
-    return (
-        current if current.reason else task_of(given.config).check_values(given.config, given.base, current)
-    )
+    scheme = scheme_of(given.config)
+    examined = scheme.examine(given, replace(candidate, staleness=staleness))
+    if examined.reason is not None:
+        return examined
+    return scheme.open.check_values(given.config, given.base, examined)
 
 
 def decoded(config: FederationConfig, opening: Opening, payload: bytes) -> Candidate:
     """Return the update in a payload, or why it is none of this federation's (gate V4)."""
+    undecodable = Candidate(opening.index, Reason.UNDECODABLE, opening, measures=(("bytes", len(payload)),))
+    if len(payload) > config.gates.max_payload_bytes:
+        return undecodable
     try:
-        fits = len(payload) <= config.gates.max_payload_bytes
-        update = read_payload(payload, opening, config.exchange) if fits else None
+        update = read_payload(payload, opening, config.exchange)
     except InvalidValueError:
-        update = None
-    is_marked = isinstance(update, NewtonUpdate) and update.summary.marks is not None
-    if update is None or (is_marked and not rules_of(config).marks_columns):
-        return Candidate(opening.index, Reason.UNDECODABLE, opening, measures=(("bytes", len(payload)),))
-    belongs = (opening.schema, update.width) == (config.schema, config.width)
-    if isinstance(update, VectorUpdate) and config.network is not None:
-        belongs &= len(update.shards) == len(config.network.initial)
-    return Candidate(opening.index, None if belongs else Reason.WRONG_SCHEMA, opening, update)
+        return undecodable
+    check_form = scheme_of(config).check_form
+    reason = None if check_form is None else check_form(config, update)
+    if reason is Reason.UNDECODABLE:
+        return undecodable
+    if (opening.schema, update.width) != (config.schema, config.width):
+        reason = Reason.WRONG_SCHEMA
+    return Candidate(opening.index, reason, opening, update)
 
 
 def needed_shards(config: FederationConfig, opening: Opening, payload: bytes) -> tuple[bytes, ...]:
     """Return the hashes of the shards without which a validator does not hold this update.
 
-    There are none for another task's update, or one that `decoded` refuses. So no payload makes a node fetch
-    more than the model's number of shards, of `shard_limit` bytes each.
+    There are none in a scheme without shards, or if `decoded` refuses the update. So no payload makes a node
+    fetch more than the model's number of shards, of `shard_limit` bytes each.
     """
-    if config.network is None:
+    shards = scheme_of(config).shards
+    if shards is None:
         return ()
     found = decoded(config, opening, payload)
-    return found.update.shards if found.reason is None and isinstance(found.update, VectorUpdate) else ()
+    return shards.of_update(found) if found.reason is None else ()
 
 
 def _check_copies(given: RoundInput, candidates: Sequence[Candidate]) -> list[Candidate]:
     """Refuse copies of another member's data; the verdict on each names the author."""
     passed = [c for c in candidates if c.reason is None]
-    copied = task_of(given.config).copies(given, passed, lambda index: _claim(given, index))
+    copied = scheme_of(given.config).open.copies(given, passed, lambda index: _claim(given, index))
     return [_refuse_copy(c, copied[c.index]) if c.index in copied else c for c in candidates]
 
 

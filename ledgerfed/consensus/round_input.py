@@ -1,4 +1,4 @@
-"""The values that the decision on a round works with: its input, the candidates, a task's decision."""
+"""The values that the decision on a round works with: its input, the candidates, a scheme's decision."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ class RoundInput:
     first, down to the genesis model; only the first `stale_rounds` are used. `contract` is the federation's.
 
     A secure sum also needs the number of its `batch`, the addresses of the `holders` by seat, and the `last`
-    certified manifest. A network's models and updates name shards, which `shard` reads.
+    certified manifest. `shard` reads the shards that models and updates name, if the scheme has any.
     """
 
     config: FederationConfig
@@ -131,8 +131,8 @@ def prior_of(config: FederationConfig) -> int:
 class Candidate:
     """The result of the gates for one index: `reason` says why it was refused, None if it passed.
 
-    `staleness` is how many models its base model is older than the round's. A network's update has no
-    `information`, but a `square`: its squared norm on the model's grid.
+    `staleness` is how many models its base model is older than the round's. The scheme's `examine` sets
+    either the `information` or the `square`: the update's squared norm on the model's grid.
     """
 
     index: int
@@ -147,7 +147,7 @@ class Candidate:
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """What a task makes of a round's candidates and scores.
+    """What a scheme makes of a round's candidates and scores.
 
     `qualities` (Q16) are those of the admitted updates by index, for their authors' reputations; the others
     are fields of the `Outcome`. `aggregation` is None if it is the configuration's.

@@ -1,72 +1,108 @@
-"""What a task decides in a round: which values its gates pass, what is a copy, and the next model.
+"""The table of schemes. A scheme fixes a round's payload, its gates V4 to V8, and how the model follows.
 
-The gates V1-V4, the judgement on scorers and reputation are the same for all tasks. `training.task` is a
-member's side of a task.
+Rules:
+- `SCHEMES` has a row for every member of `Exchange`, and no default. A task chooses one and cannot add one;
+- each scheme is a subpackage that imports no other, and no other file of `consensus` asks which one it is;
+- the gates V1-V3, the judgement on scorers, reputation and the verification of a secure sum are the same for
+  all schemes.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from functools import partial
-from typing import Any, Final
+from typing import Final
 
-from ledgerfed.consensus.copies import Copied, Shown
-from ledgerfed.consensus.information import decision as forecast
-from ledgerfed.consensus.information import gates as forecast_gates
-from ledgerfed.consensus.newton import decision as risk
-from ledgerfed.consensus.newton import gates as risk_gates
-from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput
-from ledgerfed.consensus.scores import ScorerWeights
-from ledgerfed.consensus.vector import decision as network
-from ledgerfed.consensus.vector import gates as network_gates
+from ledgerfed.consensus import information, newton, vector
+from ledgerfed.consensus.contributions import with_information
+from ledgerfed.consensus.open_rules import OpenRules
+from ledgerfed.consensus.round_input import Candidate, RoundInput
+from ledgerfed.consensus.secure.rules import BatchStart, SumRules
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.score import ONE
-from ledgerfed.protocol.update import Exchange
-
-_Rank = Callable[[int], Any]
+from ledgerfed.protocol.manifest import Reason
+from ledgerfed.protocol.update import AnyUpdate, Exchange
+from ledgerfed.released import keep_released
 
 
-@dataclass(frozen=True, slots=True)
-class TaskRules:
-    """A task's gates V5 and V6, and its decision; with `private_scores`, no two validators score alike.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Shards:
+    """The blobs that a scheme's updates name by hash: those `of_update`, each of at most `limit` bytes."""
 
-    A score within `leeway` (Q16) of the median never costs its validator reputation.
+    of_update: Callable[[Candidate], tuple[bytes, ...]]
+    limit: Callable[[FederationConfig], int]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Scheme:
+    """What all validators and auditors of a federation compute alike, whichever task its members run.
+
+    - check_form: the scheme's part of gate V4, if it has one; returns why a decoded update is refused.
+    - examine: returns a candidate that passed V4 with what the later gates measure it by.
+    - open: the later gates and the decision.
+    - summed: chooses the rules of the next secure sum; None if the scheme has no secure sums.
+    - shards: None if payloads and models hold all their values.
+    - is_retired: its rounds are replayed, but today's nodes send no such updates.
     """
 
-    check_values: Callable[[FederationConfig, GlobalModel, Candidate], Candidate]
-    copies: Callable[[RoundInput, Sequence[Candidate], _Rank], Mapping[int, Copied]]
-    decision: Callable[[RoundInput, Sequence[Candidate], ScorerWeights], Decision]
-    private_scores: bool
-    leeway: int = 0
+    check_form: Callable[[FederationConfig, AnyUpdate], Reason | None] | None = None
+    examine: Callable[[RoundInput, Candidate], Candidate]
+    open: OpenRules
+    summed: Callable[[BatchStart], SumRules] | None
+    shards: Shards | None = None
+    is_retired: bool = False
+
+    @property
+    def has_shards(self) -> bool:
+        """Whether updates and models name shards, which a node must fetch and keep."""
+        return self.shards is not None
 
 
-def _by_information(
-    find: Callable[[RoundInput, Sequence[Shown], Sequence[Shown], _Rank], Mapping[int, Copied]],
-    given: RoundInput,
-    passed: Sequence[Candidate],
-    rank: _Rank,
-) -> Mapping[int, Copied]:
-    """Return the copies that `find` sees in the information of earlier updates and of those that `passed`."""
-    before = [Shown(past.round, past.index, past.information) for past in given.history]
-    now = [Shown(given.evidence.round, c.index, c.information) for c in passed if c.information]
-    return find(given, before, now, rank)
+SCHEMES: Final[Mapping[Exchange, Scheme]] = {
+    Exchange.INFORMATION: Scheme(
+        examine=with_information,
+        open=information.OPEN,
+        summed=information.sum_rules,
+    ),
+    Exchange.PREDICTIONS: Scheme(
+        examine=with_information,
+        open=information.OPEN,
+        summed=None,
+        is_retired=True,
+    ),
+    Exchange.NEWTON: Scheme(
+        check_form=newton.gates.check_form,
+        examine=with_information,
+        open=newton.OPEN,
+        summed=newton.sum_rules,
+    ),
+    Exchange.VECTOR: Scheme(
+        check_form=vector.gates.check_form,
+        examine=vector.gates.with_square,
+        open=vector.OPEN,
+        summed=None,
+        shards=Shards(of_update=vector.gates.shards_of, limit=vector.gates.shard_limit),
+    ),
+}
 
 
-FORECAST: Final = TaskRules(
-    forecast_gates.check_values, partial(_by_information, forecast_gates.copies), forecast.decision, True
-)
-RISK: Final = TaskRules(
-    risk_gates.check_values, partial(_by_information, risk_gates.copies), risk.decision, False
-)
-NETWORK: Final = TaskRules(
-    network_gates.check_values, network_gates.copies, network.decision, False, ONE // 2
-)
-"""Members may evaluate on one public test set, and then score alike without colluding; or on unlike data,
-and then score far apart without lying."""
+def scheme_of(config: FederationConfig) -> Scheme:
+    """Return a federation's scheme."""
+    return SCHEMES[config.exchange]
 
 
-def task_of(config: FederationConfig) -> TaskRules:
-    """Return the rules of a federation's task."""
-    return {Exchange.NEWTON: RISK, Exchange.VECTOR: NETWORK}.get(config.exchange, FORECAST)
+def sum_rules(before: BatchStart) -> SumRules:
+    """Return the rules of the batch that follows; InvalidValueError: the scheme has no secure sums."""
+    summed = scheme_of(before.config).summed
+    if summed is None:
+        raise InvalidValueError(f"the scheme {before.config.exchange} has no secure sums; use open updates")
+    return summed(before)
+
+
+def shard_limit(config: FederationConfig) -> int:
+    """Return the most bytes of a shard of a federation's models and updates; 0 if they have none."""
+    shards = scheme_of(config).shards
+    return 0 if shards is None else shards.limit(config)
+
+
+keep_released(__name__)

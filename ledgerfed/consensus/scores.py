@@ -11,7 +11,7 @@ Rules:
   suspicion gets weight 1; failing that, every scorer does. If that fails too, the three are tried again with
   the author's own reveal added to the total, though its score does not count;
 - a validator's deviation is the mean over updates of how much farther its score lies from the median than
-  SPREADS times the lower median of all such distances, or than the task's leeway if that is more.
+  SPREADS times the lower median of all such distances, or than the scheme's leeway if that is more.
 
 Hence (docs/adr/0019), with at most f faulty validators, whatever their reputations: a median is at most the
 best honest score, and at least the worst if 2f + 1 others scored the update or its author is faulty itself. f

@@ -1,6 +1,6 @@
 """Computes the factors of an update's weight: caps, distance from the robust centre, influence.
 
-`forecast.py` multiplies them with the share that `regret.py` leaves. Rules:
+A scheme's decision multiplies them with the share that the scores leave. Rules:
 - each update votes on the centre and on the medians with its author's influence: newcomers have none, and
   gain it over several rounds (threats N13, N14; docs/adr/0019). Under rules 1 all who have any vote alike;
 - if fewer than `min_updates` updates have influence, all get at least LEAST: an aborted round changes no

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from enum import StrEnum
+from typing import Final
 
 from ledgerfed.protocol.entry import Entry, encode_entry
 from ledgerfed.protocol.leaf import Opening
@@ -15,7 +17,7 @@ AnyUpdate = Update | PredictionsUpdate | VectorUpdate
 
 
 class Exchange(StrEnum):
-    """What nodes exchange: information on a basis, predictions on a probe, Newton steps, or differences."""
+    """The schemes: nodes exchange information, predictions on a probe, Newton steps, or differences."""
 
     INFORMATION = "information"
     PREDICTIONS = "predictions"
@@ -23,8 +25,16 @@ class Exchange(StrEnum):
     VECTOR = "vector"
 
 
+_DECODERS: Final[Mapping[Exchange, Callable[[bytes, Opening], AnyUpdate]]] = {
+    Exchange.INFORMATION: decode_update,
+    Exchange.PREDICTIONS: decode_predictions,
+    Exchange.NEWTON: decode_newton,
+    Exchange.VECTOR: decode_vector,
+}
+
+
 def write_payload(update: Update | Entry | VectorUpdate) -> bytes:
-    """Return the payload of an update of any task, open or hidden."""
+    """Return the payload of an update of any scheme, open or hidden."""
     if isinstance(update, VectorUpdate):
         return encode_vector(update)
     if isinstance(update, Entry):
@@ -38,10 +48,4 @@ def read_payload(payload: bytes, opening: Opening, exchange: Exchange) -> AnyUpd
     Raises:
         InvalidValueError: another kind, or not canonical bytes of this one.
     """
-    if exchange is Exchange.INFORMATION:
-        return decode_update(payload, opening)
-    if exchange is Exchange.NEWTON:
-        return decode_newton(payload, opening)
-    if exchange is Exchange.VECTOR:
-        return decode_vector(payload, opening)
-    return decode_predictions(payload, opening)
+    return _DECODERS[exchange](payload, opening)

@@ -29,7 +29,7 @@ from ledgerfed.consensus.newton.noisy_sums import (
     terms_of,
     weights_of,
 )
-from ledgerfed.consensus.secure.rules import Before
+from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.measures.metrics import expit
 from ledgerfed.modalities.durations import parse_duration
@@ -112,7 +112,7 @@ class NoisySums:
         return hmac.digest(self.secret, b"slice " + unit.encode(), "sha256")[0] % SLICES
 
 
-def quantities(cohort: Cohort, before: Before) -> Floats:
+def quantities(cohort: Cohort, before: BatchStart) -> Floats:
     """Return what each id adds to the next sum, [ids as written, numbers], as `noisy_risk.Stage` lists it."""
     basis, stage = terms_of(before)[0], stage_of(before)
     design, rows = cohort.recorded or cohort.design, cohort.rows(basis)

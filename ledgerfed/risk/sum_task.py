@@ -23,7 +23,7 @@ import numpy as np
 
 from ledgerfed.consensus.newton.sums import HEAVIEST, MOST_EVENTS, Plan, batches_in, plan_of
 from ledgerfed.consensus.newton.totals import refined, totals_are_due
-from ledgerfed.consensus.secure.rules import Before
+from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.encoder import Flags
 from ledgerfed.modalities.labels import counted
@@ -108,7 +108,7 @@ class RiskSums:
         return hmac.digest(self.secret, b"batch " + unit.encode(), "sha256")
 
 
-def update_of(batch: Cohort, basis: RiskBasis, before: Before) -> tuple[int, ...]:
+def update_of(batch: Cohort, basis: RiskBasis, before: BatchStart) -> tuple[int, ...]:
     """Return the numbers that a batch adds to the next sum; they follow from its cases alone."""
     plan, shared, limit = plan_of(before), in_floats(before.base), basis.limit or np.inf
     rows = batch.rows(basis, np.clip(completed(batch.design, basis, shared.precision), -limit, limit))
@@ -143,13 +143,13 @@ def _cases_of(cohort: Cohort, units: Iterable[str]) -> Flags:
     return np.array([unit in chosen for unit in cohort.patients], np.bool_)
 
 
-def _to_come(cohort: Cohort, fresh: Iterable[str], before: Before) -> int:
+def _to_come(cohort: Cohort, fresh: Iterable[str], before: BatchStart) -> int:
     """Return into how many batches the fresh units are cut."""
     planned = before.privacy.batches - batches_in(before)
     return planned if planned > 0 else int(_cases_of(cohort, fresh).sum()) // _later_cases(before)
 
 
-def _later_cases(before: Before) -> int:
+def _later_cases(before: BatchStart) -> int:
     return max(LATER_CASES, before.privacy.rows)
 
 

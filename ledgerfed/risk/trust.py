@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from ledgerfed.consensus import RoundInput
+from ledgerfed.consensus import RoundInput, pass_gates
 from ledgerfed.consensus.newton.scoring import score_inputs
 from ledgerfed.measures.step_scores import (
     GRADIENT,
@@ -34,4 +34,4 @@ __all__ += [
 @lru_cache(maxsize=2)
 def score_steps(given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
     """Return the score of every registry position, Q16; cached, since a simulation's validators all ask."""
-    return step_scores(score_inputs(given, held))
+    return step_scores(score_inputs(given, pass_gates(given, held)))

@@ -9,9 +9,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ledgerfed.consensus import RoundInput
-from ledgerfed.consensus.secure.outcome import VerifiedSum, conclude
-from ledgerfed.consensus.secure.rules import Before, Opened
-from ledgerfed.consensus.sum_tasks import sum_rules
+from ledgerfed.consensus.scheme import sum_rules
+from ledgerfed.consensus.secure.outcome import VerifiedSum
+from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal
+from ledgerfed.consensus.summed_round import conclude
 from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.entry import Block
@@ -39,7 +40,7 @@ class SumRun:
         self.sat_out: list[SatOut] = []
         self.payload_sizes: list[dict[int, int]] = []
         self.spent = [Spent() for _ in tasks]
-        self.sums: list[tuple[Before, tuple[int, ...], int]] = []
+        self.sums: list[tuple[BatchStart, tuple[int, ...], int]] = []
         self.summands: dict[int, Summand] = {}
 
     def is_due(self) -> bool:
@@ -63,7 +64,7 @@ class SumRun:
         declared = tuple(one.cases for one in sent.values()), tuple(one.votes for one in sent.values())
         absent = {index: Reason.ABSENT for index in range(len(self.tasks)) if index not in sent}
         outcome = conclude(
-            self._given(), VerifiedSum(tuple(sent), Opened(total, len(sent), *declared), absent)
+            self._given(), VerifiedSum(tuple(sent), OpenedTotal(total, len(sent), *declared), absent)
         )
         self.sums.append((starts[0].before, total, len(sent)))
         self.payload_sizes.append({})
@@ -84,7 +85,7 @@ class SumRun:
         return sent
 
     def _starts(self) -> list[SumStart]:
-        before = Before.of(self.config, self.models[-1], self.last)
+        before = BatchStart.of(self.config, self.models[-1], self.last)
         blocks: tuple[Block, ...] = sum_rules(before).blocks(before)
         return [SumStart(before, blocks, i, spent, lambda: self.sums) for i, spent in enumerate(self.spent)]
 

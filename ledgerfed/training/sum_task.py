@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Protocol
 
-from ledgerfed.consensus.secure.rules import Before
+from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.entry import Block
 from ledgerfed.training.spent import Span, Spent
 
-Earlier = Callable[[], Sequence[tuple[Before, tuple[int, ...], int]]]
+Earlier = Callable[[], Sequence[tuple[BatchStart, tuple[int, ...], int]]]
 """Returns each certified sum, oldest first: what it began with, its total, and the number of its members."""
 
 
@@ -20,7 +20,7 @@ Earlier = Callable[[], Sequence[tuple[Before, tuple[int, ...], int]]]
 class SumStart:
     """What member `index` knows when a batch begins; `blocks` bound its update."""
 
-    before: Before
+    before: BatchStart
     blocks: tuple[Block, ...]
     index: int
     spent: Spent

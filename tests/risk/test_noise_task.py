@@ -14,8 +14,8 @@ from hypothesis import strategies as st
 from support.noisy_sites import configuration, finished, hospitals, start_of, task_of, tasks_of, terms
 from support.risk_sites import sites
 
-from ledgerfed.consensus.newton.noisy_sums import NOISY_RISK
-from ledgerfed.consensus.secure.rules import Opened
+from ledgerfed.consensus.newton.noisy_sums import NOISY_STEPS
+from ledgerfed.consensus.secure.rules import OpenedTotal
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.measures.metrics import auroc, expit, log_loss
 from ledgerfed.modalities.encoder import Work
@@ -172,11 +172,11 @@ def test_a_hazard_from_an_event_log_is_calibrated():
 def test_any_bounded_totals_lead_to_a_usable_model(data):
     before = federation().sums[0][0]
     for opened in (1, 2, 3):
-        (block,), members = NOISY_RISK.blocks(before), data.draw(st.sampled_from([3, 1024]))
+        (block,), members = NOISY_STEPS.blocks(before), data.draw(st.sampled_from([3, 1024]))
         most = members * block.radius
         number = st.sampled_from([-most, 0, most]) | st.integers(-100 * CLIP, 100 * CLIP)
         total = data.draw(st.tuples(*[number] * block.size))
-        after = NOISY_RISK.advance(before, Opened(total, members, (), ()))
+        after = NOISY_STEPS.advance(before, OpenedTotal(total, members, (), ()))
         assert np.linalg.eigvalsh(in_floats(after.model).precision).min() > 0
         before = replace(before, base=after.model, sums=Sums(opened=opened, state=after.state))
 

@@ -15,7 +15,7 @@ import pytest
 from support.noisy_sites import finished, hospitals, start_of, task_of
 from support.risk_sites import sites
 
-from ledgerfed.consensus.secure.rules import Before
+from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.protocol.noise import SENSITIVITY
 from ledgerfed.protocol.privacy import SecureSum
@@ -134,7 +134,7 @@ def test_a_sum_without_a_record_spends_whom_either_release_may_have_sent(cohort,
 
 def first_batch(basis, **terms):
     config = with_privacy(risk_configuration("sums", basis, 7), SecureSum(min_cases=3, **terms))
-    return start_of(Before.of(config, config.genesis_model(), None))
+    return start_of(BatchStart.of(config, config.genesis_model(), None))
 
 
 @pytest.mark.threat("H3")

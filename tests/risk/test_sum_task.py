@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from support.risk_sites import cohorts, sites
 
-from ledgerfed.consensus.newton.sums import RISK, plan_of
-from ledgerfed.consensus.secure.rules import Before, Opened
+from ledgerfed.consensus.newton.sums import ONE_PASS, plan_of
+from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal
 from ledgerfed.exchange import model_to_precision, model_to_theta
 from ledgerfed.measures.metrics import expit, log_loss
 from ledgerfed.membership.secure_defaults import with_privacy
@@ -37,8 +37,8 @@ def played(run):
 
 
 def start_of(run):
-    before = Before.of(run.config, run.models[-1], run.last)
-    return SumStart(before, RISK.blocks(before), 0, Spent())
+    before = BatchStart.of(run.config, run.models[-1], run.last)
+    return SumStart(before, ONE_PASS.blocks(before), 0, Spent())
 
 
 def first(cohort, count):
@@ -148,13 +148,13 @@ def test_any_bounded_total_and_any_declared_cases_give_a_model(ridge, width):
         before = start_of(federation(COHORTS, basis)).before
         for number in range(1, 5):
             total = []
-            for block in RISK.blocks(before):
+            for block in ONE_PASS.blocks(before):
                 lie = rng.normal(size=block.size) * (rng.random(block.size) < rng.random())
                 total += (5 * block.radius * lie / max(1e-9, np.linalg.norm(lie))).astype(int).tolist()
             cases = (int(rng.choice([3, 40, MAX_NUMBER])),) * 5
-            after = RISK.advance(before, Opened(tuple(total), 5, cases, ((),) * 5))
+            after = ONE_PASS.advance(before, OpenedTotal(tuple(total), 5, cases, ((),) * 5))
             assert np.linalg.cholesky(model_to_precision(after.model)).diagonal().min() > 0
-            before = Before(before.config, after.model, Sums(opened=number, state=after.state), after.fit)
+            before = BatchStart(before.config, after.model, Sums(opened=number, state=after.state), after.fit)
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 from support.risk_sites import sites
 
 from ledgerfed.consensus.newton.totals import BLOCK, TOTALS, refined, summed_columns, totals_are_due
-from ledgerfed.consensus.secure.rules import Before, Opened
+from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.modalities.encoder import Work
@@ -45,7 +45,7 @@ def federation(with_labs=MEMBERS):
 def start_of(basis, min_cases=3, spent=()):
     privacy = SecureSum(min_cases=min_cases, shared_units=True)
     config = with_privacy(risk_configuration("risk", basis, MEMBERS), privacy)
-    before = Before(config, config.genesis_model(), Sums())
+    before = BatchStart(config, config.genesis_model(), Sums())
     return SumStart(before, TOTALS.blocks(before), 0, Spent().plus(spent))
 
 
@@ -53,7 +53,7 @@ def totals_of(start, cohorts, lies=(), salt=b""):
     sent = [checked(start, totals_summand(one, start, bytes([k]) + salt)) for k, one in enumerate(cohorts)]
     values = [*(one.values for one in sent), *lies]
     total = tuple(map(sum, zip(*values, strict=True)))
-    return TOTALS.advance(start.before, Opened(total, len(values), (), ())).totals
+    return TOTALS.advance(start.before, OpenedTotal(total, len(values), (), ())).totals
 
 
 def units(basis):

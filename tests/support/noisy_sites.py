@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from functools import cache
 
-from ledgerfed.consensus.secure.rules import Before
-from ledgerfed.consensus.sum_tasks import sum_rules
+from ledgerfed.consensus.scheme import sum_rules
+from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.risk.noise import noise_terms
 from ledgerfed.risk.noise_task import NoisySums
 from ledgerfed.simulation.sum_run import SumRun
@@ -44,5 +44,5 @@ def finished(basis, members, epsilon=8.0):
     return run
 
 
-def start_of(before: Before, spent: Spent | None = None) -> SumStart:
+def start_of(before: BatchStart, spent: Spent | None = None) -> SumStart:
     return SumStart(before, sum_rules(before).blocks(before), 0, spent or Spent())

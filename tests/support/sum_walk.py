@@ -12,9 +12,9 @@ from math import isqrt
 from random import Random
 
 from ledgerfed.consensus import RoundInput
-from ledgerfed.consensus.secure.entries import batch_terms
-from ledgerfed.consensus.secure.outcome import VerifiedSum, conclude
-from ledgerfed.consensus.secure.rules import Opened
+from ledgerfed.consensus.secure.outcome import VerifiedSum
+from ledgerfed.consensus.secure.rules import OpenedTotal
+from ledgerfed.consensus.summed_round import batch_terms, conclude
 from ledgerfed.exchange import Basis
 from ledgerfed.membership.secure_defaults import with_privacy
 from ledgerfed.protocol.canonical import canonical_json
@@ -143,7 +143,7 @@ class SumWalk(Walk):
         cases = tuple(o.n_samples for o in evidence.openings if o.index in opened.roster)
         votes = tuple(self.dealt[index][0].votes for index in opened.roster)
         accused = frozenset(item.index for item in (*opened.double_votes, *opened.false_parts))
-        summed = Opened(opened.total, len(cases), cases, votes)
+        summed = OpenedTotal(opened.total, len(cases), cases, votes)
         refused = {**said.refused, **dict.fromkeys(now.faulted, Reason.FAULT)}
         return conclude(given, VerifiedSum(opened.roster, summed, refused, accused))
 

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from ledgerfed.consensus.information.stability import is_stable
-from ledgerfed.consensus.information.sums import FORECAST, plan_of
-from ledgerfed.consensus.secure.rules import Before, Opened
+from ledgerfed.consensus.information.sums import LEAST_SQUARES, plan_of
+from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import model_to_precision, model_to_theta
 from ledgerfed.exchange.basis import HELD, PAST, ChannelTerm
@@ -57,8 +57,8 @@ def federation(frequency, rows, members=4, **columns):
 
 
 def start(config, spent=(), opened=0):
-    before = Before(config, config.genesis_model(), Sums(opened=opened))
-    return SumStart(before, FORECAST.blocks(before), 0, Spent().plus(spent))
+    before = BatchStart(config, config.genesis_model(), Sums(opened=opened))
+    return SumStart(before, LEAST_SQUARES.blocks(before), 0, Spent().plus(spent))
 
 
 def summands(panels, config):
@@ -231,8 +231,8 @@ def test_any_bounded_totals_give_a_stable_model_with_a_precision(lie, begins):
             shaped = {"first": np.eye(block.size)[0], "shrinking": -on_diagonal, "growing": on_diagonal}
             vector = shaped.get(lie, rng.standard_normal(block.size))[: block.size]
             total += (4 * block.radius * vector / np.linalg.norm(vector)).astype(np.int64).tolist()
-        model = FORECAST.advance(before, Opened(tuple(total), 4, (9,) * 4, ((),) * 4)).model
-        before = Before(config, decode_model(encode_model(model)), Sums(opened=opened))
+        model = LEAST_SQUARES.advance(before, OpenedTotal(tuple(total), 4, (9,) * 4, ((),) * 4)).model
+        before = BatchStart(config, decode_model(encode_model(model)), Sums(opened=opened))
         assert is_stable(
             model.theta.values[:4], model.theta.scale, config.lags, config.gates.model_root_bound
         )

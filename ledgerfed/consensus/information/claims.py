@@ -76,8 +76,10 @@ def misfit(update: Update, base_distance: int, base: GlobalModel, claims: Claims
 
 def are_consistent(claims: Claims, config: FederationConfig) -> bool:
     """Return whether real rows on the federation's basis could have these claims."""
-    gates, lags = config.gates, len(config.lags)
-    band, moments = gates.moment_band, claims.moments
+    gates = config.gates
+    lags = len(config.lags)
+    band = gates.moment_band
+    moments = claims.moments
     calendar, intercept = _known_columns(config)
     return (
         all(moment <= band for moment in moments)

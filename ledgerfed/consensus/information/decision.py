@@ -1,4 +1,4 @@
-"""Decides a round of the forecast task, from the candidates and their scores.
+"""Decides a round of the scheme `information`, from the candidates and their scores.
 
 Rules:
 - V7 an update that passes V1-V6 must not be an outlier; `standing` computes its weight;
@@ -42,7 +42,8 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     verdicts = _weighed(given, candidates, judged, found, regrets)
     model, stabilised = _aggregate(given, candidates, verdicts)
     qualities = {index: quality(value, given.config.gates.regret_scale) for index, value in regrets.items()}
-    return Decision(verdicts, qualities, model, _drift(given, candidates, verdicts), stabilised)
+    drift = _drift(given, candidates, verdicts)
+    return Decision(verdicts, qualities, model, drift=drift, stabilised=stabilised)
 
 
 def _judge(
@@ -108,7 +109,8 @@ def _weighed(
     """
     admitted = [c for c, v in zip(candidates, judged, strict=True) if v.admitted]
     require_enough(given, given.enough_updates.count(c.index for c in admitted if found[c.index].votes))
-    full, scale = weights(given, admitted, found), given.config.gates.regret_scale
+    full = weights(given, admitted, found)
+    scale = given.config.gates.regret_scale
     weighed = tuple(
         replace(v, weight=full[v.index] * share(regrets[v.index], scale) >> 16) if v.admitted else v
         for v in judged

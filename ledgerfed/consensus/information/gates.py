@@ -1,4 +1,4 @@
-"""The gates V5 and V6 of the forecast task.
+"""The gates V5 and V6 of the scheme `information`.
 
 Rules:
 - V5 enough samples for the columns of the basis and the least number of series, noise and residual that
@@ -9,15 +9,15 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any
 
 from ledgerfed.aggregation.information import ExactInformation
 from ledgerfed.aggregation.space import SPACES
 from ledgerfed.consensus.copies import Copied, Shown, by_seniority, find_copies, find_rings
 from ledgerfed.consensus.information.claims import are_consistent, claims_of, misfit
 from ledgerfed.consensus.information.stability import is_stable, largest_coefficient
+from ledgerfed.consensus.open_rules import Rank
 from ledgerfed.consensus.round_input import (
     Candidate,
     RoundInput,
@@ -39,12 +39,15 @@ def check_values(config: FederationConfig, base: GlobalModel, candidate: Candida
     """Return the candidate with its measures, and with the reason if its own values fail V5 or V6."""
     information = information_of(candidate)
     update = information.update
-    gates, space = config.gates, SPACES[config.exchange]
+    gates = config.gates
+    space = SPACES[config.exchange]
     if update.n_samples < config.min_samples:
         found = replace(candidate, measures=(("samples", update.n_samples),))
         return replace(found, reason=Reason.TOO_FEW_SAMPLES)
     noise = update.residual // update.n_samples if isinstance(update, Update) else None
-    known = {"staleness": candidate.staleness} | ({} if noise is None else {"noise": noise})
+    known = {"staleness": candidate.staleness}
+    if noise is not None:
+        known["noise"] = noise
     try:
         theta = space.alone(information, ONE, prior_of(config), config.theta_scale)
     except InvalidValueError:  # its coefficients do not fit the grid of the model
@@ -72,14 +75,15 @@ def _check_claims(config: FederationConfig, base: GlobalModel, candidate: Candid
     information = information_of(candidate)
     if not isinstance(information, ExactInformation):  # predictions claim nothing about rows
         return candidate
-    update, limited = information.update, bool(config.gates.misfit_limit)
-    claims = claims_of(update, information, config.lags, of_largest=limited)
+    update = information.update
+    has_misfit_limit = bool(config.gates.misfit_limit)
+    claims = claims_of(update, information, config.lags, of_largest=has_misfit_limit)
     measures = dict(candidate.measures) | {
         "lag_spread": claims.spread,
         "moment_highest": max(claims.moments),
         "moment_lowest": min(claims.moments),
     }
-    if limited:
+    if has_misfit_limit:
         measures["misfit"] = misfit(update, measures["base_distance"], base, claims)
     found = replace(candidate, measures=measured(measures))
     if are_consistent(claims, config):
@@ -88,10 +92,11 @@ def _check_claims(config: FederationConfig, base: GlobalModel, candidate: Candid
 
 
 def copies(
-    given: RoundInput, before: Sequence[Shown], now: Sequence[Shown], rank: Callable[[int], Any]
+    given: RoundInput, before: Sequence[Shown], now: Sequence[Shown], rank: Rank
 ) -> Mapping[int, Copied]:
     """Return the members that show another's data or coefficients, as `find_copies` does."""
-    config, of_rows = given.config, given.config.exchange is Exchange.INFORMATION
+    config = given.config
+    of_rows = config.exchange is Exchange.INFORMATION
     likeness = Likeness(config) if of_rows else ProbeLikeness(config, given.base.theta)
     copied = dict(find_copies(before, now, likeness.alike_data, rank))
     left = [shown for shown in now if shown.index not in copied]

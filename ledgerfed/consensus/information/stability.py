@@ -46,17 +46,17 @@ def stabilise(theta: FixedVector, lags: Sequence[int], root_bound: int) -> tuple
     The coefficients of the lags come first in `theta`. It is returned with None if it is stable, else the
     contracted model, rounded half to even, and the largest stable factor that bisection finds (Q16).
     """
-    own, rest = theta.values[: len(lags)], theta.values[len(lags) :]
-    if is_stable(own, theta.scale, lags, root_bound):
+    of_lags, rest = theta.values[: len(lags)], theta.values[len(lags) :]
+    if is_stable(of_lags, theta.scale, lags, root_bound):
         return theta, None
     low, high = 0, 1 << _GRID
     while high - low > 1:
         middle = (low + high) >> 1
-        if is_stable(_contracted(own, lags, middle), theta.scale, lags, root_bound):
+        if is_stable(_contracted(of_lags, lags, middle), theta.scale, lags, root_bound):
             low = middle
         else:
             high = middle
-    return FixedVector((*_contracted(own, lags, low), *rest), theta.scale), low
+    return FixedVector((*_contracted(of_lags, lags, low), *rest), theta.scale), low
 
 
 def _contracted(coefficients: Sequence[int], lags: Sequence[int], rho: int) -> tuple[int, ...]:

@@ -1,4 +1,4 @@
-"""The rules of a secure sum in a forecasting federation: a least squares step on each new batch.
+"""The rules of a secure sum in the scheme `information`: a least squares step on each new batch.
 
 Rules:
 - an update has the two blocks of `aggregation.bounded_step`: a member's mean gradient and information a row,
@@ -20,10 +20,11 @@ from typing import Final
 from ledgerfed.aggregation.bounded_step import LARGEST_COEFFICIENT, Bounds, Slopes, stepped, symmetric
 from ledgerfed.aggregation.cholesky import UNIT, clamped, diagonal_matrix, exact
 from ledgerfed.consensus.information.stability import stabilise
-from ledgerfed.consensus.secure.rules import After, Before, Opened, SumRules
+from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.score import ONE
+from ledgerfed.released import keep_released
 
 FIRST_GRADIENT: Final = 5 * ONE // 4
 LEAST_GRADIENT: Final = ONE // 2
@@ -49,15 +50,16 @@ class Plan:
         return self.bounds.opened(total, members * ONE, FLOOR)
 
 
-def rows_claimed(before: Before) -> int:
+def rows_claimed(before: BatchStart) -> int:
     """Return how many rows a contributor stands for in the model's precision."""
     return min(before.privacy.rows, CLAIMED_PER_COLUMN * before.base.width)
 
 
 @lru_cache(maxsize=2)
-def plan_of(before: Before) -> Plan:
+def plan_of(before: BatchStart) -> Plan:
     """Return the terms of the next sum; without a start of the model's width, the first has the identity."""
-    base, start, d = before.base, before.privacy.start, before.base.width
+    base, start = before.base, before.privacy.start
+    d = base.width
     if base.contributors:
         precision = symmetric(base.precision.values, base.precision.scale)
         metric = precision // (base.contributors * rows_claimed(before))
@@ -74,15 +76,22 @@ def plan_of(before: Before) -> Plan:
     return Plan(base, Bounds(metric, gradient, INFORMATION))
 
 
-def advance(before: Before, opened: Opened) -> After:
+def advance(before: BatchStart, opened: OpenedTotal) -> BatchResult:
     """Return the model after one more batch."""
-    plan, config, rows = plan_of(before), before.config, rows_claimed(before)
-    slopes, k = plan.slopes(opened.total, opened.members), min(before.sums.opened + 1, MEMORY)
+    config = before.config
+    plan = plan_of(before)
+    rows = rows_claimed(before)
+    slopes = plan.slopes(opened.total, opened.members)
+    k = min(before.sums.opened + 1, MEMORY)
     information = (k - 1) * opened.members * plan.bounds.metric + 2 * slopes.information
-    precision, gradient = information * rows // (k + 1), 2 * slopes.gradient * rows // (k + 1)
+    precision = information * rows // (k + 1)
+    gradient = 2 * slopes.gradient * rows // (k + 1)
     model = stepped(plan.base, precision, gradient, opened.members)
     theta, _ = stabilise(model.theta, config.lags, config.gates.model_root_bound)
-    return After(replace(model, theta=theta))
+    return BatchResult(replace(model, theta=theta))
 
 
-FORECAST: Final = SumRules(lambda before: plan_of(before).bounds.blocks, advance)
+LEAST_SQUARES: Final = SumRules(lambda before: plan_of(before).bounds.blocks, advance)
+
+
+keep_released(__name__)

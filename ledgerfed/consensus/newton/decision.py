@@ -1,4 +1,4 @@
-"""Decides a round of the risk task: one Newton step of ridge logistic regression on the members' sums.
+"""Decides a round of the scheme `newton`: one Newton step of ridge logistic regression on the members' sums.
 
 The method is GLORE's (Wu, Jiang, Kim and Ohno-Machado, JAMIA 19, 2012), with a ridge and robust weights.
 
@@ -56,11 +56,13 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     voters = [c for c in candidates if verdicts[c.index].admitted and earned[c.index]]
     require_enough(given, given.enough_updates.count(c.index for c in voters))
     weighed = [(*step_of(candidates[v.index]), v.weight) for v in require_weight(verdicts) if v.weight]
-    config, basis = given.config, read_risk_basis(given.config.basis)
+    config = given.config
+    basis = read_risk_basis(config.basis)
     ridge, design_effect = votes(given, voters)
     total = pool(((information, weight) for information, _, weight in weighed), given.prior, config.width)
     total = penalised(total, [*(ridge[column.group] for column in basis.columns), *[0] * basis.intervals])
-    theta, precision = solve(total, config.theta_scale), precision_triangle(total, config.precision_scale)
+    theta = solve(total, config.theta_scale)
+    precision = precision_triangle(total, config.precision_scale)
     step = _step(total, given.base.theta, theta)
     tolerance = CONVERGED if basis.is_penalised else CONVERGED_WITHOUT_RIDGE
     fit = Fit(
@@ -78,11 +80,11 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
 
 def votes(given: RoundInput, voters: Sequence[Candidate]) -> tuple[tuple[int, ...], int]:
     """Return the medians of these updates' votes: the penalty of each group, and the design effect; Q16."""
-    heard = [*influences(given, voters).values()]
+    influence = [*influences(given, voters).values()]
     summaries = [step_of(candidate)[1] for candidate in voters]
     by_group = zip(*(summary.ridge for summary in summaries), strict=True)
-    ridge = tuple(weighted_median(said, heard) for said in by_group)
-    return ridge, weighted_median([summary.design_effect for summary in summaries], heard)
+    ridge = tuple(weighted_median(penalties, influence) for penalties in by_group)
+    return ridge, weighted_median([summary.design_effect for summary in summaries], influence)
 
 
 def _judge(

@@ -1,4 +1,4 @@
-"""The gates V5 and V6 of the risk task. They refuse only what no real rows can give.
+"""The gates V4 to V6 of the scheme `newton`. They refuse only what no real rows can give.
 
 Rules, for n cases, each of them a row in at most K intervals, and columns that are cut at L:
 - V5 the update declares at least `min_events` events and as many non-events, which sum to n, and votes on the
@@ -12,13 +12,14 @@ Rules, for n cases, each of them a row in at most K intervals, and columns that 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Final
+from typing import Final
 
 from ledgerfed.aggregation.information import PRODUCT_SCALE, ExactInformation, aligned
 from ledgerfed.aggregation.space import Contribution
 from ledgerfed.consensus.copies import Copied, Shown, find_copies
+from ledgerfed.consensus.open_rules import Rank
 from ledgerfed.consensus.round_input import Candidate, RoundInput, measured
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig, Gates
@@ -28,6 +29,8 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import NewtonUpdate, Summary
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.update import AnyUpdate
+from ledgerfed.protocol.versions import rules_of
 
 UNCUT: Final = 1 << 12
 """L where the basis cuts no column."""
@@ -43,16 +46,26 @@ def step_of(candidate: Candidate) -> tuple[ExactInformation, Summary]:
     return information, information.update.summary
 
 
+def check_form(config: FederationConfig, update: AnyUpdate) -> Reason | None:
+    """Return UNDECODABLE for a step that marks columns under rules that know no marks (gate V4)."""
+    is_marked = isinstance(update, NewtonUpdate) and update.summary.marks is not None
+    if is_marked and not rules_of(config).marks_columns:
+        return Reason.UNDECODABLE
+    return None
+
+
 def check_values(config: FederationConfig, base: GlobalModel, candidate: Candidate) -> Candidate:
     """Return the candidate with its measures, and with the reason if its own values fail V5."""
-    basis, (information, summary) = read_risk_basis(config.basis), step_of(candidate)
+    basis = read_risk_basis(config.basis)
+    information, summary = step_of(candidate)
     cases = information.update.n_samples
     counts = {"events": summary.events, "samples": cases}
     if min(summary.events, summary.non_events) < basis.min_events:
         return replace(candidate, reason=Reason.TOO_FEW_EVENTS, measures=measured(counts))
     if summary.events + summary.non_events != cases or not _fits(summary, basis):
         return replace(candidate, reason=Reason.INCONSISTENT_INFORMATION, measures=measured(counts))
-    claimed, gradient = _claimed(information, basis), _gradient(information, basis, base.theta)
+    claimed = _claimed(information, basis)
+    gradient = _gradient(information, basis, base.theta)
     found = replace(candidate, measures=measured(counts | {"gradient": gradient, "information": claimed}))
     if claimed > ONE + SLACK:
         return replace(found, reason=Reason.INCONSISTENT_INFORMATION)
@@ -60,7 +73,7 @@ def check_values(config: FederationConfig, base: GlobalModel, candidate: Candida
 
 
 def copies(
-    given: RoundInput, before: Sequence[Shown], now: Sequence[Shown], rank: Callable[[int], Any]
+    given: RoundInput, before: Sequence[Shown], now: Sequence[Shown], rank: Rank
 ) -> Mapping[int, Copied]:
     """Return the members that show another's step, as `find_copies` does."""
 
@@ -79,8 +92,10 @@ def _fits(summary: Summary, basis: RiskBasis) -> bool:
 
 def _claimed(information: ExactInformation, basis: RiskBasis) -> int:
     """Return the largest claimed information about a column as a share of its bound, Q16."""
-    rows, features = information.update.n_samples * basis.intervals, len(basis.columns)
-    diagonal, limit = information.products.diagonal(), basis.limit or UNCUT
+    rows = information.update.n_samples * basis.intervals
+    features = len(basis.columns)
+    diagonal = information.products.diagonal()
+    limit = basis.limit or UNCUT
     largest = max(max(diagonal[:features]) // (limit * limit), *diagonal[features:])
     return 4 * largest // (rows << PRODUCT_SCALE - 16)
 

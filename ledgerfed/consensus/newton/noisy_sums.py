@@ -21,7 +21,7 @@ from itertools import pairwise
 from math import isqrt
 from typing import Final
 
-from ledgerfed.consensus.secure.rules import After, Before, Opened, SumRules
+from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.entry import Block
 from ledgerfed.protocol.fixedpoint import FixedVector, dot, shift_half_even
@@ -31,6 +31,7 @@ from ledgerfed.protocol.noise import CLIP, Noise
 from ledgerfed.protocol.noise_budget import honest_members
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.released import keep_released
 
 PLACES: Final = 32
 UNIT: Final = 1 << PLACES
@@ -74,7 +75,15 @@ class Estimate:
         """Return the estimate that `Sums.state` holds after the first sum, for a basis with so many knots."""
         p = (len(state) - knots) // 3 - 1
         slopes, centres, variances = (tuple(state[3 + k * p : 3 + (k + 1) * p]) for k in range(3))
-        return cls(state[0], state[1], state[2], slopes, centres, variances, tuple(state[3 + 3 * p :]))
+        return cls(
+            level=state[0],
+            information=state[1],
+            error=state[2],
+            slopes=slopes,
+            centres=centres,
+            variances=variances,
+            offsets=tuple(state[3 + 3 * p :]),
+        )
 
     @property
     def state(self) -> tuple[int, ...]:
@@ -83,23 +92,24 @@ class Estimate:
         return (self.level, self.information, self.error, *by_column, *self.offsets)
 
 
-def terms_of(before: Before) -> tuple[RiskBasis, Noise]:
+def terms_of(before: BatchStart) -> tuple[RiskBasis, Noise]:
     """Return the basis and the noise; InvalidValueError: this is no risk federation with noise."""
     if before.config.risk is None or before.privacy.noise is None:
         raise InvalidValueError(f"{before.config.name!r} is no risk federation with differential privacy")
     return before.config.risk, before.privacy.noise
 
 
-def stage_of(before: Before) -> Stage:
+def stage_of(before: BatchStart) -> Stage:
     """Return what the next sum holds."""
     if not before.sums.opened:
         return Stage.MOMENTS
     return Stage.STEP if before.sums.opened < before.privacy.batches - 1 else Stage.CALIBRATION
 
 
-def weights_of(before: Before) -> tuple[int, ...]:
+def weights_of(before: BatchStart) -> tuple[int, ...]:
     """Return the weight of each quantity of the next sum."""
-    basis, stage = terms_of(before)[0], stage_of(before)
+    basis, _ = terms_of(before)
+    stage = stage_of(before)
     return (*_model_weights(basis, stage), *_knot_weights(basis.knots, stage))
 
 
@@ -125,26 +135,29 @@ def _model_weights(basis: RiskBasis, stage: Stage) -> tuple[int, ...]:
     return tuple(2 * weight for weight in calibration)
 
 
-def _blocks(before: Before) -> tuple[Block, ...]:
+def _blocks(before: BatchStart) -> tuple[Block, ...]:
     """Return one block with room for `rows` patients and the noise."""
-    size, noise = len(weights_of(before)), terms_of(before)[1]
+    size = len(weights_of(before))
+    _, noise = terms_of(before)
     return (Block(size, before.privacy.rows * CLIP + noise.longest(honest_members(before.config), size)),)
 
 
-def _advance(before: Before, opened: Opened) -> After:
+def _advance(before: BatchStart, opened: OpenedTotal) -> BatchResult:
     basis, noise = terms_of(before)
     weights = weights_of(before)
     scale = noise.member_scale(honest_members(before.config)) * _root(opened.members * UNIT) // CLIP
     sums = [_over(total * UNIT // CLIP, weight) for total, weight in zip(opened.total, weights, strict=True)]
     noises = [_over(scale, weight) for weight in weights]
-    knots, own = len(basis.knots), len(weights) - 2 * len(basis.knots)
+    knots = len(basis.knots)
+    of_model = len(weights) - 2 * knots
     if (stage := stage_of(before)) is Stage.MOMENTS:
-        found = _discriminant(sums[:own], noises[:own], FOLLOWED * basis.parts if basis.horizon else 1)
+        exposure = FOLLOWED * basis.parts if basis.horizon else 1
+        found = _discriminant(sums[:of_model], noises[:of_model], exposure)
     else:
         old = Estimate.of(before.sums.state, knots)
-        found = _newton(old, sums[:own], noises[:own], first=before.sums.opened == 1)
+        found = _newton(old, sums[:of_model], noises[:of_model], first=before.sums.opened == 1)
     if knots:
-        found = _by_time(found, sums[own:], noises[own])
+        found = _by_time(found, sums[of_model:], noises[of_model])
     found = replace(
         found,
         level=_within(found.level, _LARGEST),
@@ -153,8 +166,14 @@ def _advance(before: Before, opened: Opened) -> After:
         slopes=tuple(_within(slope, _LARGEST) for slope in found.slopes),
     )
     model = _model(before, basis, found, opened.members)
-    done = stage is Stage.CALIBRATION
-    return After(model, state=found.state, fit=Fit((0,) * basis.groups, _moved(before, found), done, 0, 0))
+    fit = Fit(
+        ridge=(0,) * basis.groups,
+        step=_moved(before, found),
+        converged=stage is Stage.CALIBRATION,
+        cases=0,
+        events=0,
+    )
+    return BatchResult(model, state=found.state, fit=fit)
 
 
 def _discriminant(sums: Sequence[int], noises: Sequence[int], exposure: int) -> Estimate:
@@ -175,15 +194,16 @@ def _discriminant(sums: Sequence[int], noises: Sequence[int], exposure: int) -> 
     distance = max(dot(direction, gaps) >> PLACES, 8)
     signal = max(distance - chance, distance // 8)
     # Correlated features would count many times: the classes start at most one standard deviation apart.
-    gain, rate = min(_over(signal, distance), _over(UNIT, signal)), _over(events, events + exposure * others)
+    gain = min(_over(signal, distance), _over(UNIT, signal))
+    rate = _over(events, events + exposure * others)
     level = _log(events) - _log(exposure * others) - _times(UNIT - 2 * rate, _times(gain, signal)) * 2 // 5
     return Estimate(
-        level,
-        max(_over(events, UNIT + _over(_square(noises[0]), events)), UNIT),
-        _times(_square(gain), chance) // p,
-        tuple(_times(gain, slope) for slope in direction),
-        tuple(zero + _times(rate, gap) for zero, gap in zip(zeros, gaps, strict=True)),
-        tuple(variances),
+        level=level,
+        information=max(_over(events, UNIT + _over(_square(noises[0]), events)), UNIT),
+        error=_times(_square(gain), chance) // p,
+        slopes=tuple(_times(gain, slope) for slope in direction),
+        centres=tuple(zero + _times(rate, gap) for zero, gap in zip(zeros, gaps, strict=True)),
+        variances=tuple(variances),
     )
 
 
@@ -192,12 +212,15 @@ def _newton(old: Estimate, sums: Sequence[int], noises: Sequence[int], *, first:
     by_level, by_factor = sums[:2]
     weight, spread = max(sums[2], noises[2], UNIT), max(sums[4], noises[4], UNIT)
     mixed = _within(sums[3], _root(_times(weight, spread)) * 4 // 5)
-    a, b = (h + (4 if first else 11) * (UNIT + _over(_square(noises[0]), h)) for h in (weight, spread))
+    prior = 4 if first else 11
+    a, b = (h + prior * (UNIT + _over(_square(noises[0]), h)) for h in (weight, spread))
     determinant = a * b - mixed * mixed
     shift = _within(_over(b * by_level - mixed * by_factor, determinant), 3 * UNIT // 2)
     factor = UNIT + _over(a * by_factor - mixed * by_level, determinant)
     # A gradient shrinks a model that is too sure of itself; shrinking it twice would overshoot.
-    factor = min(max(factor, UNIT if sums[5:] else UNIT // 4), 5 * UNIT // 2)
+    gradient = sums[5:]
+    least_factor = UNIT if gradient else UNIT // 4
+    factor = min(max(factor, least_factor), 5 * UNIT // 2)
     new = replace(
         old,
         level=old.level + shift,
@@ -205,13 +228,20 @@ def _newton(old: Estimate, sums: Sequence[int], noises: Sequence[int], *, first:
         error=_times(_square(factor), old.error),
         slopes=tuple(_times(factor, slope) for slope in old.slopes),
     )
-    if not sums[5:]:
+    if not gradient:
         return new
-    return _stepped(old, new, sums[5:], _square(noises[-1]) + weight, weight, spread - mixed**2 // weight)
+    return _stepped(
+        old,
+        new,
+        gradient,
+        blur=_square(noises[-1]) + weight,
+        weight=weight,
+        spread=spread - mixed**2 // weight,
+    )
 
 
 def _stepped(
-    old: Estimate, new: Estimate, gradient: Sequence[int], blur: int, weight: int, spread: int
+    old: Estimate, new: Estimate, gradient: Sequence[int], *, blur: int, weight: int, spread: int
 ) -> Estimate:
     """Return `new` moved by the gradient across `old`; the curvature is taken to be that along `old`.
 
@@ -236,10 +266,13 @@ def _by_time(found: Estimate, sums: Sequence[int], noise: int) -> Estimate:
     The ratio is shrunk towards that of the knot before, by as many events as the `noise` of a count. A knot
     whose counts are within the noise takes that ratio as it is.
     """
-    counts, knots = [max(total, 0) for total in sums], len(sums) // 2
-    observed, prior = counts[:knots], UNIT + noise
+    counts = [max(total, 0) for total in sums]
+    knots = len(sums) // 2
+    observed = counts[:knots]
+    prior = UNIT + noise
     expected = [count * sum(observed) // max(sum(counts[knots:]), 1) for count in counts[knots:]]
-    ratio, offsets = UNIT, []
+    ratio = UNIT
+    offsets = []
     for seen, due, old in zip(observed, expected, found.offsets or (0,) * knots, strict=True):
         if seen + due > 3 * prior:
             ratio = max(_over(seen + _times(prior, ratio), due + prior), UNIT >> 8)
@@ -247,29 +280,33 @@ def _by_time(found: Estimate, sums: Sequence[int], noise: int) -> Estimate:
     return replace(found, offsets=tuple(offsets))
 
 
-def _model(before: Before, basis: RiskBasis, found: Estimate, members: int) -> GlobalModel:
+def _model(before: BatchStart, basis: RiskBasis, found: Estimate, members: int) -> GlobalModel:
     """Return the model, whose precision takes the level and the slopes to be independent."""
-    config, between = before.config, [0] * (basis.intervals - 1)
+    config = before.config
+    between = [0] * (basis.intervals - 1)
     changes = [later - earlier for earlier, later in pairwise(found.offsets)]
     level = found.level + sum(found.offsets[:1]) - (dot(found.slopes, found.centres) >> PLACES)
     theta = (*found.slopes, *between[len(changes) :], *changes, level)
     centre = (*found.centres, *between, UNIT)
     diagonal = (*(_over(v, found.error) for v in found.variances), *(UNIT << 20 for _ in between), 0)
     precision: list[int] = []
-    for i, own in enumerate(diagonal):
+    for i, entry in enumerate(diagonal):
         scaled = _times(found.information, centre[i])
-        precision += (own + _times(scaled, centre[i]), *(_times(scaled, c) for c in centre[i + 1 :]))
-    vectors = _fixed(theta, config.theta_scale), _fixed(precision, config.precision_scale)
-    return GlobalModel(before.base.schema, members, *vectors)
-
-
-def _moved(before: Before, found: Estimate) -> int:
-    """Return the mean square of the slopes' moves in standard errors, Q16."""
-    old = (
-        Estimate.of(before.sums.state, len(found.offsets)).slopes
-        if before.sums.opened
-        else (0,) * len(found.slopes)
+        precision += (entry + _times(scaled, centre[i]), *(_times(scaled, c) for c in centre[i + 1 :]))
+    return GlobalModel(
+        before.base.schema,
+        members,
+        _fixed(theta, config.theta_scale),
+        _fixed(precision, config.precision_scale),
     )
+
+
+def _moved(before: BatchStart, found: Estimate) -> int:
+    """Return the mean square of the slopes' moves in standard errors, Q16."""
+    if before.sums.opened:
+        old = Estimate.of(before.sums.state, len(found.offsets)).slopes
+    else:
+        old = (0,) * len(found.slopes)
     squares = [_square(new - was) for new, was in zip(found.slopes, old, strict=True)]
     return (dot(squares, found.variances) >> PLACES) * ONE // (found.error * len(old))
 
@@ -306,4 +343,7 @@ def _log(value: int) -> int:
     return doublings * _LOG_2 + 2 * sum((ratio**k >> PLACES * (k - 1)) // k for k in (1, 3, 5, 7))
 
 
-NOISY_RISK: Final = SumRules(_blocks, _advance)
+NOISY_STEPS: Final = SumRules(_blocks, _advance)
+
+
+keep_released(__name__)

@@ -37,7 +37,8 @@ def sizes(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int, Siz
     """Return the weights that the updates which passed the gates can earn, by index."""
     if not survivors:
         return {}
-    influence, usual = influences(given, survivors), earned_by_samples(given, survivors)
+    influence = influences(given, survivors)
+    usual = earned_by_samples(given, survivors)
     claimed = {c.index: information_of(c).update.n_samples for c in survivors}
     caps = {index: usual[index] * ONE // max(1, influence[index]) for index in claimed}
     # a step without a usual weight is held against no other, so it must not count at all
@@ -54,5 +55,8 @@ def _limit(members: Sequence[tuple[int, int]], most: int) -> int:
     while low < high:
         middle = (low + high + 1) // 2
         fits = sum(influence * min(cases, middle) for influence, cases in members) <= most
-        low, high = (middle, high) if fits else (low, middle - 1)
+        if fits:
+            low = middle
+        else:
+            high = middle - 1
     return low

@@ -25,7 +25,7 @@ from typing import Final
 
 from ledgerfed.aggregation.bounded_step import RADIUS, Bounds, Slopes, probes_of, stepped, symmetric
 from ledgerfed.aggregation.cholesky import SCALE, UNIT, Exact, diagonal_matrix, exact, root
-from ledgerfed.consensus.secure.rules import After, Before, Opened, SumRules
+from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
 from ledgerfed.protocol.entry import Block
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.hashing import MAX_NUMBER
@@ -35,6 +35,7 @@ from ledgerfed.protocol.quorum import faults_among
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis, read_risk_basis
 from ledgerfed.protocol.score import ONE, lower_median
 from ledgerfed.protocol.versions import rules_of
+from ledgerfed.released import keep_released
 
 MOST_NUMBERS: Final = 2496
 """Of gradient and information; the counts are four more."""
@@ -87,7 +88,8 @@ class Plan:
 
     def slopes(self, total: tuple[int, ...], members: int) -> Slopes:
         """Return the gradient and the information that the total of so many members' updates stands for."""
-        floor, along = FLOOR if self.weight else FIRST_FLOOR, self.bounds.metric[-1]
+        floor = FLOOR if self.weight else FIRST_FLOOR
+        along = self.bounds.metric[-1]
         found = self.bounds.opened(total, self.weight_of(total, members), floor)
         missing = total[-4] * self.residual * UNIT // (RADIUS * ONE) - found.gradient[-1]
         return Slopes(found.gradient + along * missing // max(1, along[-1]), found.information)
@@ -107,15 +109,16 @@ def usual_size(sizes: Iterable[int]) -> int:
     return ascending[max(0, len(ascending) - 1 - max(1, faults_among(len(ascending))))]
 
 
-def batches_in(before: Before) -> int:
+def batches_in(before: BatchStart) -> int:
     """Return how many sums have gone into the base model."""
     return before.sums.opened - bool(before.sums.totals)
 
 
 @lru_cache(maxsize=2)
-def plan_of(before: Before) -> Plan:
+def plan_of(before: BatchStart) -> Plan:
     """Return the terms of the next sum; cached, as a node asks for them in every role."""
-    basis, privacy, base = read_risk_basis(before.config.basis), before.privacy, before.base
+    basis = read_risk_basis(before.config.basis)
+    privacy, base = before.privacy, before.base
     ridge = diagonal_matrix([_ridge(basis) * UNIT // ONE] * len(basis.columns) + [0] * basis.intervals)
     information = symmetric(base.precision.values, base.precision.scale) - ridge
     # a predecessor's model comes without a state; an ordinary case has an information of about 1/8
@@ -123,20 +126,26 @@ def plan_of(before: Before) -> Plan:
     weight, rows = before.sums.state or (inherited, privacy.rows)
     effect = before.fit.design_effect if before.fit else privacy.repeats * ONE
     if weight:
-        centre, done = information * ONE // weight, min(max(1, batches_in(before)), privacy.batches)
+        centre = information * ONE // weight
+        done = min(max(1, batches_in(before)), privacy.batches)
         metric = centre + ridge * (DAMPING * ONE * done) // (weight * privacy.batches)
     else:
         centre = metric = diagonal_matrix([UNIT // 4] * basis.width)
     # the squares of a whitened gradient's norm, Q32: by chance in one direction, and by the site's drift
-    chance, drift = rows * effect * ONE, (rows * DRIFT * (1 if weight else 2)) ** 2
+    chance = rows * effect * ONE
+    usual_drift = DRIFT if weight else 2 * DRIFT
+    drift = (rows * usual_drift) ** 2
     residual = RESIDUAL * isqrt((chance + drift // 4) * max(0, metric[-1, -1]) >> SCALE) // ONE + ONE
-    return Plan(_bounds(base, metric, centre, chance, drift), ridge, residual, rows, weight, effect)
+    bounds = _bounds(base, metric=metric, centre=centre, chance=chance, drift=drift)
+    return Plan(bounds=bounds, ridge=ridge, residual=residual, rows=rows, weight=weight, effect=effect)
 
 
-def advance(before: Before, opened: Opened) -> After:
+def advance(before: BatchStart, opened: OpenedTotal) -> BatchResult:
     """Return the model after one more batch."""
-    plan, base, basis = plan_of(before), before.base, read_risk_basis(before.config.basis)
-    slopes, weight = plan.slopes(opened.total, opened.members), plan.weight_of(opened.total, opened.members)
+    plan, base = plan_of(before), before.base
+    basis = read_risk_basis(before.config.basis)
+    slopes = plan.slopes(opened.total, opened.members)
+    weight = plan.weight_of(opened.total, opened.members)
     kept = KEPT if batches_in(before) == 1 else ONE
     if plan.weight:
         earlier = (symmetric(base.precision.values, base.precision.scale) - plan.ridge) * kept // ONE
@@ -147,36 +156,43 @@ def advance(before: Before, opened: Opened) -> After:
     model = stepped(base, plan.ridge + slopes.information, slopes.gradient, opened.members)
     effect = _from_zero(opened.total[-2], opened.members, 2 * plan.effect) // opened.members
     effect = (effect + plan.effect) // 2 if plan.weight else effect
-    cases, events = sum(opened.cases), min(sum(opened.cases), max(0, opened.total[-1]))
+    cases = sum(opened.cases)
+    events = min(cases, max(0, opened.total[-1]))
+    if before.fit is not None:
+        cases += before.fit.cases
+        events += before.fit.events
     fit = Fit(
         (_ridge(basis),) * basis.groups,
         _step(before.base, model),
         converged=batches_in(before) + 1 >= before.privacy.batches,
-        cases=min(MAX_NUMBER, cases + (before.fit.cases if before.fit else 0)),
-        events=min(MAX_NUMBER, events + (before.fit.events if before.fit else 0)),
+        cases=min(MAX_NUMBER, cases),
+        events=min(MAX_NUMBER, events),
         design_effect=min(MAX_DESIGN_EFFECT, max(ONE, effect)),
     )
-    rows = (
-        usual_size(opened.cases) if rules_of(before.config).counts_large_sites else lower_median(opened.cases)
-    )
+    counts_large_sites = rules_of(before.config).counts_large_sites
+    rows = usual_size(opened.cases) if counts_large_sites else lower_median(opened.cases)
     state = min(MAX_NUMBER, plan.weight * kept // ONE + weight), min(MOST_ROWS, max(1, rows))
-    return After(model, before.sums.totals, state, fit)
+    return BatchResult(model, before.sums.totals, state, fit)
 
 
-RISK: Final = SumRules(lambda before: plan_of(before).blocks, advance)
+ONE_PASS: Final = SumRules(lambda before: plan_of(before).blocks, advance)
 
 
-def _bounds(base: GlobalModel, metric: Exact, centre: Exact, chance: int, drift: int) -> Bounds:
+def _bounds(base: GlobalModel, *, metric: Exact, centre: Exact, chance: int, drift: int) -> Bounds:
     d = base.width
     directions = max(ONE, sum(centre[i, i] * ONE // max(1, metric[i, i]) for i in range(d)))
-    square, across, probes = chance * directions // ONE + drift, directions, None
+    square = chance * directions // ONE + drift
+    across = directions
+    probes = None
     if _is_sketched(d):
         count = max(FEWEST_PROBES, MOST_NUMBERS // d - 2)
-        across, probes = (count + 1) * ONE, probes_of(base.hash(), d, count)
+        across = (count + 1) * ONE
+        probes = probes_of(base.hash(), d, count)
+    information = INFORMATION if base.contributors else ONE
     return Bounds(
         metric,
         GRADIENT * isqrt(square) // ONE,
-        (INFORMATION if base.contributors else ONE) * isqrt(square * across // ONE) // ONE,
+        information * isqrt(square * across // ONE) // ONE,
         centre,
         probes,
     )
@@ -199,7 +215,8 @@ def _first_step(base: GlobalModel, slopes: Slopes, ridge: Exact) -> tuple[Global
     """
     quarter = max(1, slopes.information[-1, -1])
     rate = min(UNIT - RAREST, max(RAREST, UNIT // 2 + slopes.gradient[-1] * UNIT // (4 * quarter)))
-    variance, gradient = rate * (UNIT - rate) >> SCALE, exact([*slopes.gradient[:-1], 0])
+    variance = rate * (UNIT - rate) >> SCALE
+    gradient = exact([*slopes.gradient[:-1], 0])
     information = slopes.information * (4 * variance) >> SCALE
     plain = root(ridge + information).divide(gradient)
     explained = min(UNIT // 2, max(0, plain @ information @ plain // (4 * quarter * UNIT)))
@@ -233,3 +250,6 @@ def _step(before: GlobalModel, after: GlobalModel) -> int:
     move = exact(after.theta.values) - exact(before.theta.values)
     size = move @ symmetric(after.precision.values, after.precision.scale) @ move
     return min(MAX_NUMBER, int(size * ONE // (after.width << SCALE + 2 * after.theta.scale)))
+
+
+keep_released(__name__)

@@ -19,7 +19,7 @@ from itertools import cycle
 from math import isqrt
 from typing import Final
 
-from ledgerfed.consensus.secure.rules import After, Before, Opened, SumRules
+from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.entry import Block
@@ -47,7 +47,7 @@ def summed_columns(basis: RiskBasis) -> dict[_Feature, int]:
     return first
 
 
-def totals_are_due(before: Before) -> bool:
+def totals_are_due(before: BatchStart) -> bool:
     """Return whether the next sum is that of the totals."""
     basis = before.config.risk
     return basis is not None and before.privacy.shared_units and basis.has_ranges and not before.sums.totals
@@ -59,8 +59,9 @@ def is_totals(manifest: Manifest) -> bool:
 
 
 def basis_in_force(config: FederationConfig, manifest: Manifest | None) -> RiskBasis:
-    """Return the basis in whose units a round's model stands; InvalidValueError: the task is not risk."""
-    return refined(_founding_basis(config), manifest.sums.totals if manifest and manifest.sums else ())
+    """Return the basis in whose units a round's model stands; InvalidValueError: the scheme is another."""
+    totals = manifest.sums.totals if manifest and manifest.sums else ()
+    return refined(_founding_basis(config), totals)
 
 
 @lru_cache(maxsize=16)
@@ -87,14 +88,14 @@ def _founding_basis(config: FederationConfig) -> RiskBasis:
     return config.risk
 
 
-def _blocks(before: Before) -> tuple[Block, ...]:
+def _blocks(before: BatchStart) -> tuple[Block, ...]:
     return (BLOCK,) * len(summed_columns(_founding_basis(before.config)))
 
 
-def _advance(before: Before, opened: Opened) -> After:
+def _advance(before: BatchStart, opened: OpenedTotal) -> BatchResult:
     sent = zip(opened.total, cycle(WEIGHTS), cycle(MIDDLES))
     sums = (total // weight + opened.members * middle for total, weight, middle in sent)
-    return After(before.base, (opened.members, *sums))
+    return BatchResult(before.base, (opened.members, *sums))
 
 
 TOTALS: Final = SumRules(_blocks, _advance)
@@ -106,11 +107,14 @@ def _column(column: Column, share: int, mean: int, square: int) -> Column:
         return column
     shift = min(max(mean, -ONE), ONE)
     spread = min(max(isqrt(max(square * ONE - mean * mean, 0)), ONE // 3), 3 * ONE)
-    (origin, origin_power), (unit, unit_power) = _read(column.centre), _read(column.scale)
+    origin, origin_power = _read(column.centre)
+    unit, unit_power = _read(column.scale)
     power = min(origin_power, unit_power)
     origin, unit = origin * 10 ** (origin_power - power), unit * 10 ** (unit_power - power)
     # a Q16 number is 5^16 times its integer, in units of 10^-16
-    centre, scale, power = (origin * ONE + unit * shift) * 5**16, unit * spread * 5**16, power - 16
+    centre = (origin * ONE + unit * shift) * 5**16
+    scale = unit * spread * 5**16
+    power -= 16
     dropped = len(str(scale)) - 2
     try:
         centre_text, scale_text = (_written(_rounded(x, dropped), power + dropped) for x in (centre, scale))

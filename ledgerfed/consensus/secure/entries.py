@@ -12,14 +12,13 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
+from ledgerfed.consensus.absence import absence
 from ledgerfed.consensus.authenticate import effective_leaves, equivocators
-from ledgerfed.consensus.gates import absence
 from ledgerfed.consensus.round_input import RoundInput
-from ledgerfed.consensus.secure.rules import Before
-from ledgerfed.consensus.sum_tasks import sum_rules
+from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.entry import Entry, decode_entry
+from ledgerfed.protocol.entry import Block, Entry, decode_entry
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY, keccak, word
 from ledgerfed.protocol.leaf import Opening
@@ -39,29 +38,24 @@ class Examined:
     refused: Mapping[int, Reason]
 
 
-def batch_terms(
+def bound_terms(
     config: FederationConfig,
+    blocks: tuple[Block, ...],
+    *,
     federation: Federation,
     batch: int,
     holders: tuple[bytes, ...],
     base: GlobalModel,
     last: Manifest | None,
 ) -> Terms:
-    """Return the terms of a batch; `holders` are addresses by seat, `last` is the newest manifest."""
+    """Return the terms that bind updates of these `blocks` to one batch."""
     if len(holders) != len(config.committee):
         raise InvalidValueError(
             f"{len(holders)} holders are named for a committee of {len(config.committee)}"
         )
     standing = config.hash() + base.hash() + (last.hash() if last else EMPTY)
     context = keccak(b"\x02LF1B" + federation.words() + word(batch) + standing + b"".join(holders))
-    before = Before.of(config, base, last)
-    return Terms(context, sum_rules(before).blocks(before), len(holders))
-
-
-def terms_of(given: RoundInput) -> Terms:
-    """Return the terms of a round's batch."""
-    place = given.evidence.federation, given.batch, given.holders
-    return batch_terms(given.config, *place, given.base, given.last)
+    return Terms(context, blocks, len(holders))
 
 
 def examine(given: RoundInput, terms: Terms, available: Collection[int]) -> Examined:
@@ -82,7 +76,8 @@ def examine(given: RoundInput, terms: Terms, available: Collection[int]) -> Exam
 
 
 def _read(given: RoundInput, terms: Terms, opening: Opening) -> Entry | Reason:
-    config, payload = given.config, given.payloads[opening.update_hash]
+    config = given.config
+    payload = given.payloads[opening.update_hash]
     try:
         entry = decode_entry(payload, opening)
     except InvalidValueError:
@@ -93,6 +88,6 @@ def _read(given: RoundInput, terms: Terms, opening: Opening) -> Entry | Reason:
         return Reason.WRONG_SCHEMA
     if (entry.base_model, entry.terms) != (given.base.hash(), terms.hash()):
         return Reason.WRONG_BASE
-    if entry.n_samples < Before.of(config, given.base, given.last).privacy.min_cases:
+    if entry.n_samples < BatchStart.of(config, given.base, given.last).privacy.min_cases:
         return Reason.TOO_FEW_SAMPLES
     return entry

@@ -12,10 +12,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ledgerfed.consensus import reputation as rule
+from ledgerfed.consensus import reputation
 from ledgerfed.consensus.round_input import RoundInput
-from ledgerfed.consensus.secure.rules import Before, Opened
-from ledgerfed.consensus.sum_tasks import sum_rules
+from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal, SumRules
 from ledgerfed.protocol.hashing import MAX_NUMBER
 from ledgerfed.protocol.manifest import Conduct, Outcome, Reason, Scorer, Verdict
 from ledgerfed.protocol.reputation import Reputation
@@ -29,20 +28,20 @@ class VerifiedSum:
     those with a proven false share or a second signature."""
 
     roster: tuple[int, ...]
-    opened: Opened
+    opened: OpenedTotal
     refused: Mapping[int, Reason]
     false_holders: frozenset[int] = field(default_factory=frozenset)
 
 
-def before_of(given: RoundInput) -> Before:
+def before_of(given: RoundInput) -> BatchStart:
     """Return what the rounds before this one have left."""
-    return Before.of(given.config, given.base, given.last)
+    return BatchStart.of(given.config, given.base, given.last)
 
 
-def conclude(given: RoundInput, found: VerifiedSum) -> Outcome:
-    """Return the outcome of a round with this sum."""
+def outcome_of(given: RoundInput, found: VerifiedSum, rules: SumRules) -> Outcome:
+    """Return the outcome of a round with this sum, under the scheme's `rules` for its batch."""
     before = before_of(given)
-    after = sum_rules(before).advance(before, found.opened)
+    result = rules.advance(before, found.opened)
     verdicts = tuple(_verdict(index, found) for index in range(len(given.reputations)))
     faulty = given.faulted | found.false_holders
     holders = {index: _holder(given, index, faulty) for index in given.config.committee}
@@ -53,13 +52,20 @@ def conclude(given: RoundInput, found: VerifiedSum) -> Outcome:
         base_model=given.base.hash(),
         evidence=given.evidence.hash(),
         verdicts=verdicts,
-        model=after.model,
+        model=result.model,
         reputations=tuple(_reputation(given, v, holders.get(v.index), faulty) for v in verdicts),
         depth=given.config.depth,
         aggregation=given.config.aggregation,
         scorers=tuple(holders.values()),
-        fit=after.fit,
-        sums=Sums(given.batch, found.roster, cases, before.sums.opened + 1, after.totals, after.state),
+        fit=result.fit,
+        sums=Sums(
+            batch=given.batch,
+            roster=found.roster,
+            cases=cases,
+            opened=before.sums.opened + 1,
+            totals=result.totals,
+            state=result.state,
+        ),
     )
 
 
@@ -80,11 +86,13 @@ def _holder(given: RoundInput, index: int, faulty: frozenset[int]) -> Scorer:
 def _reputation(
     given: RoundInput, verdict: Verdict, holder: Scorer | None, faulty: frozenset[int]
 ) -> Reputation:
-    trained = rule.train_step(given.reputations[verdict.index], verdict.reason, ONE, given.evidence.round)
+    trained = reputation.train_step(
+        given.reputations[verdict.index], verdict.reason, ONE, given.evidence.round
+    )
     if verdict.index in faulty:
-        return rule.misconduct_step(trained, Conduct.FAULT)
+        return reputation.misconduct_step(trained, Conduct.FAULT)
     if holder is None:
         return trained
     if holder.conduct is Conduct.HEARD:
-        return rule.validate_step(trained, 0)
-    return rule.misconduct_step(trained, holder.conduct)
+        return reputation.validate_step(trained, 0)
+    return reputation.misconduct_step(trained, holder.conduct)

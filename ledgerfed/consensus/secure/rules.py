@@ -1,4 +1,4 @@
-"""What a task says of a secure sum: the bounds of an update, and what follows from the opened total."""
+"""What a scheme says of a secure sum: the bounds of an update, and what follows from the opened total."""
 
 from __future__ import annotations
 
@@ -13,10 +13,11 @@ from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.protocol.sums import Sums
+from ledgerfed.released import keep_released
 
 
 @dataclass(frozen=True, slots=True)
-class Before:
+class BatchStart:
     """What the certified rounds have left when a batch begins."""
 
     config: FederationConfig
@@ -25,9 +26,11 @@ class Before:
     fit: Fit | None = None
 
     @classmethod
-    def of(cls, config: FederationConfig, base: GlobalModel, last: Manifest | None) -> Before:
+    def of(cls, config: FederationConfig, base: GlobalModel, last: Manifest | None) -> BatchStart:
         """Return the standing after the `last` certified round, None if there is none."""
-        return cls(config, base, last.sums or Sums(), last.fit) if last else cls(config, base, Sums())
+        if last is None:
+            return cls(config, base, Sums())
+        return cls(config, base, last.sums or Sums(), last.fit)
 
     @property
     def privacy(self) -> SecureSum:
@@ -38,7 +41,7 @@ class Before:
 
 
 @dataclass(frozen=True, slots=True)
-class Opened:
+class OpenedTotal:
     """The `total` of so many `members`' updates; `cases` and `votes` are what each one declares in public.
 
     Each update lies within the bounds. Nothing else is known of it, nor of the declared numbers.
@@ -51,7 +54,7 @@ class Opened:
 
 
 @dataclass(frozen=True, slots=True)
-class After:
+class BatchResult:
     """The next model, and what the next batch begins with: the fields of `Sums` and of a manifest."""
 
     model: GlobalModel
@@ -64,5 +67,8 @@ class After:
 class SumRules:
     """`advance` never raises, whatever the bounded updates were: their values cannot be summed again."""
 
-    blocks: Callable[[Before], tuple[Block, ...]]
-    advance: Callable[[Before, Opened], After]
+    blocks: Callable[[BatchStart], tuple[Block, ...]]
+    advance: Callable[[BatchStart, OpenedTotal], BatchResult]
+
+
+keep_released(__name__)

@@ -14,11 +14,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from ledgerfed.consensus.history import shown_openings
 from ledgerfed.consensus.round_input import RoundInput
-from ledgerfed.consensus.secure.entries import Examined, examine, terms_of
+from ledgerfed.consensus.secure.entries import Examined, examine
 from ledgerfed.consensus.secure.outcome import VerifiedSum
-from ledgerfed.consensus.secure.rules import Opened
+from ledgerfed.consensus.secure.rules import OpenedTotal
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.opened_sum import OpenedSum, part_digest, roster_digest, roster_hash
@@ -40,13 +39,13 @@ class TotalError(VerificationError):
     """The total is not the sum over the roster, or a right share of it is called false."""
 
 
-def verified_sum(given: RoundInput) -> VerifiedSum:
-    """Return the round's sum; BoundError, RosterError or TotalError: a rule does not hold."""
-    evidence, opened = given.evidence, given.evidence.opened
-    if opened is None:
-        raise TotalError(f"round {evidence.round}: the evidence holds no sum")
-    terms = terms_of(given)
-    shown = {o.index: o.update_hash for o in shown_openings(given.config, evidence, given.payloads)}
+def verify(given: RoundInput, opened: OpenedSum, terms: Terms, shown: Mapping[int, bytes]) -> VerifiedSum:
+    """Return the `opened` sum of a batch with these `terms`, once all rules hold.
+
+    `shown` has the hashes of the entries that pass gate V3, by index.
+    Raises:
+        BoundError, RosterError or TotalError: a rule does not hold.
+    """
     examined = examine(given, terms, shown)
     _fail_as(BoundError, lambda: _check_entries(given, opened, examined))
     roster = roster_hash([(index, shown[index]) for index in opened.roster])
@@ -56,16 +55,22 @@ def verified_sum(given: RoundInput) -> VerifiedSum:
     publics = {index: entry.public for index, entry in zip(opened.roster, entries, strict=True)}
     if not is_sum(terms, publics, opened.total, opened.blinding):
         raise TotalError(
-            f"round {evidence.round}: the total is not the sum of what the roster has committed to"
+            f"round {given.evidence.round}: the total is not the sum of what the roster has committed to"
         )
     _fail_as(TotalError, lambda: _check_false_parts(given, terms, opened, roster, publics))
-    declared = tuple(entry.n_samples for entry in entries), tuple(entry.votes for entry in entries)
+    total = OpenedTotal(
+        total=opened.total,
+        members=len(entries),
+        cases=tuple(entry.n_samples for entry in entries),
+        votes=tuple(entry.votes for entry in entries),
+    )
     off_roster = dict.fromkeys(examined.entries.keys() - publics.keys(), Reason.OFF_ROSTER)
+    accused = [vote.index for vote in opened.double_votes] + [part.index for part in opened.false_parts]
     return VerifiedSum(
-        opened.roster,
-        Opened(opened.total, len(entries), *declared),
-        off_roster | dict(examined.refused),
-        frozenset([vote.index for vote in opened.double_votes] + [part.index for part in opened.false_parts]),
+        roster=opened.roster,
+        opened=total,
+        refused=off_roster | dict(examined.refused),
+        false_holders=frozenset(accused),
     )
 
 
@@ -78,15 +83,17 @@ def _fail_as(kind: type[VerificationError], check: Callable[[], None]) -> None:
 
 def _check_entries(given: RoundInput, opened: OpenedSum, examined: Examined) -> None:
     for index in opened.roster:
-        reason = examined.refused.get(index, None if index in examined.entries else Reason.ABSENT)
-        convicted_since = reason is Reason.FAULT and index in examined.entries
+        has_entry = index in examined.entries
+        reason = examined.refused.get(index, None if has_entry else Reason.ABSENT)
+        convicted_since = reason is Reason.FAULT and has_entry
         if reason is not None and not convicted_since:
             why = "sent an entry for another batch or model" if reason is Reason.WRONG_BASE else reason.words
             _require(given, False, f"node {index} is on the roster despite {reason}: it {why}")
 
 
 def _check_roster(given: RoundInput, opened: OpenedSum) -> None:
-    config, size = given.config, len(opened.roster)
+    config = given.config
+    size = len(opened.roster)
     is_full = given.enough_updates.is_met(opened.roster)
     _require(given, is_full, f"the roster has {size} members, {config.min_updates} are needed")
     for index in opened.roster:
@@ -96,7 +103,8 @@ def _check_roster(given: RoundInput, opened: OpenedSum) -> None:
 
 
 def _check_votes(given: RoundInput, terms: Terms, opened: OpenedSum, roster: bytes) -> None:
-    enough, signers = quorum(given.config.committee), {vote.index for vote in opened.votes}
+    enough = quorum(given.config.committee)
+    signers = {vote.index for vote in opened.votes}
     for vote in opened.votes:
         _require(given, vote.roster == roster, f"holder {vote.index} signed another roster")
     for vote in opened.double_votes:

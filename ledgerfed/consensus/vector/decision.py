@@ -1,4 +1,4 @@
-"""Decides a round of the network task: which differences count, and the model that they make.
+"""Decides a round of the scheme `vector`: which differences count, and the model that they make.
 
 An honest update often makes another member's loss worse, since their data differ. So a bad score alone
 refuses next to nothing. Rules:
@@ -44,12 +44,14 @@ AGAINST_PROGRESS: Final = -ONE // 8
 
 def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights: ScorerWeights) -> Decision:
     """Return the verdicts and the new model; RoundAbortedError: too few updates count."""
-    config, passed = given.config, [c for c in candidates if c.reason is None]
+    config = given.config
+    passed = [c for c in candidates if c.reason is None]
     verdicts = [Verdict(c.index, c.reason or Reason.ADMITTED, measures=c.measures) for c in candidates]
     influence = influences(given, passed)
     if not given.enough_updates.is_met(c.index for c in passed):  # else so many have influence
         raise _aborted(f"{len(passed)} updates passed the gates, {config.min_updates} are needed", verdicts)
-    usual, found = usual_of(passed, influence), directions(given, passed, influence)
+    usual = usual_of(passed, influence)
+    found = directions(given, passed, influence)
     for c in passed:
         verdicts[c.index] = _judge(given, c, usual, found[c.index], scorer_weights)
     admitted = [c for c in passed if verdicts[c.index].admitted]
@@ -57,7 +59,8 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
         raise _aborted("the admitted updates hold no more than half of the influence", verdicts)
     weights, rule = weighed(given, admitted, usual)
     final = require_weight(tuple(replace(v, weight=weights.get(v.index, 0)) for v in verdicts))
-    shards, contributors = next_shards(given, admitted, weights, rule), sum(v.weight > 0 for v in final)
+    shards = next_shards(given, admitted, weights, rule)
+    contributors = sum(v.weight > 0 for v in final)
     model = vector_model(config.schema, contributors, config.width, tuple(map(keccak, shards)))
     return Decision(final, {c.index: ONE for c in admitted}, model, aggregation=rule, shards=shards)
 
@@ -65,9 +68,12 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
 def _judge(
     given: RoundInput, candidate: Candidate, usual: Usual, direction: Direction, scorer_weights: ScorerWeights
 ) -> Verdict:
-    gates, heard = given.config.gates, counted_scores(given, scorer_weights, candidate.index)
+    gates = given.config.gates
+    heard = counted_scores(given, scorer_weights, candidate.index)
     limit = gates.outlier_factor * usual.norm * max(usual.samples, vector_of(candidate).n_samples)
-    limit //= usual.samples * ONE * (2 if direction.progress < AGAINST_PROGRESS else 1)
+    limit //= usual.samples * ONE
+    if direction.progress < AGAINST_PROGRESS:
+        limit //= 2
     measures = dict(candidate.measures) | {
         "clipping": clipping(given, candidate, usual),
         "lead": direction.lead,

@@ -1,4 +1,4 @@
-"""Gate V7 of the network task: an update must not point against where all the others go.
+"""Gate V7 of the scheme `vector`: an update must not point against where all the others go.
 
 `aggregation.signs` gives each update's share of agreement with the model's progress and with the lead. The
 usual share is the median of the other updates' shares, weighted by influence. An update is **reversed** if,
@@ -49,28 +49,32 @@ def directions(
     given: RoundInput, passed: Sequence[Candidate], influence: Mapping[int, int]
 ) -> Mapping[int, Direction]:
     """Return the direction of each update that passed the gates V1-V6, by index."""
-    basis, heard = read_network_basis(given.config.basis), [influence[c.index] for c in passed]
+    basis = read_network_basis(given.config.basis)
+    heard = [influence[c.index] for c in passed]
     if basis.public is not None:
         return {c.index: Direction() for c in passed}
-    updates, votes = [vector_of(c) for c in passed], [-(-VOTES * value // ONE) for value in heard]
+    updates = [vector_of(c) for c in passed]
+    votes = [-(-VOTES * value // ONE) for value in heard]
     progress, lead = tallies(basis, given.config.genesis_model(), given.base, updates, votes, given.shard)
     found = {}
     for at, candidate in enumerate(passed):
-        own, usual = progress[at].share, _usual_if_apart(progress, at, heard)
+        share = progress[at].share
+        usual = _usual_if_apart(progress, at, heard)
         has_bad_name = given.reputations[candidate.index].trainer.b >= BAD_NAME
         is_reversed = (
             (has_bad_name and usual > LOW_FLOOR)
-            or PROGRESS_FLOOR < usual < -3 * own
+            or PROGRESS_FLOOR < usual < -3 * share
             or LEAD_FLOOR < _usual_if_apart(lead, at, heard) < -3 * lead[at].share
         )
-        found[candidate.index] = Direction(own, lead[at].share, is_reversed)
+        found[candidate.index] = Direction(share, lead[at].share, is_reversed)
     return found
 
 
 def _usual_if_apart(found: Sequence[Tally], at: int, influences: Sequence[int]) -> int:
     """Return the others' usual share if the one `at` is negative and apart from it beyond chance; else 0."""
-    own, others = found[at], [0 if place == at else value for place, value in enumerate(influences)]
-    if own.share >= 0 or not any(others):
+    judged = found[at]
+    others = [0 if place == at else value for place, value in enumerate(influences)]
+    if judged.share >= 0 or not any(others):
         return 0
     usual = weighted_median([tally.share for tally in found], others)
-    return usual if (usual - own.share) ** 2 * own.compared > (DEVIATIONS * ONE) ** 2 else 0
+    return usual if (usual - judged.share) ** 2 * judged.compared > (DEVIATIONS * ONE) ** 2 else 0

@@ -1,4 +1,4 @@
-"""The gates V4 to V6 for the shards of a network's update. They refuse only what no training gives.
+"""The gates V4 to V6 of the scheme `vector`. They refuse only what no training gives.
 
 Rules:
 - V3 a validator holds an update only with all its shards, and a blob above `shard_limit` is no shard. So an
@@ -12,32 +12,44 @@ Rules:
 - V6 of updates that name the same shards in one round, the first by rank counts. Members that gossip may end
   at the same point, and then all count.
 
-Updates that are only similar are no copies: those of honest members are, after gossip or on the same task.
+Updates that are only similar are no copies: those of honest members are, after gossip or on the same data.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from math import isqrt
-from typing import Any
 
 from ledgerfed.aggregation.shards import max_shard_bytes
 from ledgerfed.aggregation.vectors import squared_norm
 from ledgerfed.consensus.copies import Copied
+from ledgerfed.consensus.open_rules import Rank
 from ledgerfed.consensus.round_input import Candidate, PastUpdate, RoundInput, measured
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network_basis import read_network_basis
+from ledgerfed.protocol.update import AnyUpdate
 from ledgerfed.protocol.vector import VectorUpdate
 
 
 def shard_limit(config: FederationConfig) -> int:
-    """Return the most bytes of a shard of this federation's models and updates; 0 for another task."""
-    basis = config.network
-    return 0 if basis is None else max_shard_bytes(min(basis.shard_size, config.width))
+    """Return the most bytes of a shard of this federation's models and updates."""
+    return max_shard_bytes(min(read_network_basis(config.basis).shard_size, config.width))
+
+
+def shards_of(candidate: Candidate) -> tuple[bytes, ...]:
+    """Return the hashes of the shards that a decoded update names."""
+    return vector_of(candidate).shards
+
+
+def check_form(config: FederationConfig, update: AnyUpdate) -> Reason | None:
+    """Return WRONG_SCHEMA unless the update names as many shards as the model has (gate V4)."""
+    count = len(read_network_basis(config.basis).initial)
+    fits = isinstance(update, VectorUpdate) and len(update.shards) == count
+    return None if fits else Reason.WRONG_SCHEMA
 
 
 def vector_of(shown: Candidate | PastUpdate) -> VectorUpdate:
@@ -63,7 +75,8 @@ def with_square(given: RoundInput, candidate: Candidate) -> Candidate:
 def check_values(config: FederationConfig, base: GlobalModel, candidate: Candidate) -> Candidate:
     """Return the candidate with its measures, and with the reason if its own values fail V5 or V6."""
     del base
-    norm, samples = isqrt(candidate.square), vector_of(candidate).n_samples
+    norm = isqrt(candidate.square)
+    samples = vector_of(candidate).n_samples
     measures = {"norm": norm, "samples": samples, "staleness": candidate.staleness}
     limit = config.gates.norm_bound << read_network_basis(config.basis).scale >> 16
     failed = (
@@ -75,9 +88,7 @@ def check_values(config: FederationConfig, base: GlobalModel, candidate: Candida
     return replace(candidate, reason=reason, measures=measured(measures))
 
 
-def copies(
-    given: RoundInput, passed: Sequence[Candidate], rank: Callable[[int], Any]
-) -> Mapping[int, Copied]:
+def copies(given: RoundInput, passed: Sequence[Candidate], rank: Rank) -> Mapping[int, Copied]:
     """Return the members that name the shards of another update, by index, with its author."""
     first = {vector_of(past).shards: Copied(past.index, earlier=True) for past in reversed(given.history)}
     gossip = given.config.training is not None and given.config.training.gossip_steps > 0

@@ -56,7 +56,8 @@ def weighed(
     given: RoundInput, admitted: Sequence[Candidate], usual: Usual
 ) -> tuple[Mapping[int, int], Aggregation]:
     """Return the Q16 weights of the admitted updates with influence by index, and the rule with its f."""
-    rule, influence = Rule(given.config.aggregation.rule), usual.influence
+    rule = Rule(given.config.aggregation.rule)
+    influence = usual.influence
     voters = [c for c in admitted if influence[c.index]]
     voters.sort(key=lambda c: order_key(given.evidence.opened_at, c.index))
     clips = [clipping(given, c, usual) for c in voters]
@@ -81,7 +82,8 @@ def next_shards(
     """Return the shards of the base model moved by the updates with these weights; one must have some."""
     counted = [c for c in candidates if weights.get(c.index)]
     trims: Mapping[str, int] = {Rule.MEDIAN: (len(counted) - 1) // 2, Rule.TRIMMED_MEAN: by.hostile}
-    basis, updates = read_network_basis(given.config.basis), [vector_of(c) for c in counted]
+    basis = read_network_basis(given.config.basis)
+    updates = [vector_of(c) for c in counted]
     factors = [weights[c.index] * FACTOR_ONE // ONE for c in counted]
     return tuple(combined(basis, given.base, updates, factors, given.shard, trim=trims.get(by.rule)))
 

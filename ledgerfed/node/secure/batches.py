@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ledgerfed.consensus.secure.entries import batch_terms
-from ledgerfed.consensus.secure.rules import Before
+from ledgerfed.consensus.secure.rules import BatchStart
+from ledgerfed.consensus.summed_round import batch_terms
 from ledgerfed.node.archive import Archive
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.protocol.manifest import Manifest
@@ -19,7 +19,7 @@ class Batch:
     """A batch's `number` and `terms`, their hash as its `name`, and the `holders`' addresses by index."""
 
     number: int
-    before: Before
+    before: BatchStart
     terms: Terms
     name: bytes
     holders: dict[int, bytes]
@@ -46,7 +46,7 @@ class Batches:
             by_index = dict(zip(config.committee, holders, strict=True))
             self._current = (
                 view.opened_at,
-                Batch(number, Before.of(config, base, last), terms, terms.hash(), by_index),
+                Batch(number, BatchStart.of(config, base, last), terms, terms.hash(), by_index),
             )
         return self._current[1]
 
@@ -55,14 +55,16 @@ class Batches:
         batch = self.current()
         return SumStart(batch.before, batch.terms.blocks, self._chain.index, spent, self._earlier)
 
-    def _earlier(self) -> list[tuple[Before, tuple[int, ...], int]]:
+    def _earlier(self) -> list[tuple[BatchStart, tuple[int, ...], int]]:
         """Return each certified sum as `training.sum_task.Earlier` describes it."""
         archive, found = self._archive, []
         last: Manifest | None = None
         for done in self._chain.view.certified:
             manifest, opened = archive.manifest(done.manifest), archive.evidence(done.manifest).opened
             if opened is not None:
-                before = Before.of(archive.config(done.config_hash), archive.model(manifest.base_model), last)
+                before = BatchStart.of(
+                    archive.config(done.config_hash), archive.model(manifest.base_model), last
+                )
                 found.append((before, opened.total, len(opened.roster)))
             last = manifest
         return found
