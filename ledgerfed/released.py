@@ -11,6 +11,11 @@ def keep_released(package: str) -> None:
     import_module("ledgerfed.compat.python").keep(package)
 
 
+def keep_positions(settings: type) -> None:
+    """Let the class of a task's settings take its fields by position, in the order of a release."""
+    import_module("ledgerfed.compat.python.decisions").keep_positions(settings)
+
+
 class MovedModules:
     """Finds modules of ledgerfed that a release had elsewhere; it is asked after all other finders."""
 

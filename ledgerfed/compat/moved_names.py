@@ -69,6 +69,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "membership.settings": "Terms=Settings",
         "tasks.forecast.settings": "Decisions VARIATION_IS_TOLD LONGEST_STEP",
     },
+    "membership.settings_file": {"membership.founder_file": "NO_TABLE"},
+    "membership.table_options": {"compat.python.founding": "checked_source"},
     "models": {"models.family": "Iterated family_names"},
     "network": {"compat.python.network": "Fault deliver"},
     "node": {
@@ -82,10 +84,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "node.trainer": {"forecasting.training.update": "TrainingContext UpdateMaker honest_update"},
     "observer": {"observer.finality": "parse_finality=Finality.from_text"},
-    "runtime.init_options": {"commands.init_options": "Wanted=InitOptions"},
     "runtime.progress": {"tasks.forecast.own_table": "tell_table"},
     "runtime.running": {"runtime.running": "Look=DutyStep"},
-    "runtime.task": {"runtime.task": "Keeper=Recorder"},
     "series": {
         "series.panel": "AlignedModality=Modality AlignedPanel=Panel Modality",
         "series.standardise": "TARGET channel_column",
@@ -101,5 +101,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "tables.member": {"tables.source": "Source"},
     "tasks.forecast.refresh": {"tasks.forecast.refresh": "Renewing=ForecastRecord"},
     "tasks.forecast.sums": {"tasks.forecast.sums": "forecast_sums=NodeForecastSums"},
+    "tasks.transformer.forecast": {"tasks.transformer.forecast": "keeper=recorder"},
+    "tasks.transformer.risk": {"tasks.transformer.risk": "keeper=recorder"},
 }
 """For each module, where its released names are today; `old=new` where a name has changed."""

@@ -1,11 +1,4 @@
-"""The default configuration of a new federation: committee, windows, gates and genesis model.
-
-`configuration` derives it from the number of members and the basis, which `exchange.features` chooses.
-
-`init`, `simulate`, the demonstration and the attack tables all use it. The thresholds that depend on chance
-are derived in `tasks.forecast.thresholds`; `python -m studies.gate_limits` prints how near honest members
-come.
-"""
+"""What the default configurations of all tasks begin with: committee, windows, gates and genesis model."""
 
 from __future__ import annotations
 
@@ -44,7 +37,7 @@ GATES: Final = Gates(
     model_root_bound=ONE,
     drift_share=ONE // 3,
 )
-"""The gates before `thresholds.derived` has set those that depend on the federation.
+"""The gates before a task has set those that depend on the federation.
 
 The R of members with one pattern approach each other as rows and series grow and noise shrinks. So R alone
 makes a copy only if it differs by no more than rounding; any other copy is told by its coefficients."""

@@ -9,8 +9,10 @@ from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import write_whole
+from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.task import settings_class
 from ledgerfed.protocol.hashing import from_hex, to_hex
-from ledgerfed.tasks.network.settings import AnyDecisions, decisions_class
+from ledgerfed.protocol.task import task_in_settings
 
 FILE: Final = "door.json"
 
@@ -23,7 +25,7 @@ class DoorNote:
     of the member who invited this one.
     """
 
-    decisions: AnyDecisions
+    decisions: Settings
     chain: str
     door: str | None = None
     inviter: bytes | None = None
@@ -35,11 +37,13 @@ class DoorNote:
         return told | {"door": self.door, "inviter": inviter}
 
     @classmethod
-    def from_bytes(cls, data: bytes) -> DoorNote:
-        """Read the JSON object; InvalidValueError: it is malformed."""
+    def from_bytes(cls, data: bytes, task: str | None = None) -> DoorNote:
+        """Read the JSON object; InvalidValueError: it is malformed, or of another `task` than is named."""
         try:
             found = json.loads(data)
-            decisions = decisions_class(found["decisions"]).from_document(found["decisions"])
+            if task not in (None, task_in_settings(found["decisions"])):
+                raise InvalidValueError(f"these are no terms of the task {task!r}")
+            decisions = settings_class(found["decisions"]).from_document(found["decisions"])
             inviter = found["inviter"] and from_hex("the inviter", found["inviter"], 20)
             return cls(decisions, str(found["chain"]), found["door"] and str(found["door"]), inviter)
         except (ValueError, KeyError, TypeError, RecursionError) as error:

@@ -17,52 +17,28 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError
-from ledgerfed.membership.defaults import MAX_COMMITTEE, fewest_updates, hostile_bound
+from ledgerfed.membership.defaults import MAX_COMMITTEE
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.secure_defaults import HOLDERS
+from ledgerfed.membership.task import task_of_federation
 from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT, Change
-from ledgerfed.protocol.configuration import FederationConfig, Gates
+from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import FEWEST_HOLDERS
 from ledgerfed.released import keep_released
-from ledgerfed.tasks.forecast.thresholds import derived
-from ledgerfed.tasks.network.defaults import network_resized
-from ledgerfed.tasks.risk.defaults import fewest_steps
-from ledgerfed.tasks.risk.noise_defaults import fewest_noisy
 
 
 def resized(config: FederationConfig, members: Sequence[bytes]) -> FederationConfig:
     """Return the configuration with committee and thresholds for these addresses by registry index."""
     present = _present(members)
-    if config.privacy is not None:
-        return _with_holders_among(config, present)
-    committee = present[:MAX_COMMITTEE]
-    if config.network is not None:
-        return network_resized(config, committee, len(present))
-    fewest = (fewest_updates if config.risk is None else fewest_steps)(len(committee))
-    aggregation = replace(config.aggregation, hostile=min(hostile_bound(len(committee)), (fewest - 1) // 2))
-    return replace(
-        config,
-        committee=committee,
-        min_updates=max(fewest, aggregation.least_updates),
-        aggregation=aggregation,
-        gates=_gates_for(config, len(present), len(members)),
-    )
+    committee = present[: _seats(config, len(present))]
+    return task_of_federation(config).resized(config, committee, members=len(present), places=len(members))
 
 
-def _with_holders_among(config: FederationConfig, present: tuple[int, ...]) -> FederationConfig:
-    holders = present if len(present) <= HOLDERS else present[: len(config.committee)]
-    least = max(config.min_updates, 2 * hostile_bound(len(holders)) + 1)
-    if config.privacy is not None and config.privacy.noise is not None:
-        least = max(least, fewest_noisy(len(present), len(holders)))
-    return replace(config, committee=holders, min_updates=least)
-
-
-def _gates_for(config: FederationConfig, members: int, places: int) -> Gates:
-    """Return the gates for so many members, if they are those of a new federation of `places` or fewer."""
-    gates = config.gates
-    usual = (derived(gates, config.width, size) == gates for size in range(1, places + 1))
-    return derived(gates, config.width, members) if config.risk is None and any(usual) else gates
+def _seats(config: FederationConfig, members: int) -> int:
+    if config.privacy is None:
+        return MAX_COMMITTEE
+    return members if members <= HOLDERS else len(config.committee)
 
 
 def _present(members: Sequence[bytes]) -> tuple[int, ...]:

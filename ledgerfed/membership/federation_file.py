@@ -24,10 +24,8 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash, require_hash, require_range, to_hex
-from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.protocol.versions import FEDERATION_FILE
 from ledgerfed.store import names
-from ledgerfed.tasks.products import product_of
 
 if TYPE_CHECKING:
     from ledgerfed.network.zenoh_transport import ZenohTransport
@@ -214,8 +212,9 @@ def own_index(members: Sequence[bytes], file: FederationFile, address: bytes) ->
     known = {peer.address: name for name, peer in zip(file.names, file.members, strict=True)}
     if address not in known:
         raise NotFoundError(f"{to_hex(address)} is no member of the federation; use the key of a member")
-    command = {FORECAST: "forecast", RISK: "predict"}.get(product_of(file.config), "models")
+    from ledgerfed.membership.task import task_of_federation
+
+    call = task_of_federation(file.config).results_call(file.config)
     raise NotFoundError(
-        f"{known[address]!r} has left the federation; `ledgerfed {command}` still works, with the last "
-        "shared model"
+        f"{known[address]!r} has left the federation; `{call}` still works, with the last shared model"
     )

@@ -12,6 +12,7 @@ import requests
 import urllib3
 
 from ledgerfed.errors import (
+    ConfigurationError,
     ConflictError,
     InvalidValueError,
     NewerVersionError,
@@ -28,11 +29,13 @@ from ledgerfed.membership.join_server import (
     PATH,
     TOKEN_HEADER,
 )
+from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.task import settings_class
 from ledgerfed.network import MAX_MESSAGE_BYTES
 from ledgerfed.pins import session_for, split_pin
 from ledgerfed.protocol.canonical import fields
 from ledgerfed.protocol.hashing import to_hex
-from ledgerfed.tasks.network.settings import AnyDecisions, decisions_class
+from ledgerfed.protocol.task import BUILT_IN, task_in_settings
 
 ANSWER_SECONDS: Final = 10.0
 
@@ -43,7 +46,7 @@ class Welcome:
     and the federation file once the partner is a member. `keeper` is the address of who has answered."""
 
     state: str
-    decisions: AnyDecisions
+    decisions: Settings
     chain_url: str
     federation: FederationFile | None
     keeper: bytes = b""
@@ -54,23 +57,29 @@ class Welcome:
         return "" if self.decisions.anchor_chain == NO_ANCHOR_CHAIN else self.decisions.anchor_chain
 
 
-def ask(invitation: Invitation, body: Mapping[str, Any] | None = None) -> Welcome:
+def ask(invitation: Invitation, body: Mapping[str, Any] | None = None, task: str | None = None) -> Welcome:
     """Return the inviter's answer, or another door's if it is away; a `node_document` as `body` asks to join.
 
-    WaitTimeoutError: no door answers. NewerVersionError: the inviter runs a later release.
+    `task` is the one that the partner has named; no other plug-in is loaded.
+    Raises:
+        WaitTimeoutError: no door answers.
+        NewerVersionError: the inviter runs a later release.
+        ConfigurationError: the federation has another task, or a plug-in that is not named.
     """
     try:
-        return _ask_at(invitation, body or {}, {})
+        return _ask_at(invitation, body or {}, {}, task)
     except WaitTimeoutError:
         for door in invitation.others:
             there = replace(invitation, url=door.url, founder=door.keeper, secret=invitation.token)
             with suppress(WaitTimeoutError, VerificationError):  # it may not have heard of the invitation
                 if there.is_pinned:
-                    return _ask_at(there, body or {}, {TOKEN_HEADER: to_hex(invitation.token)})
+                    return _ask_at(there, body or {}, {TOKEN_HEADER: to_hex(invitation.token)}, task)
         raise
 
 
-def _ask_at(invitation: Invitation, body: Mapping[str, Any], headers: Mapping[str, str]) -> Welcome:
+def _ask_at(
+    invitation: Invitation, body: Mapping[str, Any], headers: Mapping[str, str], task: str | None
+) -> Welcome:
     question = write_question(invitation, body)
     try:
         status, answer = _post(invitation.url, question, headers)
@@ -86,7 +95,8 @@ def _ask_at(invitation: Invitation, body: Mapping[str, Any], headers: Mapping[st
         kind = {403: VerificationError, 409: ConflictError}.get(status, InvalidValueError)
         raise kind(f"the inviter refuses: {answer.decode('utf-8', 'replace').strip()[:500]}")
     said = read_answer(answer, question, invitation.founder)
-    decided = decisions_class(said.get("decisions"))
+    require_named(task_in_settings(said.get("decisions")), task)
+    decided = settings_class(said.get("decisions"))
     if unknown := [*sorted(said.keys() - {*ANSWER_KEYS}), *decided.unknown_keys(said.get("decisions"))]:
         raise NewerVersionError(
             f"the inviter runs a later release, whose answer has {', '.join(unknown)}; upgrade ledgerfed"
@@ -96,6 +106,19 @@ def _ask_at(invitation: Invitation, body: Mapping[str, Any], headers: Mapping[st
     file = None if said["federation"] is None else FederationFile.from_text(json.dumps(said["federation"]))
     decisions = decided.from_document(said["decisions"])
     return Welcome(str(said["state"]), decisions, chain, file, invitation.founder)
+
+
+def require_named(task: object, named: str | None) -> None:
+    """Raise ConfigurationError unless a federation's task is the one that is `named`, or needs no naming."""
+    if named is None and task not in BUILT_IN:
+        raise ConfigurationError(
+            f"the federation runs the task {task!r:.80}, which this release of ledgerfed does not have; if "
+            "it is a plug-in whose code you trust, install it and name it with --task, else upgrade ledgerfed"
+        )
+    if named not in (None, task):
+        raise ConfigurationError(
+            f"the federation runs the task {task!r:.80}, not {named!r}; correct --task, or ask the inviter"
+        )
 
 
 def _post(url: str, question: bytes, headers: Mapping[str, str]) -> tuple[int, bytes]:

@@ -26,12 +26,12 @@ from ledgerfed.membership.door_notices import DoorNotice
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import SECRET_BYTES, read_node, read_question, write_answer
 from ledgerfed.membership.invitees import Guest, GuestBook
+from ledgerfed.membership.settings import Settings
 from ledgerfed.network.peer import twin_at
 from ledgerfed.network.web_server import listen, web_server
 from ledgerfed.pins import session_for, split_pin
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import from_hex, keccak
-from ledgerfed.tasks.network.settings import AnyDecisions
 
 PATH, NODE_PATH = "/v1/join", "/v1/node"
 LISTS_HEADER, TOKEN_HEADER = "Ledgerfed-Lists", "Ledgerfed-Token"
@@ -57,7 +57,7 @@ class Host:
 
     signer: Signer
     book: GuestBook
-    decisions: AnyDecisions
+    decisions: Settings
     chain_url: str
     federation: Callable[[], FederationFile | None]
     public_anchor_chain: str | None = None

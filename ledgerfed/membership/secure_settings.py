@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any, ClassVar, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.membership.disclosure import DISCLOSURES
 from ledgerfed.membership.secure_defaults import HOLDERS, with_holders, with_privacy
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, field_names
@@ -39,8 +40,8 @@ class SecureSettings(Record):
     """The settings that go with `privacy = "secure-sum"`; None stands for the default.
 
     `holders` is the size of the committee. A sum has at least `min_members`, each with at least `min_cases`.
-    In a risk federation, an ordinary member has so many `cases` of so many `patients`, and cuts them into so
-    many `batches`. `epsilon` and `delta` are decimal texts, and ask for differential privacy.
+    Where the task counts them, an ordinary member has so many `cases` of so many `patients`, and cuts them
+    into so many `batches`. `epsilon` and `delta` are decimal texts, and ask for differential privacy.
     """
 
     CONSTANTS: ClassVar = {"mode": SECURE_SUM}
@@ -128,13 +129,14 @@ def mode_of(privacy: SecureSum | SecureSettings | None) -> str:
 
 def promises(config: FederationConfig) -> Iterator[str]:
     """Yield who learns what of a member's update under this configuration, the mode first."""
+    disclosure = DISCLOSURES[config.exchange]
     if config.privacy is None:
         yield f"{OPEN}: the other members, and whoever holds an audit bundle, read each member's update"
-        yield from _about_networks(config)
+        yield from disclosure.when_open(config)
         return
     holders, least, faults = len(config.committee), config.min_updates, config.faults
     budget, summed = budget_of(config), f"the sum of {least} or more members' updates"
-    cases = f"{config.privacy.min_cases} or more {'rows' if config.risk is None else 'patients or machines'}"
+    cases = f"{config.privacy.min_cases} or more {disclosure.cases}"
     learned = (
         f", with how many cases, and {summed}, each from {cases}" if budget is None else f", and {summed}"
     )
@@ -146,25 +148,6 @@ def promises(config: FederationConfig) -> Iterator[str]:
     )
     if budget is not None:
         yield budget.promise.removesuffix(".")
-
-
-def _about_networks(config: FederationConfig) -> Iterator[str]:
-    """Yield what the updates of a network disclose."""
-    if config.network is None or config.training is None:
-        return
-    if config.network.public is not None:
-        yield (
-            "it holds the member's predictions on the public data set and its number of examples. Your "
-            "weights stay with you, but predictions can show whether an example was trained on"
-        )
-    else:
-        yield (
-            "it holds the change of the member's weights and its number of examples. Training examples can "
-            "be reconstructed from such changes, above all with few examples and steps; no noise is added"
-        )
-    yield "validators publish how each update scores on their own data"
-    if config.training.gossip_steps:
-        yield "neighbours also see the member's model after each gossip step, which no audit covers"
 
 
 def hides_less(config: FederationConfig, than: FederationConfig) -> bool:
@@ -181,6 +164,11 @@ def hides_less(config: FederationConfig, than: FederationConfig) -> bool:
 
 def require_as_shown(shown: FederationConfig, config: FederationConfig) -> None:
     """Raise ConfigurationError if a federation hides less than a partner was `shown` before it asked."""
+    if (shown.task, shown.task_name) != (config.task, config.task_name):
+        raise ConfigurationError(
+            f"{config.name!r} runs another task than its inviter said: {config.task_name!r}. Nothing was "
+            "sent; ask the inviter"
+        )
     if shown.privacy is not None and config.privacy is None:
         raise refusal_of_open(config, "its inviter said")
     if hides_less(config, shown):

@@ -5,19 +5,22 @@ A partner receives the decisions with its invitation and checks its own table ag
 
 from __future__ import annotations
 
-from dataclasses import MISSING, fields, replace
+from dataclasses import MISSING, dataclass, fields, replace
 from math import ceil
-from typing import Any, Final, Self
+from typing import Any, ClassVar, Final, Self
 
 from ledgerfed.errors import InvalidValueError, shown_url
 from ledgerfed.ledger.endpoint import is_endpoint
 from ledgerfed.membership.defaults import WINDOWS
 from ledgerfed.membership.secure_settings import SecureSettings
-from ledgerfed.network.links import Links
+from ledgerfed.network.links import DEGREE, FULL, Links
 from ledgerfed.protocol.configuration import FederationConfig, Windows
 from ledgerfed.protocol.document import Record, field_names, plain, without_unset
 from ledgerfed.protocol.hashing import require_range
+from ledgerfed.protocol.task import IMPLIED, TaskId, task_in_settings
+from ledgerfed.protocol.versions import RULES_7
 from ledgerfed.released import keep_released
+from ledgerfed.tables.source import Source
 
 FEWEST_MEMBERS: Final = 4
 """A committee of four tolerates one faulty member; a smaller one tolerates none."""
@@ -36,27 +39,55 @@ LONGEST: Final = {"name": 64, "target": 32_767}
 """In characters; a column's name may fill a cell of Excel."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Settings(Record):
-    """The decisions that federations of every task have: on members, network and chains."""
+    """What the founder of any task decides: on members, links, chains and privacy.
 
-    __slots__ = ()
+    A task's subclass adds its own fields, names the task in `CONSTANTS["task"]`, and makes the configuration.
+    A plug-in raises its `VERSION` whenever members with the earlier one would misread its updates or models.
+    """
+
+    VERSION: ClassVar[str] = "1"
     name: str
-    target: str
     members: int
-    most: int
-    topology: str
-    degree: int
-    anchor_every: int
-    anchor_chain: str
-    fork_depth: int
-    closed: bool
-    leaves_on_chain: bool
-    privacy: SecureSettings | None
+    most: int = 64
+    topology: str = FULL
+    degree: int = DEGREE
+    anchor_every: int = 0
+    anchor_chain: str = ""
+    fork_depth: int = WINDOWS.challenge
+    closed: bool = False
+    leaves_on_chain: bool = False
+    privacy: SecureSettings | None = None
+
+    def __post_init__(self) -> None:
+        self.require_terms()
+        Record.__post_init__(self)
+
+    def configuration(self, members: int, block_seconds: float) -> FederationConfig:
+        """Return the configuration for `members` founding members on a chain with this block time.
+
+        It chooses the scheme, and goes through `applied`.
+        """
+        raise NotImplementedError
+
+    def task_name(self, inputs: Settings | None = None) -> str:
+        """Return the task that runs these settings, on the files of the task of `inputs` if given."""
+        del inputs
+        return str(task_in_settings(dict(self.CONSTANTS)))
+
+    def source_of(self, own: Source) -> Source:
+        """Return a member's source with what these settings add to it."""
+        return own
+
+    def startup_options(self) -> dict[str, int]:
+        """Return the fields of a member's `Startup` that these settings fix."""
+        return {}
 
     def require_terms(self) -> None:
         """Raise InvalidValueError unless these decisions are valid."""
-        for what, longest in LONGEST.items():
-            value = getattr(self, what)
+        for what in sorted(LONGEST.keys() & {*field_names(type(self))}):
+            value, longest = getattr(self, what), LONGEST[what]
             if not isinstance(value, str) or not value.strip() or len(value) > longest:
                 raise InvalidValueError(f"{what} is a text of 1 to {longest} characters, got {value!r:.200}")
         for what in ("closed", "leaves_on_chain"):
@@ -82,21 +113,26 @@ class Settings(Record):
 
     def in_force(self, config: FederationConfig, members: int) -> Self:
         """Return the decisions with the privacy of a founded federation, which has so many members now."""
-        record: Any = self
-        found: Self = replace(record, privacy=None)
-        if config.privacy is not None:
-            members = min(members, MOST_FOUNDERS)
-            privacy = SecureSettings.in_force(config, config.privacy, members)
-            found = replace(record, privacy=privacy, members=members)
-        return found
+        if config.privacy is None:
+            return replace(self, privacy=None)
+        members = min(members, MOST_FOUNDERS)
+        privacy = SecureSettings.in_force(config, config.privacy, members)
+        return replace(self, privacy=privacy, members=members)
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object; earlier releases refuse the key `privacy`, so only secure sums have it."""
         return without_unset(Record.document(self), ("privacy",))
 
+    def own_document(self) -> dict[str, Any]:
+        """Return the keys of the JSON object that are the task's own."""
+        common = field_names(Settings)
+        return {key: value for key, value in self.document().items() if key not in common}
+
     def applied(self, config: FederationConfig, block_seconds: float) -> FederationConfig:
         """Return a default configuration with these decisions, on a chain with this block time."""
         wanted = max((self.most - 1).bit_length(), config.depth + ROOM)
+        if (task := self.task_name()) not in IMPLIED:
+            config = replace(config, rules=RULES_7.version, task=TaskId(task, self.VERSION))
         return replace(
             config,
             depth=min(wanted, (MOST_MEMBERS - 1).bit_length()),
@@ -113,13 +149,12 @@ class Settings(Record):
     @classmethod
     def from_document(cls, document: object) -> Self:
         """Read a JSON object, in which keys with a default may be missing."""
-        record: Any = cls
-        usual = {field.name: plain(field.default) for field in fields(record) if field.default is not MISSING}
+        usual = {field.name: plain(field.default) for field in fields(cls) if field.default is not MISSING}
         return cls.completed(usual | document if isinstance(document, dict) else document)
 
 
 def windows(block_seconds: float, fork_depth: int = WINDOWS.challenge) -> Windows:
-    """Return a round's windows in blocks, as many seconds long as those of `terms.WINDOWS`.
+    """Return a round's windows in blocks, as many seconds long as those of `defaults.WINDOWS`.
 
     The windows in which a member can object, after the seal and after the certificate, are as long as forks
     are deep: an objection may be on a branch of the chain that is given up.

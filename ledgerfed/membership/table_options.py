@@ -4,26 +4,22 @@ from __future__ import annotations
 
 from typing import Final
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.released import keep_released
 from ledgerfed.tables.source import Source
 
 OF_SERIES: Final = ("sheet", "freq", "agg", "timezone", "country")
-"""The fields of a `Source` that only forecasts use."""
+"""The fields of a `Source` that only series use."""
 OPTIONS: Final = ("time", "series", "query", *OF_SERIES)
 
 
-def checked_source(source: Source, *, of_risk: bool = False) -> Source:
-    """Return a source whose options have a meaning, without reading its table.
-
-    Raises:
-        InvalidValueError: one has none.
-        ConfigurationError: it is the source `of_risk` outcomes, and has an option of forecasts.
-    """
-    given = {name: value for name in OPTIONS if (value := getattr(source, name)) is not None}
-    for name, value in given.items():
-        if not isinstance(value, str):
+def valid_source(source: Source) -> Source:
+    """Return a source whose options have a meaning, without reading its table; else InvalidValueError."""
+    for name in OPTIONS:
+        if not isinstance(value := getattr(source, name), str | None):
             raise InvalidValueError(f"{name} is a text in quotes, got {value!r}")
-    if of_risk and (idle := [name for name in OF_SERIES if name in given]):
-        raise ConfigurationError(f"a federation that predicts risks has no use for {idle[0]}; leave it out")
     source.timing.checked()
     return source
+
+
+keep_released(__name__)

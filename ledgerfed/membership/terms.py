@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
+from ledgerfed.membership.disclosure import DISCLOSURES
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.noise import Noise
@@ -27,7 +28,7 @@ _FLOORS: Final = {
 
 @dataclass(frozen=True, slots=True)
 class MemberTerms(Record):
-    """What a configuration promises a member; 0 or None where its task or privacy mode has no such term.
+    """What a configuration promises a member; 0 or None where its scheme or privacy mode has no such term.
 
     Any `readers` holders together can read a hidden update. `noise` is that of differential privacy.
     Neighbours see the member's model `gossip_steps` times a round.
@@ -45,13 +46,7 @@ class MemberTerms(Record):
     @classmethod
     def of(cls, config: FederationConfig) -> MemberTerms:
         """Return the terms of a configuration."""
-        found: dict[str, Any] = {}
-        if config.training is not None:
-            found |= {"gossip_steps": config.training.gossip_steps}
-        elif config.risk is not None:
-            found |= {"min_events": config.risk.min_events, "min_units": config.risk.min_units}
-        else:
-            found |= {"min_series": config.min_series}
+        found: dict[str, Any] = dict(DISCLOSURES[config.exchange].terms(config))
         if config.privacy is not None:
             found |= {"min_cases": config.privacy.min_cases, "noise": config.privacy.noise}
             found |= {"min_members": config.min_updates, "readers": config.faults + 1}

@@ -9,7 +9,7 @@ from typing import Any, Final
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import MAX_STALE_ROUNDS, FederationConfig
 from ledgerfed.protocol.document import Record, field_names
-from ledgerfed.protocol.network_basis import Training
+from ledgerfed.protocol.network_basis import Training, read_network_basis
 from ledgerfed.protocol.rule import NETWORK_RULES
 from ledgerfed.protocol.score import ONE
 
@@ -55,9 +55,14 @@ class NetworkPlan(Record):
     def of(cls, config: FederationConfig) -> NetworkPlan:
         """Return the plan that a network's configuration follows."""
         training, gates = config.training or Training(), config.gates
-        sent = training.top_k, training.bits, training.gossip_steps
-        stale = gates.stale_rounds, gates.stale_discount
-        return cls(str(config.aggregation.rule), *sent, *stale)
+        return cls(
+            rule=str(config.aggregation.rule),
+            top_k=training.top_k,
+            bits=training.bits,
+            gossip_steps=training.gossip_steps,
+            stale_rounds=gates.stale_rounds,
+            stale_discount=gates.stale_discount,
+        )
 
     def as_written(self) -> dict[str, Any]:
         """Return the values that are set, as `written` takes them; a share has its fewest digits."""
@@ -70,10 +75,10 @@ class NetworkPlan(Record):
 
     def applied(self, config: FederationConfig) -> FederationConfig:
         """Return a configuration with what this plan sets; InvalidValueError: it cannot be."""
-        basis, training = config.network, config.training
-        if basis is None or training is None:
+        training = config.training
+        if training is None:
             raise InvalidValueError(f"{config.name!r} trains no network; propose a federation file instead")
-        if basis.public is not None and self.gossip_steps:
+        if read_network_basis(config.basis).public is not None and self.gossip_steps:
             raise InvalidValueError("members that distil share no weights to average; set gossip_steps to 0")
         return replace(
             config,

@@ -103,9 +103,14 @@ def in_words(record: type) -> str:
     return re.sub("(?<=[a-z])(?=[A-Z])", " ", record.__name__.strip("_")).lower()
 
 
-@cache
 def field_names(record: type[Any]) -> tuple[str, ...]:
     """Return the names of a dataclass's fields, in order."""
+    kind: type = record  # mypy takes no class of records for a cached function's argument
+    return _names_of(kind)
+
+
+@cache
+def _names_of(record: type) -> tuple[str, ...]:
     return tuple(field.name for field in dataclasses.fields(record))
 
 

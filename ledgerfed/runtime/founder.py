@@ -6,13 +6,14 @@ from dataclasses import replace
 from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.fitness import require_fit
 from ledgerfed.ledger.rpc import JsonRpc, pausing_by
 from ledgerfed.membership.invitees import GuestBook
 from ledgerfed.membership.secure_settings import NEW_FEDERATION, hides_less, mode_of
+from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.settings_file import Founder, public_url, read_founder
+from ledgerfed.membership.task import of_another_task
 from ledgerfed.runtime.chain.access import ChainAccess, await_chain, block_seconds_in
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.founding import block_seconds, found, trial_payload
@@ -27,10 +28,7 @@ from ledgerfed.runtime.storage.directory import (
     startup_of,
 )
 from ledgerfed.runtime.storage.inputs import require_table_spared
-from ledgerfed.tasks.forecast.founding import told_founder
-from ledgerfed.tasks.network.settings import AnyDecisions, NetworkDecisions
-from ledgerfed.tasks.products import product_of, task_of
-from ledgerfed.tasks.risk.settings import RiskDecisions
+from ledgerfed.runtime.task import task_named
 
 
 def run_founder(
@@ -49,20 +47,23 @@ def run_founder(
     Raises:
         Stopped: `control.stop` ended it before its last round.
     """
-    founder, tell, pause = read_founder(decided), control.tell, control.pause
+    founder = read_founder(decided)
+    tell, pause = control.tell, control.pause
     public = founder.public_rpc if public_rpc is None else public_url("--public-rpc", public_rpc)
     require_table_spared(home, founder.source.place, *founder.places.values())
-    require_family(founder.family)  # before anybody joins, say if there is none of that name
-    founder = _checked(
-        home, replace(founder, source=replace(founder.source, keep_unusual=keep_unusual)), tell
-    )
+    _require_same_kind(home, founder)
+    founder = replace(founder, source=replace(founder.source, keep_unusual=keep_unusual))
+    founder = task_named(founder.task_name).found(home, founder, tell)
     decisions = founder.decisions
     if decisions.privacy is not None or founder.client is not None:
         _tell_terms(home, decisions, tell)
     require_only_founder(home, founder)  # before a copy of the chain runs beside the chain
     with control.running(control.stop), pausing_by(pause), ChainAccess(home, control) as chain:
-        rpc, reached = chain.host(founder, public) if by_url is None else (by_url, by_url)
-        told = for_partners(reached, public) if by_url is not None or public is not None else reached
+        if by_url is None:
+            rpc, reached = chain.host(founder, public)
+            told = reached if public is None else for_partners(reached, public)
+        else:
+            rpc, told = by_url, for_partners(by_url, public)
         with founders_door(home, founder, rpc, told, control):
             if founded(home) is None:
                 await_chain(rpc, tell, pause=pause)
@@ -78,7 +79,7 @@ def run_founder(
             run_node(home, startup, run, control, chain)
 
 
-def _tell_terms(home: Path, decisions: AnyDecisions, tell: Reporter) -> None:
+def _tell_terms(home: Path, decisions: Settings, tell: Reporter) -> None:
     """Say what the settings promise, or raise their error before anybody joins; later, that they are late."""
     file, planned = founded(home), decisions.configuration(decisions.members, BLOCK_SECONDS)
     if file is None:
@@ -89,33 +90,14 @@ def _tell_terms(home: Path, decisions: AnyDecisions, tell: Reporter) -> None:
         )
 
 
-def _checked(home: Path, founder: Founder, tell: Reporter) -> Founder:
-    """Say what the founder's files hold; return its settings with the encodings, or the basis."""
-    decisions, file = founder.decisions, founded(home)
-    if file is not None and (task_of(file.config), product_of(file.config)) != (
-        founder.task,
-        founder.product,
-    ):
-        raise ConfigurationError(
-            f"{home} belongs to {file.config.name!r}, which has another task than the settings name; choose "
-            "another directory with --dir"
-        )
-    if file is not None and (mode := mode_of(file.config.privacy)) != mode_of(decisions.privacy):
+def _require_same_kind(home: Path, founder: Founder) -> None:
+    """Raise ConfigurationError if the directory's federation has another task or privacy mode."""
+    file = founded(home)
+    if file is None:
+        return
+    if file.config.task_name != founder.task_name:
+        raise of_another_task(home, file.config)
+    if (mode := mode_of(file.config.privacy)) != mode_of(founder.decisions.privacy):
         raise ConfigurationError(
             f'{file.config.name!r} was founded with privacy = "{mode}", so set that again; {NEW_FEDERATION}'
         )
-    if isinstance(decisions, NetworkDecisions):
-        from ledgerfed.tasks.network.founding import settled
-
-        return settled(home, founder, decisions, tell)
-    if not isinstance(decisions, RiskDecisions):
-        return told_founder(home, founder, decisions, tell)
-    from ledgerfed.tasks.risk.cohort_files import told_files
-    from ledgerfed.tasks.risk.founding import settled_basis
-
-    basis = settled_basis(home, founder, tell)
-    decisions, hidden = replace(decisions, basis=basis), decisions.privacy is not None
-    if file is None:  # a node that cannot read its files would end after the founding
-        cohort = told_files(home, founder.source, founder.places, basis, tell, hidden=hidden)()
-        decisions = decisions.sized(len(cohort), cohort.units, cohort.events)
-    return replace(founder, decisions=decisions)

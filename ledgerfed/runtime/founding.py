@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import WaitTimeoutError
-from ledgerfed.exchange import Basis
 from ledgerfed.files import write_whole
 from ledgerfed.ledger.anchors import found_anchors
 from ledgerfed.ledger.chain import block_number, read_header
@@ -19,6 +18,16 @@ from ledgerfed.ledger.deployment import KEPT, creation_payload, deploy
 from ledgerfed.ledger.funding import fund_unpaid, unpaid
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.defaults import (
+    EARNED,
+    GATES,
+    MAX_COMMITTEE,
+    PRECISION_SCALE,
+    PRIOR,
+    THETA_SCALE,
+    WINDOWS,
+    fewest_updates,
+)
 from ledgerfed.membership.federation_file import (
     FOUNDED,
     FederationFile,
@@ -30,9 +39,10 @@ from ledgerfed.network import Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.anchor import AnchorPlace
-from ledgerfed.protocol.configuration import Windows
+from ledgerfed.protocol.canonical import canonical_json
+from ledgerfed.protocol.configuration import FederationConfig, Windows
 from ledgerfed.protocol.hashing import keccak, word
-from ledgerfed.protocol.reputation import reputation_tree
+from ledgerfed.protocol.reputation import Reputation, reputation_tree
 from ledgerfed.runtime.chain.access import chain_host
 from ledgerfed.runtime.control import Pause
 from ledgerfed.runtime.progress import Reporter
@@ -40,7 +50,6 @@ from ledgerfed.runtime.storage.directory import (
     NODE_PORT,
     own_signer,
 )
-from ledgerfed.tasks.forecast.defaults import configuration
 
 PACE: Final = "block.seconds"
 LOOK_SECONDS: Final = 0.5
@@ -95,7 +104,21 @@ def with_time_to_object(windows: Windows, pace: float) -> Windows:
 
 def trial_payload(members: int) -> bytes:
     """Return what would deploy a federation of so many members; its rules hardly change the gas."""
-    config = configuration("trial", Basis("y", "", 86_400, (1,)), members)
+    committee = min(members, MAX_COMMITTEE)
+    config = FederationConfig(
+        name="trial",
+        basis=canonical_json({"target": {"lags": [1]}}),
+        width=2,
+        depth=max(1, (members - 1).bit_length()),
+        committee=tuple(range(committee)),
+        min_updates=fewest_updates(committee),
+        windows=WINDOWS,
+        gates=GATES,
+        genesis_reputation=Reputation(EARNED, EARNED),
+        prior=PRIOR,
+        theta_scale=THETA_SCALE,
+        precision_scale=PRECISION_SCALE,
+    )
     addresses = tuple(keccak(word(index))[12:] for index in range(members))
     return creation_payload(config, addresses, keccak(b"model"), keccak(b"reputations"), addresses[0])
 

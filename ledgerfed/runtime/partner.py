@@ -8,10 +8,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError, WaitTimeoutError
-from ledgerfed.exchange import Basis
-from ledgerfed.forecasting.named_fit import require_family
-from ledgerfed.forecasting.training.reading import read_rows, usable
+from ledgerfed.errors import ConfigurationError, WaitTimeoutError
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership import join_client
 from ledgerfed.membership.consent import TermsFile
@@ -20,10 +17,10 @@ from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_
 from ledgerfed.membership.invitation import Invitation, fingerprint, node_document
 from ledgerfed.membership.join_client import Welcome
 from ledgerfed.membership.join_server import APPROVED
-from ledgerfed.membership.modality_tables import Places, require_among, resolved_places
+from ledgerfed.membership.modality_tables import Places, resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.secure_settings import refusal_of_open, require_as_shown
-from ledgerfed.membership.table_options import checked_source
+from ledgerfed.membership.table_options import valid_source
 from ledgerfed.membership.terms import MemberTerms
 from ledgerfed.network import Links, Peer
 from ledgerfed.network.links import contact
@@ -48,16 +45,10 @@ from ledgerfed.runtime.storage.directory import (
     require_key_kept,
     startup_of,
 )
-from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.runtime.storage.inputs import require_table_spared
-from ledgerfed.runtime.storage.member_record import MemberData
+from ledgerfed.runtime.task import Site, task_for
 from ledgerfed.store.privacy import keep_private
-from ledgerfed.tables.profile import require_magnitude
 from ledgerfed.tables.source import Source
-from ledgerfed.tasks.forecast.own_table import tell_table
-from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
-from ledgerfed.tasks.network.settings import AnyDecisions, NetworkDecisions, model_in_words
-from ledgerfed.tasks.risk.settings import RiskDecisions
 
 ASK_SECONDS: Final = 1.0
 
@@ -67,7 +58,7 @@ class Partner:
     """What a partner joins with; the fields are the options of `ledgerfed join`.
 
     None, no `peers` or `modalities`, or a source without a country keep what the directory remembers or the
-    founder names.
+    founder names. A newcomer must name a `task` that is a plug-in.
     """
 
     invitation: Invitation
@@ -80,6 +71,7 @@ class Partner:
     other_size: bool
     modalities: Places = field(default_factory=dict)
     client: OwnClient = field(default_factory=OwnClient)
+    task: str | None = None
 
 
 def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> None:
@@ -90,9 +82,7 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
         InvalidValueError: the table does not fit the federation.
         Stopped: `control.stop` ended it before its last round.
     """
-    if partner.family is not None:
-        require_family(partner.family)  # before anybody is asked for anything
-    checked_source(partner.source)
+    valid_source(partner.source)
     for url in filter(None, (partner.rpc, partner.anchor_chain)):
         require_endpoint(url)
     if partner.listen is not None:
@@ -103,6 +93,7 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
         _require_partners(home, partner.invitation)
         if (file := founded(home)) is not None:
             _require_as_invited(partner.invitation, file.config)
+            join_client.require_named(file.config.task_name, partner.task or file.config.task_name)
         partner = replace(partner, client=partner.client.resolved(Path.cwd()))
         startup = remembered(home) or _admitted(home, partner, control)
         contacts = tuple(map(contact, partner.peers)) or startup.links.contacts
@@ -118,51 +109,32 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
             modalities=resolved_places(partner.modalities) or startup.modalities,
         )
         startup = with_client(home, startup, partner.client, control.tell)
-        _require_modalities_fit(home, startup)
+        config = require_founded(home).config
+        task_for(config).check_again(replace(startup.site(home, control.tell), options={}), config)
         remember(home, startup)
         run_node(home, startup, run, control)
 
 
 def with_client(home: Path, startup: Startup, changes: OwnClient, tell: Reporter) -> Startup:
-    """Return what a partner starts with after changes of its client; ConfigurationError: they do not work.
-
-    They are tried first, so that a mistake does not replace the settings that the directory keeps.
-    """
+    """Return what a partner starts with after changes of its client; ConfigurationError: they do not work."""
     config = require_founded(home).config
-    if config.network is None:
-        _require_table(config.name, startup.source, changes)
-        return startup
-    from ledgerfed.tasks.network.own_learners import learners_of, require_suitable
-
-    own = (startup.client or OwnClient()).changed(changes)
-    data = MemberData(startup.source, horizon=startup.horizon, modalities=startup.modalities)
-    require_suitable(config.name, config.network, own, data)
-    if startup.client in (None, own):  # a newcomer's was tried before it asked
-        return replace(startup, client=own)
-    with learners_of(home, config.name, config.network, own, data, tell):
-        return replace(startup, client=own)
-
-
-def _require_table(name: str, source: Source, own: OwnClient) -> None:
-    if not own.is_empty or not source.place:
-        raise ConfigurationError(
-            f"{name!r} trains no network; name your table, and leave out --client and its options"
-        )
+    client = task_for(config).changed_client(startup.site(home, tell), config, changes)
+    return replace(startup, client=client)
 
 
 def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
-    """Check the table, make a key, and ask until it is let in; return what the node needs."""
+    """Check the files, make a key, and ask until it is let in; return what the node needs."""
     invitation, listen, tell = partner.invitation, partner.listen, control.tell
-    welcome = _patiently(partial(join_client.ask, invitation), control)
+    welcome = _patiently(partial(join_client.ask, invitation, task=partner.task), control)
     rpc, anchor_chain = _endpoints(welcome, partner.rpc, partner.anchor_chain)
     promised = welcome.decisions.configuration(welcome.decisions.members, BLOCK_SECONDS)
     _require_as_invited(invitation, promised)
     tell_privacy(tell, promised)
-    _check_files(home, partner, welcome.decisions, tell)
+    task_for(promised).check(_newcomers_site(home, partner, tell), welcome.decisions)
     signer = own_signer(home)
     url = None if listen is None else peer_url(listen)
     node = Peer(signer.address, url, tls=TlsKey(signer).vouched)
-    ask_to_join = partial(join_client.ask, invitation, node_document(node))
+    ask_to_join = partial(join_client.ask, invitation, node_document(node), partner.task)
     decisions = _patiently(ask_to_join, control).decisions
     shown = fingerprint(signer.address)
     tell("asked", f"asked to join {decisions.name!r} as {invitation.name!r}", name=invitation.name)
@@ -192,9 +164,10 @@ def _require_partners(home: Path, invitation: Invitation) -> None:
     names = {} if file is None else {peer.address: peer.name for peer in file.members}
     note = read_door_note(home)
     inviters = {*names, note and note.inviter}  # the inviter may have left since
+    is_as_invited = invitation.founder in inviters and names.get(address) == invitation.name
     if address == invitation.founder:
         whose = "the inviter" if (home / JOINED).exists() else "the founder"
-    elif file is not None and (invitation.founder not in inviters or names.get(address) != invitation.name):
+    elif file is not None and not is_as_invited:
         whose = f"{names.get(address) or 'another member'!r} in {file.config.name!r}"
     else:
         return
@@ -227,62 +200,16 @@ def _patiently(ask: Callable[[], Welcome], control: Control) -> Welcome:
             control.pause(ASK_SECONDS)
 
 
-def _require_modalities_fit(home: Path, startup: Startup) -> None:
-    """Raise ConfigurationError if a modality is named that the directory's federation does not have."""
-    if startup.modalities and (config := require_founded(home).config).network is None:
-        basis = Basis.from_bytes(config.basis) if config.risk is None else config.risk
-        require_among(startup.modalities, [encoding.name for encoding in basis.encodings])
-
-
-def _check_files(home: Path, partner: Partner, decisions: AnyDecisions, tell: Reporter) -> None:
-    """Hold the partner's files against what was decided, before anybody is asked for anything."""
-    if isinstance(decisions, NetworkDecisions):
-        _check_client(home, partner, decisions, tell)
-        return
-    _require_table(decisions.name, partner.source, partner.client)
-    if not isinstance(decisions, RiskDecisions):
-        _check_table(home, partner, decisions, tell)
-        return
-    from ledgerfed.tasks.risk.cohort_files import told_files
-
-    if partner.family or partner.other_size or partner.source.keep_unusual:
-        raise ConfigurationError(
-            f"{decisions.name!r} predicts risks; leave out --family, --other-size and --keep-unusual"
-        )
-    checked_source(partner.source, of_risk=True)
-    basis = decisions.require_basis()
-    require_among(partner.modalities, basis.modalities)
-    source, places = partner.source.resolved(), resolved_places(partner.modalities)
-    told_files(home, source, places, basis, tell, hidden=decisions.privacy is not None)
-
-
-def _check_client(home: Path, partner: Partner, decisions: NetworkDecisions, tell: Reporter) -> None:
-    from ledgerfed.tasks.network.own_learners import learners_of
-
-    basis, source = decisions.require_basis(), decisions.source_of(partner.source.resolved())
-    tell("model", f"{decisions.name!r} trains {model_in_words(basis)}")
-    if basis.builtin is None and (partner.family or partner.other_size or source != Source(source.place)):
-        raise ConfigurationError(
-            f"the members of {decisions.name!r} train clients of their own; leave out the options of tables"
-        )
-    data = MemberData(source, horizon=decisions.horizon, modalities=resolved_places(partner.modalities))
-    with learners_of(home, decisions.name, basis, partner.client, data, tell):
-        tell("client", "your client fits it")
-
-
-def _check_table(home: Path, partner: Partner, decisions: Decisions, tell: Reporter) -> None:
-    require_among(partner.modalities, decisions.modalities)
-    places = resolved_places(partner.modalities)
-    rows = read_rows(decisions.source_of(partner.source), decisions.basis(), places, work_in(home, tell))
-    tell_table(tell, rows, decisions.min_series)
-    if decisions.tells_variation:
-        tell("note", f"the members of {decisions.name!r} share their yearly seasonality; {VARIATION_IS_TOLD}")
-    usable(rows, decisions.basis())  # a node that cannot read its rows would end after the founding
-    if decisions.magnitude is not None and not partner.other_size:
-        try:
-            require_magnitude(rows, decisions.magnitude)
-        except InvalidValueError as error:
-            raise InvalidValueError(f"{error} with --other-size") from error
+def _newcomers_site(home: Path, partner: Partner, tell: Reporter) -> Site:
+    options = {"family": partner.family, "other_size": partner.other_size}
+    return Site(
+        home=home,
+        source=partner.source,
+        tell=tell,
+        modalities=partner.modalities,
+        client=partner.client,
+        options={name: value for name, value in options.items() if value},
+    )
 
 
 def _await_seat(

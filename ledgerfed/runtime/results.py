@@ -3,28 +3,25 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Any
 
-from ledgerfed.protocol.network_basis import NETWORK
-from ledgerfed.tasks.any_risk import open_any_risk
-from ledgerfed.tasks.forecast.member import Member, open_node
-from ledgerfed.tasks.network.member import NetworkMember, open_network
-from ledgerfed.tasks.products import is_risk, product_in
-from ledgerfed.tasks.risk.member import RiskMember
-
-if TYPE_CHECKING:
-    from ledgerfed.tasks.transformer.risk_member import TransformerRiskMember
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.runtime.storage.member_record import remembered
+from ledgerfed.runtime.task import task_for
+from ledgerfed.store.directory_version import require_known
 
 
-def open_member(directory: str | Path) -> Member | RiskMember | TransformerRiskMember | NetworkMember:
-    """Open a node's directory, whether the node runs or not.
+def open_member(directory: str | Path) -> Any:
+    """Open a node's directory, whether the node runs or not; the result is its task's.
 
-    A risk federation's gives a `RiskMember`, or with the Transformer a `TransformerRiskMember`; that of
-    members with their own clients a `NetworkMember`.
+    That is a `Member` for forecasts, a `RiskMember` or `TransformerRiskMember` for risks, and a
+    `NetworkMember` for members with their own clients.
     Raises:
         NotFoundError: no node has run there.
         ConfigurationError: the directory's record is damaged.
     """
-    if product_in(directory) == NETWORK:
-        return open_network(directory)
-    return open_any_risk(directory) if is_risk(directory) else open_node(directory)
+    home = Path(directory)
+    require_known(home)
+    if not (home / FOUNDED).is_file():
+        remembered(home)  # it says what the directory lacks
+    return task_for(read_federation_file(home / FOUNDED).config).open(home)

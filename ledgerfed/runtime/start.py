@@ -6,24 +6,29 @@ from dataclasses import replace
 from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership.door_note import read_door_note
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_file import Founder, read_founder
 from ledgerfed.network.peer import peer_url
-from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.partner import with_client
 from ledgerfed.runtime.storage.closing import settle_founders_privacy
-from ledgerfed.runtime.storage.directory import CHAIN_PORT, held, remember, remembered, require_key_kept
+from ledgerfed.runtime.storage.directory import (
+    CHAIN_PORT,
+    founded,
+    held,
+    remember,
+    remembered,
+    require_key_kept,
+)
 from ledgerfed.runtime.storage.inputs import require_table_spared
+from ledgerfed.runtime.task import task_for
 from ledgerfed.store.chain_place import OWN_CHAIN, read_place, remembered_chain
 from ledgerfed.store.privacy import keep_private
-from ledgerfed.tasks.products import product_in
 
 
 def start_node(
@@ -53,8 +58,6 @@ def start_node(
     for url in (rpc, anchor_chain):
         if url is not None:
             require_endpoint(url)
-    if family is not None:
-        require_family(family)
     if listen is not None:
         peer_url(listen)
     with held(directory):
@@ -73,9 +76,9 @@ def start_node(
         if public_rpc is not None:
             raise ConfigurationError(f"--public-rpc is for the founder, and {directory} is a partner's node")
         require_table_spared(directory, startup.source.place, *startup.modalities.values())
-        if family is not None and (product := product_in(directory)) not in (None, FORECAST):
-            does = "predicts risks" if product == RISK else "trains its members' own clients"
-            raise ConfigurationError(f"the federation of {directory} {does}; leave out --family")
+        if family is not None and (federation := founded(directory)) is not None:
+            site = replace(startup.site(directory, control.tell), options={"family": family})
+            task_for(federation.config).check_again(site, federation.config)
         if not client.is_empty:
             startup = with_client(directory, startup, client, control.tell)
         if private:

@@ -14,15 +14,15 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.task import TaskSettings, load_task, task_of_federation
-from ledgerfed.released import keep_released
 
 if TYPE_CHECKING:
     from ledgerfed.membership.modality_tables import Places
+    from ledgerfed.membership.settings import Settings
     from ledgerfed.membership.settings_file import Founder
     from ledgerfed.node.agent import NodeAgent
     from ledgerfed.node.context import NodeContext
@@ -77,6 +77,9 @@ class Recorder(Protocol):
 class Task(TaskSettings):
     """A task from `init` to its results. What a member can mend raises a LedgerFedError with the remedy."""
 
+    INIT_OPTIONS: ClassVar[tuple[str, ...]] = ()
+    """The `options` of a `Request` that the task takes; `init` refuses any other."""
+
     @abstractmethod
     def propose(self, request: Request) -> Proposal:
         """Return the settings that the founder's files suggest, for `init` to write."""
@@ -86,11 +89,18 @@ class Task(TaskSettings):
         del home, tell
         return founder
 
+    def preview(self, home: Path, founder: Founder, tell: Reporter) -> tuple[Settings, str]:
+        """Return the settings that `found` would give now, and a remark for `config show`; keep nothing."""
+        del home, tell
+        return founder.decisions, ""
+
     def check(self, site: Site, settings: Any) -> None:
         """Hold a newcomer's files and options against the founder's settings, before it asks to join."""
+        refuse_options(site.options, settings.task_name())
 
     def check_again(self, site: Site, config: FederationConfig) -> None:
         """Hold the modalities and options that a partner names for a later start against its federation."""
+        refuse_options(site.options, config.task_name)
 
     def changed_client(self, site: Site, config: FederationConfig, changes: OwnClient) -> OwnClient | None:
         """Return the `client` that a partner's directory remembers after these changes, once they work."""
@@ -121,6 +131,12 @@ class Task(TaskSettings):
         raise NotFoundError(f"the task of {home}'s federation has no results to open")
 
 
+def refuse_options(options: Iterable[str], task: str) -> None:
+    """Raise ConfigurationError if there is any option, since a task has no use for these."""
+    for name in options:
+        raise ConfigurationError(f"the task {task!r} has no use for --{name.replace('_', '-')}; leave it out")
+
+
 def task_named(name: object) -> Task:
     """Return the task of that name; raises what `membership.task.load_task` raises."""
     return _whole(load_task(name))
@@ -135,6 +151,3 @@ def _whole(task: TaskSettings) -> Task:
     if not isinstance(task, Task):
         raise ConfigurationError(f"{type(task).__name__} is no subclass of ledgerfed.tasks.interface.Task")
     return task
-
-
-keep_released(__name__)

@@ -8,8 +8,8 @@ from pathlib import Path
 
 from ledgerfed.errors import NewerVersionError, NotFoundError
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.network_basis import NETWORK
-from ledgerfed.protocol.task import FORECAST, RISK
+from ledgerfed.protocol.network_basis import NETWORK, read_network_basis
+from ledgerfed.protocol.task import FORECAST, RISK, TRANSFORMER
 
 
 def inputs_of(builtin: str) -> str:
@@ -20,15 +20,11 @@ def inputs_of(builtin: str) -> str:
     raise NewerVersionError("the federation trains a built-in model that is unknown here; upgrade ledgerfed")
 
 
-def task_of(config: FederationConfig) -> str:
-    """Return the founder's setting `task`."""
-    return NETWORK if config.network is not None else FORECAST if config.risk is None else RISK
-
-
 def product_of(config: FederationConfig) -> str:
-    """Return what members get: FORECAST or RISK, also from the Transformer, or a NETWORK's weights."""
-    network = config.network
-    return task_of(config) if network is None or network.builtin is None else inputs_of(network.builtin)
+    """Return what members get: FORECAST or RISK, also from the Transformer; else the name of their task."""
+    if config.task_name != TRANSFORMER:
+        return config.task_name
+    return inputs_of(read_network_basis(config.basis).builtin or "")
 
 
 def product_in(directory: str | Path) -> str | None:
@@ -43,13 +39,19 @@ def product_in(directory: str | Path) -> str | None:
 
 def is_risk(directory: str | Path) -> bool:
     """Return whether the federation of a directory predicts risks; false before the founding."""
-    return product_in(directory) == "risk"
+    return product_in(directory) == RISK
 
 
 def require_own_data(directory: str | Path) -> None:
-    """Raise NotFoundError if the members of a directory's federation train clients of their own."""
-    if product_in(directory) == "network":
+    """Raise NotFoundError if a directory's federation has neither forecasts nor risks."""
+    product = product_in(directory)
+    if product == NETWORK:
         raise NotFoundError(
             f"the members of {directory}'s federation train clients of their own, so ledgerfed has no "
             "forecasts or risks; `ledgerfed models --export FILE` writes the certified weights"
+        )
+    if product not in (None, FORECAST, RISK):
+        raise NotFoundError(
+            f"the federation of {directory} runs the task {product!r}, which has no forecasts or risks; "
+            "`ledgerfed.open` gives its results in Python"
         )

@@ -13,8 +13,9 @@ from support.node_processes import called, write_tables
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.door_note import DoorNote
 from ledgerfed.membership.epochs import resized
+from ledgerfed.membership.founder_file import NO_TABLE
 from ledgerfed.membership.own_client import OwnClient, named_options
-from ledgerfed.membership.settings_file import NO_TABLE, read_founder
+from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.membership.vector_plan import NetworkPlan, share_of
 from ledgerfed.network import Links
 from ledgerfed.protocol.score import ONE

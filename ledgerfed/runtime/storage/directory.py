@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.membership.own_client import OwnClient
     from ledgerfed.membership.settings import Settings
+    from ledgerfed.runtime.progress import Reporter
+    from ledgerfed.runtime.task import Site
     from ledgerfed.tables.source import Source
 
 DEFAULT_NODE: Final = Path("ledgerfed-node")
@@ -70,8 +72,8 @@ class Startup:
     `rpc` is the chain's URL, `address` where others can dial the node (HOST:PORT; None: it only dials them),
     `news_rows` how many new rows make a round worth it, `horizon` how many rows ahead the node forecasts
     then, `links` whom it dials, `anchor_chain` the URL of the chain with the anchors, if there are any, and
-    `family` the name of its model family, or "auto". `modalities` has the member's file of each. In a
-    network federation, `client` has the settings of the member's worker.
+    `family` the name of its model family, or "auto". `modalities` has the member's file of each.
+    `client` names the member's own code and options.
     """
 
     rpc: str
@@ -95,18 +97,33 @@ class Startup:
         """Where the node listens for them, as HOST:PORT."""
         return None if self.address is None else listening(self.address)
 
+    def site(self, home: Path, tell: Reporter) -> Site:
+        """Return what the member of this directory brings to its task."""
+        from ledgerfed.membership.own_client import OwnClient
+        from ledgerfed.runtime.task import Site
+
+        return Site(
+            home=home,
+            source=self.source,
+            tell=tell,
+            modalities=self.modalities,
+            client=self.client or OwnClient(),
+            options={"family": self.family, "news_rows": self.news_rows, "horizon": self.horizon},
+        )
+
 
 def startup_of(decisions: Settings, rpc: str, address: str | None, source: Source, links: Links) -> Startup:
-    """Return what a node starts with under these decisions; only forecasts count rows and holidays."""
-    from ledgerfed.tasks.forecast.settings import Decisions
-    from ledgerfed.tasks.network.settings import NetworkDecisions
-
-    rows = 1, 1
-    if isinstance(decisions, Decisions):
-        rows, source = (decisions.news_rows, decisions.horizon), decisions.source_of(source)
-    elif isinstance(decisions, NetworkDecisions):
-        rows, source = (1, decisions.horizon), decisions.source_of(source)
-    return Startup(rpc, address, source, *rows, links, decisions.anchor_chain)
+    """Return what a node starts with under these decisions."""
+    options = {"news_rows": 1, "horizon": 1} | decisions.startup_options()
+    return Startup(
+        rpc=rpc,
+        address=address,
+        source=decisions.source_of(source),
+        news_rows=options["news_rows"],
+        horizon=options["horizon"],
+        links=links,
+        anchor_chain=decisions.anchor_chain,
+    )
 
 
 def make_private(home: Path) -> None:

@@ -1,4 +1,9 @@
-"""The default configuration of a new federation that forecasts."""
+"""The default configuration of a new federation that forecasts.
+
+It follows from the number of members and the basis, which `exchange.features` chooses. `init`, `simulate`,
+the demonstration and the attack tables all use it. The thresholds that depend on chance are derived in
+`tasks.forecast.thresholds`; `python -m studies.gate_limits` prints how near honest members come.
+"""
 
 from __future__ import annotations
 

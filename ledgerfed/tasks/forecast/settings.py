@@ -11,13 +11,11 @@ from ledgerfed.exchange.basis import ANY, HELD, PAST, VARIATION, ChannelTerm
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.exchange.observed import Observed
 from ledgerfed.limits import MOST_HORIZON
-from ledgerfed.membership.defaults import WINDOWS
-from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.settings import Settings
-from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.protocol.configuration import MAX_SERIES, FederationConfig
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import require_range
+from ledgerfed.released import keep_positions
 from ledgerfed.series.frequency import YEAR, Frequency, Rule
 from ledgerfed.tables.dataframe import KNOWN
 from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY, has_holidays, require_country
@@ -32,9 +30,9 @@ _USUAL: Final = {"observed": [], "encodings": [], "rule": Rule.SECONDS.value, "c
 """Keys that are written only if they have another value: earlier releases refuse them."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Decisions(Settings):
-    """The founder's decisions, as `federation.toml` explains them (`founding.file`); times are in seconds.
+    """The founder's decisions, as `federation.toml` explains them; times are in seconds.
 
     The reasons are in ADR 25, ADR 29 (`min_series`), ADR 46 (`anchor_every`) and docs/forecasting.md.
     `encodings` are those of the modalities in `observed`; the founder's node makes them from its files.
@@ -42,7 +40,6 @@ class Decisions(Settings):
     of `country` apply to members that name none of their own.
     """
 
-    name: str
     target: str
     unit: str
     step: int
@@ -51,24 +48,14 @@ class Decisions(Settings):
     rows: int
     horizon: int
     every: int
-    members: int
-    most: int = 64
     min_series: int = 1
     logarithm: bool = False
     magnitude: int | None = None
-    topology: str = FULL
-    degree: int = DEGREE
-    anchor_every: int = 0
-    anchor_chain: str = ""
-    fork_depth: int = WINDOWS.challenge
-    closed: bool = False
-    leaves_on_chain: bool = False
     observed: tuple[Observed, ...] = ()
     encodings: tuple[Encoding, ...] = ()
     rule: Rule = Rule.SECONDS
     country: str = ""
     yearly: bool = False
-    privacy: SecureSettings | None = None
 
     def __post_init__(self) -> None:
         self.require_terms()
@@ -130,6 +117,10 @@ class Decisions(Settings):
         """Return a member's source with the federation's country, unless it names one."""
         return replace(own, country=own.country or self.country or None)
 
+    def startup_options(self) -> dict[str, int]:
+        """Return how many new rows start a round, and how many rows ahead members forecast."""
+        return {"news_rows": self.news_rows, "horizon": self.horizon}
+
     def document(self) -> dict[str, Any]:
         """Return the JSON object."""
         found = Settings.document(self).items()
@@ -139,9 +130,14 @@ class Decisions(Settings):
         """Return the columns of the shared model."""
         numbers = [ChannelTerm(KNOWN, (name,), 0, HELD) for name in self.columns]
         flags = [ChannelTerm(KNOWN, (name,), 0, ANY) for name in self.flags]
-        known = [*numbers, *flags, *[PUBLIC_HOLIDAY] * bool(self.country)]
+        holidays = [PUBLIC_HOLIDAY] if self.country else []
+        known = [*numbers, *flags, *holidays]
         return shared_columns(
-            *(self.target, self.unit, self.frequency, self.rows, known),
+            self.target,
+            self.unit,
+            self.frequency,
+            self.rows,
+            known,
             logarithm=self.logarithm,
             observed=self.observed,
             encodings=self.encodings,
@@ -155,3 +151,6 @@ class Decisions(Settings):
         if self.privacy is None:
             return config
         return self.privacy.applied(config, forecast_privacy(self.basis(), self.rows))
+
+
+keep_positions(Decisions)

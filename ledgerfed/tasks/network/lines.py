@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
-from pathlib import Path
+from dataclasses import replace
 from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.founder_file import FounderFile, setting_lines
 from ledgerfed.membership.modality_tables import spelled
-from ledgerfed.membership.own_client import TRANSFORMER, OwnClient
+from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.table_options import OPTIONS
+from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.document import field_names
-from ledgerfed.protocol.network_basis import NETWORK
-from ledgerfed.tasks.network.settings import NetworkDecisions
+from ledgerfed.tasks.network.settings import NO_SECURE_SUMS, WINDOW_SECONDS, NetworkDecisions
 
 _OF_ROUNDS: Final = {
     "rule": "how the admitted updates become the next model; docs/networks.md lists the rules",
@@ -50,8 +50,8 @@ _OF_NODE: Final = (
 
 def network_text(decisions: NetworkDecisions, inputs: str | None) -> str:
     """Return the lines on rounds; `inputs` is the task whose files the built-in Transformer reads."""
-    text = f'task = "{NETWORK}"\n' + _lines(decisions.plan.as_written(), _OF_ROUNDS)
-    text += _lines({name: getattr(decisions, name) for name in _OF_WINDOWS}, _OF_WINDOWS)
+    text = setting_lines(decisions.CONSTANTS) + setting_lines(decisions.plan.as_written(), _OF_ROUNDS)
+    text += setting_lines({name: getattr(decisions, name) for name in _OF_WINDOWS}, _OF_WINDOWS)
     if inputs is None:
         return text
     return f"{text}transformer = {spelled(inputs)}  # members train the built-in model for this task\n"
@@ -62,35 +62,46 @@ def client_text(client: OwnClient) -> str:
     values = {name: getattr(client, name) for name in _OF_CLIENT} | {"time_limit": client.seconds}
     if client.spec is None:
         values |= {"client": None, "config": client.config or None}
-    return _lines({name: value for name, value in values.items() if value is not None}, _OF_CLIENT)
+    return setting_lines(values, _OF_CLIENT)
 
 
-def own_client(
-    own: Mapping[str, Any], above: Collection[str], file: Path, task: str | None
-) -> OwnClient | None:
-    """Return the client in `[own]`; InvalidValueError: a key is misplaced or malformed.
+def without_rounds(file: FounderFile) -> tuple[FounderFile, dict[str, Any]]:
+    """Return the file without its rounds' plan and windows, and those as fields of its decisions."""
+    if file.privacy is not None:
+        raise InvalidValueError(NO_SECURE_SUMS)
+    shared = dict(file.shared)
+    rounds: dict[str, Any] = {name: shared.pop(name) for name in WINDOW_SECONDS if name in shared}
+    rounds["plan"] = NetworkPlan.taken_from(shared)
+    return replace(file, shared=shared), rounds
 
-    `above` are the file's other keys. `task` is that of the Transformer or NETWORK; None without a network.
-    """
-    given = {name: own[name] for name in field_names(OwnClient) if name in own}
-    misplaced = [name for name in (*_OF_ROUNDS, *_OF_WINDOWS, "transformer") if name in own]
-    mine = [name for name in field_names(OwnClient) if name in above]
-    if task is None:
-        for name in (*mine, *given):
-            raise InvalidValueError(f'{name} needs task = "{NETWORK}"; remove it')
-        return None
-    for name in misplaced:
+
+def read_client(file: FounderFile) -> OwnClient:
+    """Return the client in `[own]`; InvalidValueError: a key is misplaced or malformed."""
+    own, of_client = file.own, field_names(OwnClient)
+    for name in filter(own.__contains__, (*_OF_ROUNDS, *_OF_WINDOWS, "transformer")):
         raise InvalidValueError(f"{name} concerns all members; move it above [own]")
-    for name in mine:
+    for name in filter(file.written.__contains__, of_client):
         raise InvalidValueError(f"{name} concerns your own node; move it below [own]")
-    for name in sorted(own.keys() - {*given, *_OF_NODE, *OPTIONS}):
+    for name in sorted(own.keys() - {*of_client, *_OF_NODE, *OPTIONS}):
         raise InvalidValueError(f"{name} is no setting of [own]; a client's are {', '.join(_OF_CLIENT)}")
-    if task == NETWORK and given.get("client", TRANSFORMER) == TRANSFORMER:
+    return file.optional_client() or OwnClient()
+
+
+def read_own_client(file: FounderFile) -> OwnClient:
+    """Return the client in `[own]`, which must name the founder's own code; raises as `read_client`."""
+    client = read_client(file)
+    if client.spec is None:
         raise InvalidValueError('client in [own] names your client, such as "client.py:make_client"; set it')
-    if task != NETWORK and "public" in given:
-        raise InvalidValueError("public is for a client of your own; remove it, or remove transformer")
-    return OwnClient(**given).resolved(file.parent)
+    return client
 
 
-def _lines(values: Mapping[str, Any], comments: Mapping[str, str]) -> str:
-    return "".join(f"{name} = {spelled(value)}  # {comments[name]}\n" for name, value in values.items())
+def require_no_tables(file: FounderFile) -> None:
+    """Raise InvalidValueError if the file of a founder with its own client has a key on tables."""
+    shared = file.shared.keys() & {"target", "horizon", "country"}
+    own = file.own.keys() & {"data", "family", *OPTIONS}
+    modalities = [f"[modalities.{name}]" for name in file.modalities]
+    for name in (*sorted(shared | own), *modalities):
+        raise InvalidValueError(
+            f"{name} has no effect, as your client reads its own data; remove it, or give it to the client "
+            "in `options`"
+        )

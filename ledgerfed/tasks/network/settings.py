@@ -12,20 +12,16 @@ from typing import Annotated, ClassVar, Final, Self
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.limits import MOST_HORIZON
-from ledgerfed.membership.defaults import WINDOWS
-from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.settings import FEWEST_BLOCKS, FEWEST_MEMBERS, MOST_FOUNDERS, Settings
 from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, field_names
 from ledgerfed.protocol.network_basis import NETWORK, NetworkBasis, Training
 from ledgerfed.protocol.privacy import SECURE_SUM
-from ledgerfed.protocol.task import RISK
+from ledgerfed.protocol.task import TRANSFORMER
+from ledgerfed.released import keep_positions
 from ledgerfed.tables.source import Source
-from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.network.defaults import NETWORK_WINDOWS, network_config
-from ledgerfed.tasks.risk.settings import RiskDecisions
 
 NO_SECURE_SUMS: Final = (
     f'privacy = "{SECURE_SUM}" is not for networks, whose validators must read each update to score it; use '
@@ -34,9 +30,10 @@ NO_SECURE_SUMS: Final = (
 WINDOW_SECONDS: Final = ("commit_seconds", "score_seconds", "certify_seconds")
 MOST_SECONDS: Final = 86_400
 _MOST_BLOCKS: Final = 1_000_000
+_USUAL_PLAN: Final = NetworkPlan()
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class NetworkDecisions(Settings):
     """The decisions that partners receive; `basis` is None until the founder's node has made it.
 
@@ -45,9 +42,7 @@ class NetworkDecisions(Settings):
     """
 
     CONSTANTS: ClassVar = {"task": NETWORK}
-    name: str
-    members: int
-    plan: NetworkPlan = NetworkPlan()
+    plan: NetworkPlan = _USUAL_PLAN
     basis: NetworkBasis | None = None
     commit_seconds: int = NETWORK_WINDOWS.commit
     score_seconds: int = NETWORK_WINDOWS.score
@@ -55,15 +50,6 @@ class NetworkDecisions(Settings):
     target: str = "weights"
     horizon: Annotated[int, 1, MOST_HORIZON] = 1
     country: str = ""
-    most: int = 64
-    topology: str = FULL
-    degree: int = DEGREE
-    anchor_every: int = 0
-    anchor_chain: str = ""
-    fork_depth: int = WINDOWS.challenge
-    closed: bool = False
-    leaves_on_chain: bool = False
-    privacy: SecureSettings | None = None
 
     def __post_init__(self) -> None:
         if self.privacy is not None:
@@ -75,10 +61,19 @@ class NetworkDecisions(Settings):
         Record.__post_init__(self)
 
     @classmethod
-    def beside(cls, linear: Decisions | RiskDecisions, plan: NetworkPlan) -> NetworkDecisions:
+    def beside(cls, linear: Settings, plan: NetworkPlan) -> Self:
         """Return the decisions to train the built-in Transformer on the files of a linear task."""
         shared = {*field_names(cls)} & {*field_names(type(linear))} - {"basis"}
         return cls(plan=plan, **{name: getattr(linear, name) for name in shared})
+
+    def task_name(self, inputs: Settings | None = None) -> str:
+        """Return the task that runs these settings: the Transformer has `inputs`, or is in the basis."""
+        has_builtin_model = self.basis is not None and self.basis.builtin is not None
+        return TRANSFORMER if has_builtin_model or inputs is not None else Settings.task_name(self)
+
+    def startup_options(self) -> dict[str, int]:
+        """Return how many rows ahead members forecast."""
+        return {"horizon": self.horizon}
 
     def source_of(self, own: Source) -> Source:
         """Return a member's source with the federation's country, unless it names one."""
@@ -108,15 +103,6 @@ class NetworkDecisions(Settings):
         return replace(self, plan=plan, members=max(FEWEST_MEMBERS, min(members, MOST_FOUNDERS)))
 
 
-AnyDecisions = Decisions | RiskDecisions | NetworkDecisions
-
-
-def decisions_class(document: object) -> type[AnyDecisions]:
-    """Return the class that reads the decisions in a JSON object."""
-    task = document.get("task") if isinstance(document, dict) else None
-    return RiskDecisions if task == RISK else NetworkDecisions if task == NETWORK else Decisions
-
-
 def model_in_words(basis: NetworkBasis) -> str:
     """Return what a federation with this basis trains."""
     if basis.public is not None:
@@ -125,3 +111,6 @@ def model_in_words(basis: NetworkBasis) -> str:
     what = "a model" if basis.builtin is None else "the built-in Transformer"
     shards = f"{len(basis.initial)} shard{'s' * (len(basis.initial) > 1)}"
     return f"{what} of {basis.size:,} values in {len(basis.tensors)} tensors and {shards}"
+
+
+keep_positions(NetworkDecisions)

@@ -12,9 +12,10 @@ from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import write_whole
 from ledgerfed.membership.settings_file import Founder
+from ledgerfed.membership.table_options import OF_SERIES, valid_source
 from ledgerfed.modalities.encoder import Work
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.risk_basis import RiskBasis
@@ -24,8 +25,9 @@ from ledgerfed.risk.units import FEWEST_VALUES
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import BASIS, founded
 from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.cohort_files import risk_data
-from ledgerfed.tasks.risk.settings import RiskPlan
+from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
 
 
 def proposed(
@@ -40,9 +42,10 @@ def proposed(
         ConfigurationError: an encoder has other weights than the founder's settings name.
     """
     plan, modalities = asdict(founder.plan or RiskPlan()), founder.modalities
-    coarse = not plan.pop("publish_units") and founder.decisions.privacy is not None
+    publishes_units = plan.pop("publish_units")
+    coarse = founder.decisions.privacy is not None and not publishes_units
     options = RiskOptions(
-        outcome=founder.decisions.target,
+        outcome=decisions_of(founder).target,
         encoders={name: one.chosen for name, one in modalities.items()},
         units={name: one.units for name, one in modalities.items() if one.units},
         **plan,
@@ -54,6 +57,12 @@ def proposed(
     for encoding in basis.encodings:
         modalities[encoding.name].require_weights(encoding)
     return basis, tuple(notes)
+
+
+def decisions_of(founder: Founder) -> RiskDecisions:
+    """Return the decisions of a risk federation's founder."""
+    assert isinstance(founder.decisions, RiskDecisions)
+    return founder.decisions
 
 
 def ranges_in_words(basis: RiskBasis, *, summed: int = 0) -> Iterator[str]:
@@ -118,4 +127,23 @@ def _settings(founder: Founder) -> str:
     modalities = {name: asdict(replace(one, data="")) for name, one in founder.modalities.items()}
     plan = asdict(founder.plan or RiskPlan())
     mode = [] if founder.decisions.privacy is None else [SECURE_SUM]
-    return json.dumps([founder.decisions.target, plan, modalities, *mode], sort_keys=True, default=str)
+    return json.dumps([decisions_of(founder).target, plan, modalities, *mode], sort_keys=True, default=str)
+
+
+def outcomes_source(source: Source) -> Source:
+    """Return the source of a member's outcomes; ConfigurationError: it has an option of series."""
+    for name in OF_SERIES:
+        if isinstance(getattr(source, name), str):
+            raise ConfigurationError(f"a federation that predicts risks has no use for {name}; leave it out")
+    return valid_source(source)
+
+
+def about_units(file: Path, *, published: bool) -> str:
+    """Return the note on the shared units of a risk model."""
+    what = "the centre and scale of each of your features"
+    if published:
+        return f"{what} will be public as the shared units; `ledgerfed config show` lists them"
+    return (
+        f"members need shared units: {what}. `ledgerfed config show` lists them; set `publish_units = true` "
+        f"in {file} to publish them"
+    )

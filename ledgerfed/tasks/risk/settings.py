@@ -11,13 +11,11 @@ from math import log2
 from typing import Any, ClassVar, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.membership.defaults import WINDOWS
-from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.settings import Settings
-from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
 from ledgerfed.protocol.task import RISK
+from ledgerfed.released import keep_positions
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.noise_defaults import with_noise
 from ledgerfed.tasks.risk.sum_defaults import with_risk_sums
@@ -55,24 +53,13 @@ class RiskPlan:
         return cls(**given | {name: str(given[name]) for name in numbers})
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class RiskDecisions(Settings):
     """The decisions that partners receive; `basis` is None until the founder's node has made it."""
 
     CONSTANTS: ClassVar = {"task": RISK}
-    name: str
     target: str
-    members: int
     basis: RiskBasis | None = None
-    most: int = 64
-    topology: str = FULL
-    degree: int = DEGREE
-    anchor_every: int = 0
-    anchor_chain: str = ""
-    fork_depth: int = WINDOWS.challenge
-    closed: bool = False
-    leaves_on_chain: bool = False
-    privacy: SecureSettings | None = None
 
     def __post_init__(self) -> None:
         self.require_terms()
@@ -114,3 +101,6 @@ class RiskDecisions(Settings):
         cases = wanted.cases or cases
         batches = risk_privacy(self.require_basis(), cases, patients, wanted.batches, expected).batches
         return replace(self, privacy=replace(wanted, cases=cases, patients=patients, batches=batches))
+
+
+keep_positions(RiskDecisions)

@@ -1,4 +1,4 @@
-"""The built-in Transformer on a node that forecasts: the functions of `tasks.transformer.inputs.Builtin`."""
+"""The built-in Transformer on a node that forecasts: the functions of `inputs.Inputs`."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from ledgerfed.membership.modality_tables import require_among
 from ledgerfed.neural.forecast_plan import plan_for, read_plan
 from ledgerfed.neural.forecast_windows import Windows, trainable
 from ledgerfed.neural.schedule import Schedule
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.refresh import ForecastRecord as Renewing
@@ -83,7 +84,7 @@ def client(
     return ForecastClient(plan, windows, schedule)
 
 
-def keeper(
+def recorder(
     home: Path,
     data: MemberData,
     names: Callable[[], dict[int, str]],
@@ -92,3 +93,6 @@ def keeper(
 ) -> Renewing:
     """Return what renews the member's forecasts."""
     return Renewing(home, data, names, tell, say)
+
+
+keep_released(__name__)

@@ -1,6 +1,6 @@
 """What the built-in Transformer needs of a member's directory, for forecasts and for risks.
 
-The basis says which of the two it is (`tasks.network.settings.inputs_of`). It names no code: the two
+The basis says which of the two it is (`tasks.products.inputs_of`). It names no code: the two
 modules are fixed here, and neither imports PyTorch before its client is made.
 """
 
@@ -26,7 +26,7 @@ _MODULES: Final = {
 }
 
 
-class Builtin(Protocol):
+class Inputs(Protocol):
     """The functions of either module; `home` is the member's directory, and paths in `data` are absolute."""
 
     def describe(self, home: Path, founder: Founder, tell: Reporter) -> str:
@@ -41,7 +41,7 @@ class Builtin(Protocol):
     def worker(self, home: Path, builtin: str, data: MemberData) -> tuple[str, Mapping[str, Any]]:
         """Return the spec and the options of the member's `WorkerClient`; the founder's gives the genesis."""
 
-    def keeper(
+    def recorder(
         self,
         home: Path,
         data: MemberData,
@@ -52,6 +52,6 @@ class Builtin(Protocol):
         """Return what keeps the member's record, which `data` continues, from round to round."""
 
 
-def builtin_for(task: str) -> Builtin:
-    """Return the Transformer for the inputs of a linear task."""
-    return cast("Builtin", import_module(_MODULES[task]))
+def inputs_for(task: str) -> Inputs:
+    """Return the module for the files of a linear task."""
+    return cast("Inputs", import_module(_MODULES[task]))

@@ -1,4 +1,4 @@
-"""The built-in Transformer on a node that predicts risks: the functions of `inputs.Builtin`."""
+"""The built-in Transformer on a node that predicts risks: the functions of `inputs.Inputs`."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from ledgerfed.membership.modality_tables import require_among
 from ledgerfed.neural.risk_inputs import Examples, RiskNetwork, with_waveforms
 from ledgerfed.neural.risk_split import held_out, is_by_unit
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.cohort_files import CohortFiles, risk_data, told_files
@@ -76,7 +77,7 @@ def client(
     return RiskClient(network, lru_cache(maxsize=1)(lambda _round: of(files())), schedule)
 
 
-def keeper(
+def recorder(
     home: Path,
     data: MemberData,
     names: Callable[[], dict[int, str]],
@@ -112,3 +113,6 @@ def _split_in_words(cohort: Cohort, few: int) -> Iterator[str]:
             f"your updates rest on only {events} events, and other members can read them; unlike the linear "
             "task, the Transformer holds back no update for that"
         )
+
+
+keep_released(__name__)

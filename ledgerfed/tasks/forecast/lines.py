@@ -1,0 +1,146 @@
+"""The lines of `federation.toml` that only the founder of a forecasting federation has."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.exchange.basis import PAST
+from ledgerfed.exchange.observed import Observed
+from ledgerfed.membership.founder_file import FAMILY, FounderFile, Lines, privacy_lines, spelled_values
+from ledgerfed.membership.modality_tables import spelled
+from ledgerfed.membership.secure_settings import OF_RISK
+from ledgerfed.membership.table_options import OPTIONS
+from ledgerfed.protocol.task import RISK
+from ledgerfed.series.frequency import Frequency, Rule
+from ledgerfed.tasks.forecast.settings import VARIATION_IS_TOLD, Decisions
+
+_FORECAST: Final = """\
+target = {target}  # the column that every member forecasts
+unit = {unit}  # what it counts, such as "riders"; the same for everybody
+{magnitude}logarithm = {logarithm}  # true: ups and downs grow with the level, as sales do; false: they do not
+step = {step}  # from one row to the next
+columns = {columns}  # further columns, known for the days to come; every member needs them
+flags = {flags}  # the same, for columns of 0 and 1 such as holidays
+{calendar}{observed}rows = {rows}  # how many rows an ordinary member has
+horizon = {horizon}  # how many rows ahead members forecast after each round
+every = {every}  # {of_every}
+"""
+_COUNTRY: Final = """\
+country = {}  # its public holidays are a column; a member may name its own country, or a region as "DE-BY"
+"""
+_YEARLY: Final = f"""\
+# With the next line, {VARIATION_IS_TOLD}.
+yearly = true  # members share their yearly seasonality, so that one with a short history gets it too
+"""
+_OBSERVED: Final = """\
+observed = [  # known up to the present, and used so many rows later; a member may lack them
+{}]
+"""
+_MIN_SERIES: Final = """\
+min_series = {min_series}  # who has fewer series sends nothing; 5 or more where each is a person
+"""
+_SIZE: Final = (
+    "magnitude = {}  # tells partners that your values are around 10^{}, and warns who counts otherwise\n"
+)
+
+
+def forecast_lines(decisions: Decisions, family: str, size: int | None) -> Lines:
+    """Return the lines of a new file; `size` is the power of ten of the founder's values, for a comment."""
+    of_every = "there is a round when so much is new"
+    if decisions.privacy is not None:
+        of_every = "no effect on secure sums: there is a round when enough members have a whole batch"
+    return Lines(
+        model=series_text(decisions, of_every, size),
+        least=_MIN_SERIES.format(min_series=decisions.min_series),
+        privacy=privacy_lines(decisions.privacy),
+        own=FAMILY.format(spelled(family)),
+    )
+
+
+def series_text(decisions: Decisions, of_every: str, size: int | None = None) -> str:
+    """Return the lines on what is forecast from what; `of_every` is the comment on `every`."""
+    values = spelled_values(decisions.own_document())
+    for name in ("step", "every"):
+        values[name] = spelled(_in_words(getattr(decisions, name), decisions.rule))
+    country = _COUNTRY.format(spelled(decisions.country)) if decisions.country else ""
+    yearly = _YEARLY if decisions.yearly else ""
+    optional = {
+        "magnitude": _magnitude_text(decisions.magnitude, size),
+        "calendar": country + yearly,
+        "observed": _observed_text(decisions.observed),
+        "of_every": of_every,
+    }
+    return _FORECAST.format_map(values | optional)
+
+
+def _magnitude_text(told: int | None, size: int | None) -> str:
+    """Return the line that tells partners the magnitude; without it, one that the founder may uncomment."""
+    if told is not None:
+        return _SIZE.format(told, told)
+    return "" if size is None else f"# {_SIZE.format(size, size)}"
+
+
+def _in_words(seconds: int, rule: Rule) -> str:
+    """Return a span in the units of the `rule`, if it is a whole number of them."""
+    return str(Frequency(seconds) if seconds % Frequency(1, rule).period else Frequency.of(seconds, rule))
+
+
+def _observed_text(observed: Sequence[Observed]) -> str:
+    """Return the setting `observed` with a line for each covariate; nothing if there is none."""
+    documents = [covariate.document() for covariate in observed]
+    for document in documents:
+        if document["modality"] == PAST:
+            del document["modality"]
+    return _OBSERVED.format("".join(f"    {spelled(one)},\n" for one in documents)) if observed else ""
+
+
+def read_decisions(file: FounderFile) -> Decisions:
+    """Return the decisions in a founder's file, without its privacy; InvalidValueError: a key is wrong."""
+    document, modalities = dict(file.shared), file.modalities
+    if of_risk := sorted(file.written & {*OF_RISK}):
+        raise InvalidValueError(f'{of_risk[0]} needs task = "{RISK}"; remove it')
+    for name, origin in (("encodings", "the modalities"), ("rule", "step")):
+        if name in document:
+            raise InvalidValueError(f"{name} is no setting: it follows from {origin}; remove it")
+    for name in document.keys() & {*OPTIONS} - {"country"}:
+        raise InvalidValueError(f"{name} concerns your own table; move it below [own]")
+    if not isinstance(observed := document.get("observed", []), list):
+        raise InvalidValueError(
+            f'observed is a list such as ["sensor", {{column = "rain", lags = [1, 2]}}], got {observed!r}'
+        )
+    for name, one in modalities.items():
+        if not one.data:
+            raise InvalidValueError(f'data in [modalities.{name}] names your file, such as "{name}.csv"')
+        if one.units:
+            raise InvalidValueError(f'units in [modalities.{name}] needs task = "{RISK}"; remove it')
+    decisions = Decisions.from_document(document | _spans(document))
+    for name in decisions.modalities:
+        if name not in modalities:
+            raise InvalidValueError(
+                f"observed names the modality {name!r}, and there is no [modalities.{name}]; add it with "
+                f'data = "{name}.csv", or remove its features'
+            )
+    return decisions
+
+
+def _spans(document: Mapping[str, Any]) -> dict[str, object]:
+    """Return `step` and `every` in mean seconds, and the `rule` of the step."""
+    given = {name: _frequency(name, document[name]) for name in ("step", "every") if name in document}
+    if len({span.rule is Rule.STEPS for span in given.values()}) > 1:
+        raise InvalidValueError(
+            f"step is {given['step']}, and every is {given['every']}; give both in steps, or both as times"
+        )
+    rule = {"rule": given["step"].rule.value} if "step" in given else {}
+    return {**{name: span.period for name, span in given.items()}, **rule}
+
+
+def _frequency(name: str, text: object) -> Frequency:
+    found = Frequency.from_words(text) if isinstance(text, str) else None
+    if found is None:
+        raise InvalidValueError(
+            f'{name} is a time such as "1 day", "15 minutes", "1 business day", "1 month", "1 quarter" or '
+            f'"1 year", or "1 step" for counted rows; got {text!r}'
+        )
+    return found

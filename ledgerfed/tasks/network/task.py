@@ -1,0 +1,106 @@
+"""The task `network`, as the core sees it."""
+
+from __future__ import annotations
+
+from contextlib import AbstractContextManager
+from dataclasses import replace
+from pathlib import Path
+
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.runtime.task import Site
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.network.founding import Genesis, client_genesis, in_scratch
+from ledgerfed.tasks.network.init import client_founder, measured
+from ledgerfed.tasks.network.lines import (
+    client_text,
+    network_text,
+    read_own_client,
+    require_no_tables,
+)
+from ledgerfed.tasks.network.own_learners import Learners, client_learners, client_worker, require_own_client
+from ledgerfed.tasks.network.settings import NetworkDecisions, model_in_words
+from ledgerfed.tasks.network.vector_task import VectorTask, decisions_of
+
+
+class NetworkTraining(VectorTask):
+    """Members bring clients of their own, which run in worker processes and read their own data."""
+
+    settings = NetworkDecisions
+
+    def read(self, file: FounderFile) -> Chosen:
+        client = read_own_client(file)
+        require_no_tables(file)
+        return replace(super().read(file), client=client)
+
+    def lines(self, founder: Founder, size: int | None) -> Lines:
+        del size
+        own = "" if founder.client is None else client_text(founder.client)
+        return Lines(model=network_text(decisions_of(founder), None), own=own)
+
+    def results_call(self, config: FederationConfig) -> str:
+        del config
+        return "ledgerfed models"
+
+    def propose(self, request: Request) -> Proposal:
+        return measured(request, client_founder(request), self.tried)
+
+    def genesis(self, home: Path, founder: Founder, tell: Reporter, *, timed: bool = False) -> Genesis:
+        client = founder.client or OwnClient()
+        return client_genesis(client_worker(home, client), client, tell, timed=timed)
+
+    def tried(self, founder: Founder, tell: Reporter, *, timed: bool = True) -> Genesis:
+        """Return the genesis of a founder that has no directory yet."""
+        return in_scratch(lambda scratch: self.genesis(scratch, founder, tell, timed=timed))
+
+    def preview(self, home: Path, founder: Founder, tell: Reporter) -> tuple[Settings, str]:
+        del home
+        basis = self.tried(founder, tell, timed=False).basis
+        return replace(decisions_of(founder), basis=basis), "; the hash changes with the first weights"
+
+    def require_suitable(self, site: Site, name: str, basis: NetworkBasis) -> None:
+        """Raise ConfigurationError unless a member names what the federation trains, and no more."""
+        require_own_client(site, name, basis)
+
+    def learners(self, site: Site, name: str, basis: NetworkBasis) -> AbstractContextManager[Learners]:
+        self.require_suitable(site, name, basis)
+        return client_learners(site, basis, lambda: client_worker(site.home, site.client))
+
+    def check(self, site: Site, settings: NetworkDecisions) -> None:
+        basis = settings.require_basis()
+        site.tell("model", f"{settings.name!r} trains {model_in_words(basis)}")
+        with self.learners(self.newcomer(site, settings), settings.name, basis):
+            site.tell("client", "your client fits it")
+
+    def newcomer(self, site: Site, settings: NetworkDecisions) -> Site:
+        """Return a newcomer's site as its node would have it; ConfigurationError: an option has no use."""
+        if site.options or site.source != Source(site.source.place):
+            raise ConfigurationError(
+                f"the members of {settings.name!r} train clients of their own; leave out the options of "
+                "tables"
+            )
+        return site
+
+    def check_again(self, site: Site, config: FederationConfig) -> None:
+        del config
+        if "family" in site.options:
+            raise ConfigurationError(
+                f"the federation of {site.home} trains its members' own clients; leave out --family"
+            )
+
+    def changed_client(self, site: Site, config: FederationConfig, changes: OwnClient) -> OwnClient:
+        """Try a changed client first, so that a mistake does not replace the one that the directory keeps."""
+        changed, basis = replace(site, client=site.client.changed(changes)), read_network_basis(config.basis)
+        self.require_suitable(changed, config.name, basis)
+        was_tried = site.client.is_empty or site.client == changed.client  # a newcomer's, before it asked
+        if not was_tried:
+            with self.learners(changed, config.name, basis):
+                pass
+        return changed.client

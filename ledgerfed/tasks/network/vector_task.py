@@ -1,0 +1,107 @@
+"""A task on the scheme `vector`: its subclass says what the first vector is, and how a member trains it."""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import replace
+from pathlib import Path
+from typing import ClassVar
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines, setting_lines
+from ledgerfed.membership.modality_tables import resolved_places
+from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.node.task import TaskMaker
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.task import Recorder, Seat, Site, Task, refuse_options
+from ledgerfed.tasks.network.defaults import network_resized
+from ledgerfed.tasks.network.founding import Genesis, in_scratch, with_basis
+from ledgerfed.tasks.network.gossip import Gossiping
+from ledgerfed.tasks.network.learner import NodeNetwork
+from ledgerfed.tasks.network.lines import network_text, without_rounds
+from ledgerfed.tasks.network.member import open_network
+from ledgerfed.tasks.network.own_learners import Learners
+from ledgerfed.tasks.network.record import NetworkRecord
+from ledgerfed.tasks.network.settings import NetworkDecisions
+
+
+class VectorTask(Task):
+    """Gives a task shards, compression, gossip and late updates; its `settings` extend `NetworkDecisions`."""
+
+    settings: ClassVar[type[NetworkDecisions]]
+    INIT_OPTIONS: ClassVar[tuple[str, ...]] = ("plan",)
+
+    @abstractmethod
+    def genesis(self, home: Path, founder: Founder, tell: Reporter) -> Genesis:
+        """Return the tensors and the first values that the founder gives now."""
+
+    @abstractmethod
+    def learners(self, site: Site, name: str, basis: NetworkBasis) -> AbstractContextManager[Learners]:
+        """Return a member's learners, once its files fit the federation of that name."""
+
+    def read(self, file: FounderFile) -> Chosen:
+        file, rounds = without_rounds(file)
+        for name in file.shared.keys() & {"basis", "plan"}:
+            raise InvalidValueError(
+                f"{name} is no setting: it follows from the client and the others; remove it"
+            )
+        chosen = super().read(file)
+        return replace(chosen, decisions=replace(chosen.decisions, **rounds))
+
+    def known_keys(self) -> tuple[str, ...]:
+        return (*field_names(self.settings), *field_names(NetworkPlan))
+
+    def lines(self, founder: Founder, size: int | None) -> Lines:
+        decisions = decisions_of(founder)
+        inherited = {"task", *field_names(NetworkDecisions)}
+        added = {key: value for key, value in decisions.own_document().items() if key not in inherited}
+        model = network_text(decisions, None) + setting_lines(added)
+        return Lines(model=model, own=super().lines(founder, size).own)
+
+    def resized(
+        self, config: FederationConfig, committee: tuple[int, ...], *, members: int, places: int
+    ) -> FederationConfig:
+        del places
+        return network_resized(config, committee, members)
+
+    def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
+        decisions = with_basis(home, decisions_of(founder), lambda: self.genesis(home, founder, tell), tell)
+        return replace(founder, decisions=decisions)
+
+    def preview(self, home: Path, founder: Founder, tell: Reporter) -> tuple[Settings, str]:
+        del home
+        genesis = in_scratch(lambda scratch: self.genesis(scratch, founder, tell))
+        return replace(
+            decisions_of(founder), basis=genesis.basis
+        ), "; the hash changes with the first weights"
+
+    def check(self, site: Site, settings: NetworkDecisions) -> None:
+        refuse_options(site.options, settings.task_name())
+        with self.learners(site, settings.name, settings.require_basis()):
+            pass
+
+    @contextmanager
+    def learner(self, site: Site, config: FederationConfig) -> Iterator[TaskMaker]:
+        site = replace(site, source=site.source.resolved(), modalities=resolved_places(site.modalities))
+        with self.learners(site, config.name, read_network_basis(config.basis)) as learners:
+            yield lambda node: NodeNetwork(node, Gossiping(node, learners.trainer), learners.scorer)
+
+    def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
+        del config
+        return NetworkRecord(site.home, seat)
+
+    def open(self, home: Path) -> object:
+        return open_network(home)
+
+
+def decisions_of(founder: Founder) -> NetworkDecisions:
+    """Return the decisions of a founder whose federation shares vectors."""
+    assert isinstance(founder.decisions, NetworkDecisions)
+    return founder.decisions

@@ -1,0 +1,78 @@
+"""Proposes the settings of a risk federation, from the founder's outcomes and modalities."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.first_names import name_after
+from ledgerfed.membership.modality_tables import ModalitySettings
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.risk.one_table import own_columns
+from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.runtime.storage.directory import BLOCK_SECONDS
+from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.tasks.risk.cohort_files import cohort_in_words, own_cohort
+from ledgerfed.tasks.risk.founding import (
+    about_units,
+    decisions_of,
+    outcomes_source,
+    proposed,
+    ranges_in_words,
+)
+from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
+from ledgerfed.tasks.table_task import about_privacy
+
+
+def propose(request: Request) -> Proposal:
+    """Return the settings that the founder's files suggest; raises what `founding.proposed` raises."""
+    founder, places = risk_founder(request), request.modalities
+    with TemporaryDirectory() as scratch:  # there is no node's directory yet
+        work = work_in(Path(scratch), request.tell)
+        basis, notes = proposed(founder, work)
+        cohort = own_cohort(founder.source, places, basis, work)
+    held = cohort_in_words(cohort, places, basis, hidden=request.privacy is not None)
+    planned = replace(decisions_of(founder), basis=basis).sized(len(cohort), cohort.units, cohort.events)
+    of_privacy = tuple(about_privacy(planned, request.file, of_people=True))  # it refuses what conflicts
+    choices = (*_about_features(basis), *_about_units(planned, founder.plan, request.file), *of_privacy)
+    table_notes = tuple(dict.fromkeys((*held, *notes)))
+    return Proposal(founder, table_notes=table_notes, choices=choices, encodings=basis.encodings)
+
+
+def risk_founder(request: Request) -> Founder:
+    """Return the founder that the options of `init` describe, without reading its files."""
+    options, places = request.options, request.modalities
+    target = outcomes_source(request.source).target or "y"
+    named = (options.get(name, ()) for name in ("predictors", "ignore", "categories"))
+    modalities = {name: ModalitySettings("", chosen) for name, chosen in own_columns(places, *named).items()}
+    modalities |= {name: ModalitySettings(place) for name, place in places.items()}
+    plan = RiskPlan(horizon=options.get("horizon", ""), publish_units=options.get("publish_units", False))
+    if "min_events" in options:
+        if request.privacy is not None:
+            raise ConfigurationError("--min-events concerns open updates; with secure sums, leave it out")
+        plan = replace(plan, min_events=options["min_events"])
+    usual_name = "risk" if target == "y" else name_after(target)
+    decisions = RiskDecisions(
+        name=request.name or usual_name, target=target, members=request.members, privacy=request.privacy
+    )
+    return request.founder(decisions, subject=f"{target} outcomes events", modalities=modalities, plan=plan)
+
+
+def _about_features(basis: RiskBasis) -> Iterator[str]:
+    counts = Counter(column.modality for column in basis.columns)
+    for one in basis.encodings:
+        yield f"{one.name}: {counts[one.name]} features by the encoder {one.encoder!r}"
+
+
+def _about_units(planned: RiskDecisions, plan: RiskPlan, file: Path) -> Iterable[str]:
+    basis, terms = planned.require_basis(), planned.configuration(planned.members, BLOCK_SECONDS).privacy
+    if not basis.has_ranges:
+        return [about_units(file, published=plan.publish_units)]
+    if terms is not None and terms.shared_units:
+        return ranges_in_words(basis, summed=terms.min_cases)
+    return ranges_in_words(basis)

@@ -1,0 +1,126 @@
+"""The task `risk`, as the core sees it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from dataclasses import replace
+from pathlib import Path
+
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines
+from ledgerfed.membership.modality_tables import require_among, resolved_places
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.node.context import NodeContext
+from ledgerfed.node.task import Summands, TaskMaker
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.risk_basis import read_risk_basis
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.runtime.storage.directory import founded
+from ledgerfed.runtime.storage.encoding_work import work_in
+from ledgerfed.runtime.task import Recorder, Seat, Site, Task
+from ledgerfed.tasks.risk import init, node
+from ledgerfed.tasks.risk.cohort_files import own_cohort, told_files
+from ledgerfed.tasks.risk.defaults import fewest_steps
+from ledgerfed.tasks.risk.founding import decisions_of, outcomes_source, settled_basis, shown_basis
+from ledgerfed.tasks.risk.lines import read_decisions, risk_lines
+from ledgerfed.tasks.risk.member import RiskMember, open_risk
+from ledgerfed.tasks.risk.noise_defaults import fewest_noisy
+from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
+from ledgerfed.tasks.table_task import require_no_client, require_table
+
+
+class RiskPrediction(Task):
+    """Members bring outcomes and modalities. The scheme is `newton`, open or in secure sums."""
+
+    settings = RiskDecisions
+    INIT_OPTIONS = ("horizon", "publish_units", "predictors", "ignore", "categories", "min_events")
+
+    def read(self, file: FounderFile) -> Chosen:
+        require_no_client(file)
+        decisions, plan = read_decisions(file)
+        decisions = replace(decisions, privacy=file.privacy)
+        return Chosen(decisions=decisions, source=outcomes_source(file.table(decisions.target)), plan=plan)
+
+    def known_keys(self) -> tuple[str, ...]:
+        return (*field_names(RiskDecisions), *field_names(RiskPlan))
+
+    def lines(self, founder: Founder, size: int | None) -> Lines:
+        del size
+        return risk_lines(decisions_of(founder), founder.plan or RiskPlan())
+
+    def resized(
+        self, config: FederationConfig, committee: tuple[int, ...], *, members: int, places: int
+    ) -> FederationConfig:
+        config = super().resized(config, committee, members=members, places=places)
+        if config.privacy is None or config.privacy.noise is None:
+            return config
+        return replace(config, min_updates=max(config.min_updates, fewest_noisy(members, len(committee))))
+
+    def fewest_updates(self, committee: int) -> int:
+        return fewest_steps(committee)
+
+    def results_call(self, config: FederationConfig) -> str:
+        del config
+        return "ledgerfed predict"
+
+    def propose(self, request: Request) -> Proposal:
+        return init.propose(request)
+
+    def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
+        basis = settled_basis(home, founder, tell)
+        decisions = replace(decisions_of(founder), basis=basis)
+        if founded(home) is None:  # a node that cannot read its files would end after the founding
+            hidden = decisions.privacy is not None
+            cohort = told_files(home, founder.source, founder.places, basis, tell, hidden=hidden)()
+            decisions = decisions.sized(len(cohort), cohort.units, cohort.events)
+        return replace(founder, decisions=decisions)
+
+    def preview(self, home: Path, founder: Founder, tell: Reporter) -> tuple[Settings, str]:
+        basis = shown_basis(home, founder, tell)
+        decisions = replace(decisions_of(founder), basis=basis)
+        if decisions.privacy is not None:
+            work = work_in(home if home.is_dir() else None, tell)
+            cohort = own_cohort(founder.source, founder.places, basis, work)
+            decisions = decisions.sized(len(cohort), cohort.units, cohort.events)
+        return decisions, "; all of this would be public"
+
+    def check(self, site: Site, settings: RiskDecisions) -> None:
+        require_table(settings.name, site.source, site.client)
+        if site.options or site.source.keep_unusual:
+            raise ConfigurationError(
+                f"{settings.name!r} predicts risks; leave out --family, --other-size and --keep-unusual"
+            )
+        source, basis = outcomes_source(site.source).resolved(), settings.require_basis()
+        require_among(site.modalities, basis.modalities)
+        places, hidden = resolved_places(site.modalities), settings.privacy is not None
+        told_files(site.home, source, places, basis, site.tell, hidden=hidden)
+
+    def check_again(self, site: Site, config: FederationConfig) -> None:
+        refuse_family(site)
+        require_among(site.modalities, [one.name for one in read_risk_basis(config.basis).encodings])
+
+    def changed_client(self, site: Site, config: FederationConfig, changes: OwnClient) -> None:
+        require_table(config.name, site.source, changes)
+
+    def learner(self, site: Site, config: FederationConfig) -> AbstractContextManager[TaskMaker]:
+        return node.learner(site, config)
+
+    def summands(self, site: Site, config: FederationConfig) -> Callable[[NodeContext], Summands]:
+        return node.summands(site, config)
+
+    def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
+        return node.recorder(site, config, seat)
+
+    def open(self, home: Path) -> RiskMember:
+        return open_risk(home)
+
+
+def refuse_family(site: Site) -> None:
+    """Raise ConfigurationError if a member that predicts risks names a family of forecasting models."""
+    if "family" in site.options:
+        raise ConfigurationError(f"the federation of {site.home} predicts risks; leave out --family")

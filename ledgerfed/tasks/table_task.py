@@ -1,0 +1,50 @@
+"""What the tasks share whose members bring a table, and no code of their own."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.membership.founder_file import FounderFile
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.secure_defaults import HOLDERS
+from ledgerfed.membership.secure_settings import PRICE, promises
+from ledgerfed.membership.settings import Settings
+from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.privacy import SECURE_SUM
+from ledgerfed.protocol.task import NETWORK
+from ledgerfed.runtime.storage.directory import BLOCK_SECONDS
+from ledgerfed.tables.source import Source
+
+
+def require_no_client(file: FounderFile) -> None:
+    """Raise InvalidValueError if a founder's file has a key of a client."""
+    of_client = field_names(OwnClient)
+    for keys in (file.written, file.own):
+        for name in filter(keys.__contains__, of_client):
+            raise InvalidValueError(f'{name} needs task = "{NETWORK}"; remove it')
+
+
+def require_table(federation: str, source: Source, client: OwnClient) -> None:
+    """Raise ConfigurationError unless a member names its table, and no client."""
+    if not client.is_empty or not source.place:
+        raise ConfigurationError(
+            f"{federation!r} trains no network; name your table, and leave out --client and its options"
+        )
+
+
+def about_privacy(settings: Settings, file: Path, *, of_people: bool) -> Iterator[str]:
+    """Yield what secure sums promise and cost; recommend them for data about people."""
+    if settings.privacy is not None:
+        config = settings.configuration(settings.members, BLOCK_SECONDS)
+        yield from promises(config)
+        yield f"the price: {PRICE}"
+        if config.min_updates < (half := settings.members // 2):
+            yield f"larger sums hide more: of {settings.members} members, set `min_members` to about {half}"
+    elif of_people:
+        yield (
+            f"the other members can read your updates. For data about people we recommend --privacy "
+            f"{SECURE_SUM} (`privacy` in {file}), with {HOLDERS} members or more: only sums are opened. The "
+            f"price: {PRICE}"
+        )

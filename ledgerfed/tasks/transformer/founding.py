@@ -1,0 +1,87 @@
+"""The founder of the built-in Transformer: it has the settings of a linear task, and those of a network."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.membership.founder_file import FAMILY, Chosen, FounderFile, Lines
+from ledgerfed.membership.modality_tables import resolved_places, spelled
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.task import FORECAST, RISK
+from ledgerfed.runtime.proposal import Request
+from ledgerfed.tasks.forecast import lines as forecast_lines
+from ledgerfed.tasks.forecast.init import surveyed
+from ledgerfed.tasks.forecast.settings import Decisions
+from ledgerfed.tasks.network.lines import client_text, network_text, read_client, without_rounds
+from ledgerfed.tasks.network.settings import NetworkDecisions
+from ledgerfed.tasks.network.vector_task import decisions_of
+from ledgerfed.tasks.risk import lines as risk_lines
+from ledgerfed.tasks.risk.founding import outcomes_source
+from ledgerfed.tasks.risk.init import risk_founder
+from ledgerfed.tasks.risk.settings import RiskDecisions, RiskPlan
+
+_OF_LINEAR: Final = ("min_series", "magnitude", "min_events", "min_units", "ridge", "site_intercepts")
+
+
+def read_file(file: FounderFile) -> Chosen:
+    """Return what the founder's file says; InvalidValueError: a key is wrong."""
+    file, rounds = without_rounds(file)
+    shared = dict(file.shared)
+    if (task := shared.pop("transformer", None)) not in (FORECAST, RISK):
+        raise InvalidValueError(f'transformer is "{FORECAST}" or "{RISK}", got {task!r}')
+    for name in sorted(shared.keys() & {*_OF_LINEAR}):  # ignored, a limit would seem to protect people
+        raise InvalidValueError(f"{name} has no effect on the Transformer; remove it, or use a linear task")
+    client = read_client(file).resolved(file.path.parent)
+    if client.public is not None:
+        raise InvalidValueError("public is for a client of your own; remove it, or remove transformer")
+    file = replace(file, shared=shared)
+    inputs: Decisions | RiskDecisions
+    if task == RISK:
+        inputs, plan = risk_lines.read_decisions(file)
+        source = outcomes_source(file.table(inputs.target))
+    else:
+        inputs, plan = forecast_lines.read_decisions(file), None
+        source = file.table(inputs.target)
+    decisions = replace(NetworkDecisions.beside(inputs, NetworkPlan()), **rounds)
+    return Chosen(decisions=decisions, source=source, plan=plan, client=client, inputs=inputs)
+
+
+def file_lines(founder: Founder) -> Lines:
+    """Return the lines on rounds, on the Transformer's inputs, and on the founder's worker."""
+    inputs, rounds = founder.inputs, network_text(decisions_of(founder), founder.product)
+    own = "" if founder.client is None else client_text(founder.client)
+    if isinstance(inputs, Decisions):
+        of_series = forecast_lines.series_text(
+            inputs, "no effect on a network: its rounds follow one another"
+        )
+        return Lines(model=rounds + of_series, own=FAMILY.format(spelled(founder.family)) + own)
+    assert isinstance(inputs, RiskDecisions)
+    return Lines(model=rounds + risk_lines.cases_text(inputs, founder.plan or RiskPlan()), own=own)
+
+
+def transformer_founder(request: Request) -> tuple[Founder, tuple[Encoding, ...]]:
+    """Return the founder that a linear task would have for these files, and its modalities' encodings."""
+    encodings: tuple[Encoding, ...] = ()
+    if request.options.get("inputs") == RISK:
+        outcomes_source(request.source)
+        if not request.modalities or "family" in request.options:
+            raise ConfigurationError(
+                "a risk model needs a modality, such as --modality ecg=ecg.csv, and no --family"
+            )
+        linear = risk_founder(request)
+    else:
+        if request.options.keys() & {"horizon", "publish_units"}:
+            raise ConfigurationError("--horizon and --publish-units belong to --task risk; add it")
+        linear, _, encodings = surveyed(request)
+    decisions = NetworkDecisions.beside(linear.decisions, request.options.get("plan", NetworkPlan()))
+    return replace(linear, decisions=decisions, inputs=linear.decisions), encodings
+
+
+def used_places(founder: Founder) -> dict[str, str]:
+    """Return the founder's files of the modalities that the Transformer reads."""
+    names = founder.inputs.modalities if isinstance(founder.inputs, Decisions) else founder.places
+    return resolved_places({name: founder.places[name] for name in names})

@@ -1,0 +1,152 @@
+"""The task `transformer`, as the core sees it."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import AbstractContextManager
+from dataclasses import replace
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.forecasting.named_fit import require_family
+from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines
+from ledgerfed.membership.modality_tables import resolved_places
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.settings_file import Founder
+from ledgerfed.membership.task import of_another_task
+from ledgerfed.neural.worker import WorkerClient
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.task import RISK
+from ledgerfed.runtime.node_setup import member_data
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.runtime.storage.directory import founded
+from ledgerfed.runtime.storage.member_record import MemberData, continued
+from ledgerfed.runtime.task import Recorder, Seat, Site
+from ledgerfed.tasks.any_risk import open_any_risk
+from ledgerfed.tasks.forecast.founding import with_encodings
+from ledgerfed.tasks.forecast.member import open_node
+from ledgerfed.tasks.forecast.settings import Decisions
+from ledgerfed.tasks.network.founding import Genesis, client_genesis
+from ledgerfed.tasks.network.init import measured
+from ledgerfed.tasks.network.own_learners import Learners, client_learners, client_worker
+from ledgerfed.tasks.network.record import NetworkRecord
+from ledgerfed.tasks.network.settings import NetworkDecisions
+from ledgerfed.tasks.network.task import NetworkTraining
+from ledgerfed.tasks.products import inputs_of, is_risk, product_of
+from ledgerfed.tasks.risk.founding import about_units
+from ledgerfed.tasks.risk.settings import RiskPlan
+from ledgerfed.tasks.risk.task import refuse_family
+from ledgerfed.tasks.transformer.founding import file_lines, read_file, transformer_founder, used_places
+from ledgerfed.tasks.transformer.inputs import inputs_for
+
+NEEDS_TORCH: Final = "the built-in Transformer needs PyTorch; install ledgerfed with the extra `torch`"
+
+
+class TransformerTraining(NetworkTraining):
+    """Members bring the files of forecasts or of risks, and train the built-in client on them."""
+
+    INIT_OPTIONS = ("plan", "inputs", "family", "horizon", "publish_units")
+
+    def read(self, file: FounderFile) -> Chosen:
+        return read_file(file)
+
+    def known_keys(self) -> tuple[str, ...]:
+        return ("transformer", *super().known_keys(), *field_names(Decisions), *field_names(RiskPlan))
+
+    def lines(self, founder: Founder, size: int | None) -> Lines:
+        del size
+        return file_lines(founder)
+
+    def results_call(self, config: FederationConfig) -> str:
+        return "ledgerfed predict" if product_of(config) == RISK else "ledgerfed forecast"
+
+    def propose(self, request: Request) -> Proposal:
+        if not request.source.place or request.client.public is not None:
+            raise ConfigurationError("--client transformer trains on your table; name one, and no --public")
+        require_torch(request.client)
+        founder, encodings = transformer_founder(request)
+        of_units = []
+        if founder.plan is not None:
+            of_units.append(about_units(request.file, published=founder.plan.publish_units))
+        return replace(measured(request, founder, self.tried, *of_units), encodings=encodings)
+
+    def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
+        require_family(founder.family)
+        if (file := founded(home)) is not None and product_of(file.config) != founder.product:
+            raise of_another_task(home, file.config)
+        used = {name: founder.modalities[name] for name in used_places(founder)}
+        return replace(super().found(home, founder, tell), modalities=used)
+
+    def genesis(self, home: Path, founder: Founder, tell: Reporter, *, timed: bool = False) -> Genesis:
+        client, linear = founder.client or OwnClient(), founder.inputs
+        assert linear is not None
+        require_torch(client)
+        data = MemberData(linear.source_of(founder.source.resolved()), modalities=used_places(founder))
+        if isinstance(linear, Decisions):
+            linear = with_encodings(founder, linear)
+            data = replace(data, horizon=linear.horizon, family=founder.family)
+        inputs = inputs_for(founder.product)
+        builtin = inputs.describe(home, replace(founder, decisions=linear), tell)
+        inputs.check(home, builtin, data, tell)
+        worker = transformer_worker(home, client, builtin, data)
+        return client_genesis(worker, client, tell, builtin=builtin, timed=timed)
+
+    def tried(self, founder: Founder, tell: Reporter, *, timed: bool = True) -> Genesis:
+        """Allow the shared units, since nothing is published."""
+        plan = founder.plan and replace(founder.plan, publish_units=True)
+        return super().tried(replace(founder, plan=plan), tell, timed=timed)
+
+    def require_suitable(self, site: Site, name: str, basis: NetworkBasis) -> None:
+        del basis
+        if site.client.public is not None or not site.source.place:
+            raise ConfigurationError(
+                f"{name!r} trains the built-in Transformer; name your table, and no --public"
+            )
+
+    def learners(self, site: Site, name: str, basis: NetworkBasis) -> AbstractContextManager[Learners]:
+        self.require_suitable(site, name, basis)
+        builtin, data = basis.builtin or "", member_data(site)
+        inputs_for(inputs_of(builtin)).check(site.home, builtin, data, site.tell)
+        return client_learners(site, basis, lambda: transformer_worker(site.home, site.client, builtin, data))
+
+    def newcomer(self, site: Site, settings: NetworkDecisions) -> Site:
+        return replace(
+            site,
+            source=settings.source_of(site.source.resolved()),
+            modalities=resolved_places(site.modalities),
+            options=settings.startup_options(),
+        )
+
+    def check_again(self, site: Site, config: FederationConfig) -> None:
+        if product_of(config) == RISK:
+            refuse_family(site)
+
+    def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
+        data = continued(site.home, replace(member_data(site), index=seat.index))
+        inputs = inputs_for(product_of(config))
+        results = inputs.recorder(site.home, data, seat.names, seat.on_progress, site.tell)
+        return NetworkRecord(site.home, seat, results)
+
+    def open(self, home: Path) -> object:
+        return open_any_risk(home) if is_risk(home) else open_node(home)
+
+
+def transformer_worker(home: Path, client: OwnClient, builtin: str, data: MemberData) -> WorkerClient:
+    """Return a worker for the Transformer that `builtin` describes.
+
+    A client of the member's own gets the Transformer's options, and so can wrap it.
+    """
+    require_torch(client)
+    spec, usual = inputs_for(inputs_of(builtin)).worker(home.absolute(), builtin, data)
+    return client_worker(home, client, spec=spec, options=usual)
+
+
+def require_torch(own: OwnClient) -> None:
+    """Raise ConfigurationError if the Transformer would run under this interpreter, which lacks PyTorch."""
+    if own.python in (None, sys.executable) and find_spec("torch") is None:
+        raise ConfigurationError(NEEDS_TORCH)
