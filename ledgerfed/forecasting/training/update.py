@@ -36,6 +36,7 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ONE
+from ledgerfed.released import keep_released
 from ledgerfed.series.drift import errors_grew
 from ledgerfed.series.frequency import DAY
 
@@ -194,3 +195,6 @@ def honest_update(context: TrainingContext) -> Update:
         forgets=context.forgets,
         history=context.history,
     )
+
+
+keep_released(__name__)
