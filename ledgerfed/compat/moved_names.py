@@ -101,6 +101,9 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "tables.member": {"tables.source": "Source"},
     "tasks.forecast.refresh": {"tasks.forecast.refresh": "Renewing=ForecastRecord"},
     "tasks.forecast.sums": {"tasks.forecast.sums": "forecast_sums=NodeForecastSums"},
+    "tasks.forecast.table_extent": {"tasks.forecast.table_extent": "Seen=TableHistory"},
+    "tasks.network.shared_learner": {"tasks.network.shared_learner": "Use=LearnerSession"},
+    "tasks.risk.due": {"tasks.risk.due": "Standing=FitStatus standing=fit_status"},
     "tasks.transformer.forecast": {"tasks.transformer.forecast": "keeper=recorder"},
     "tasks.transformer.risk": {"tasks.transformer.risk": "keeper=recorder"},
 }

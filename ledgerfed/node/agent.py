@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 
+from ledgerfed.consensus import scheme_of
 from ledgerfed.errors import (
     ConflictError,
     NotFoundError,
@@ -120,7 +121,8 @@ class NodeAgent:
 
     def under_way(self) -> dict[str, object]:
         """Return the current round, its phase, whose parts in it have come, and why this node sits out."""
-        view, sits_out = self.view, self.node.reporter.sits_out
+        view = self.view
+        sits_out = self.node.reporter.sits_out
         return {"round": view.round, "phase": int(view.phase), "heard": self.heard(), "sits_out": sits_out}
 
     def heard(self) -> list[int]:
@@ -240,7 +242,8 @@ class NodeAgent:
         gone afterwards. An epoch whose configuration nobody has is opened too, because the owner can announce
         the next one only then.
         """
-        node, view = self.node, self.node.chain.view
+        node = self.node
+        view = self.node.chain.view
         seen = self.witnesses.confirm(settled_transcript(view, node.chain.head))
         patience = 0 if seen else view.window // 4
         due_since = view.end
@@ -253,7 +256,8 @@ class NodeAgent:
 
     def _leave_epoch(self) -> None:
         """Wait until this epoch's configuration can be followed, or begin the next announced epoch."""
-        node, view = self.node, self.node.chain.view
+        node = self.node
+        view = self.node.chain.view
         self.witnesses.publish_settled()
         if view.phase is Phase.OPEN and view.due:
             self._open_epoch()
@@ -275,7 +279,7 @@ class NodeAgent:
 
 def _require_fit_for_scheme(config: FederationConfig, task: NodeTask) -> None:
     makes_shards = task.pacing is not None
-    if makes_shards != (config.network is not None):
+    if makes_shards != scheme_of(config).has_shards:
         raise unfit_task(config, "have no shards" if makes_shards else "have shards")
 
 

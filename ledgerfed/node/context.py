@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ledgerfed.consensus import scheme_of
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.node.chain_reader import followed, require_known, require_member
@@ -27,7 +28,6 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import Certify
-from ledgerfed.protocol.update import Exchange
 from ledgerfed.released import keep_released
 from ledgerfed.replay import FederationState
 
@@ -72,7 +72,7 @@ class NodeContext:
         deployed_in: int,
         on_progress: Callable[[Progress], None],
     ) -> None:
-        if config.exchange is Exchange.PREDICTIONS:
+        if scheme_of(config).is_retired:
             raise ConfigurationError(
                 f"the members of {config.name!r} exchange {config.exchange}, which today's nodes do not "
                 "send; its history still verifies. Found one that exchanges information: it takes any family"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from ledgerfed.consensus import RoundInput, needed_shards
+from ledgerfed.consensus import RoundInput, needed_shards, scheme_of
 from ledgerfed.errors import LedgerFedError, NotFoundError, StoreError
 from ledgerfed.node.archive import Archive
 from ledgerfed.node.chain_view import ChainView
@@ -27,7 +27,7 @@ MAX_FETCHED_BYTES = 1 << 24
 class Fetcher:
     """Fetches documents and payloads, and serves this node's; `archive` decodes those of certified rounds.
 
-    `shards` pulls the parts of a network's models and updates, as `work`.
+    `shards` pulls the parts of large models and updates, as `work`.
     """
 
     def __init__(
@@ -98,7 +98,7 @@ class Fetcher:
         config, digest = self._chain.config, opening.update_hash
         if not self.has_payload(digest):
             return False
-        if config.network is None:
+        if not scheme_of(config).has_shards:
             return True
         if opening not in self._named:
             self._named[opening] = needed_shards(config, opening, self.fetch(digest))
@@ -111,7 +111,7 @@ class Fetcher:
         """
         config, view = self._chain.config, self._chain.view
         base = self.archive.base_model(view)
-        if config.network is not None:
+        if scheme_of(config).has_shards:
             has_first = self.shards.has_all(config.genesis_model().shards, "the first model")
             if not (self.shards.has_all(base.shards, "the model") and has_first):
                 raise PendingError("the model has not arrived yet")

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.aggregation.shards import MAX_WIDTH
-from ledgerfed.consensus import needed_shards
+from ledgerfed.consensus import needed_shards, scheme_of
 from ledgerfed.consensus.history import held_openings
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.node.fetching import Fetcher
@@ -30,7 +30,7 @@ _PINNED: Final = b"this blob belongs to a certified update: "
 
 
 class KeptShards:
-    """Does nothing for a task without shards. NotFoundError: a document of the round has not arrived."""
+    """Does nothing for a scheme without shards. NotFoundError: a document of the round has not arrived."""
 
     def __init__(self, chain: ChainView, fetcher: Fetcher, blobs: BlobStore) -> None:
         self._chain = chain
@@ -41,7 +41,7 @@ class KeptShards:
         """Return whether the shards to keep of a certified round are here; pull those that are not."""
         archive, shards = self._fetcher.archive, self._fetcher.shards
         config = archive.config(done.config_hash)
-        if config.network is None:
+        if not scheme_of(config).has_shards:
             return True
         here = [shards.has_all(config.genesis_model().shards, "the first model")]
         if done.manifest == self._chain.view.certified[-1].manifest:
@@ -55,10 +55,11 @@ class KeptShards:
         """Delete the model that `done` makes too old; call it for each round in order, once it is here."""
         archive, certified = self._fetcher.archive, self._chain.view.certified
         config = archive.config(done.config_hash)
-        if config.network is None:
+        layout = config.network  # a scheme with shards has one
+        if layout is None:
             return
         for opening, digests in self._updates(done):
-            self._pin(config.network, (opening.update_hash, *digests))
+            self._pin(layout, (opening.update_hash, *digests))
         old = certified.index(done) - config.gates.stale_rounds - 2
         if old < 0:
             return
@@ -76,9 +77,9 @@ class KeptShards:
         for opening in held_openings(config, self._fetcher.archive.evidence(done.manifest)):
             yield opening, needed_shards(config, opening, self._fetcher.fetch(opening.update_hash))
 
-    def _pin(self, basis: NetworkBasis, digests: Iterable[bytes]) -> None:
+    def _pin(self, layout: NetworkBasis, digests: Iterable[bytes]) -> None:
         """Mark those of an update's blobs that are as long as a model's shard can be."""
-        lengths = {1 + width * len(span) for span in basis.spans for width in range(1, MAX_WIDTH + 1)}
+        lengths = {1 + width * len(span) for span in layout.spans for width in range(1, MAX_WIDTH + 1)}
         for digest in digests:
             if self._blobs.size(digest) in lengths:
                 self._blobs.put(_PINNED + digest)

@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable
 from typing import Final
 
+from ledgerfed.consensus import scheme_of
 from ledgerfed.ledger.pace import Pace
 from ledgerfed.membership.defaults import WINDOWS
 from ledgerfed.node.agent import NodeAgent
@@ -17,7 +18,7 @@ LOOKS_A_BLOCK: Final = 3
 GATHERING_SECONDS: Final = 15.0
 """A round counts as under way for so long after a leaf has come: too few members may have news."""
 QUIET_PARTS: Final = 6
-"""A network's phases can be long: there the pause grows to this part of the time since anything happened."""
+"""With shards, phases can be long: there the pause grows to this part of the time since anything happened."""
 
 
 def hurried_pause(config: FederationConfig, poll: float) -> float:
@@ -67,9 +68,9 @@ class Looks:
         return self._pace.pause(now)
 
     def _happened(self) -> object | None:
-        """Return a value that changes with each piece of a network's round; None for other tasks."""
+        """Return a value that changes with each piece of a round; None for a scheme without shards."""
         node = self._agent.node
-        if node.chain.config.network is None:
+        if not scheme_of(node.chain.config).has_shards:
             return None
         notebook = node.inbox.notebook
         pieces = len(notebook.leaves) + len(notebook.openings) + len(notebook.commitments)

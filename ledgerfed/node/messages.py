@@ -20,12 +20,11 @@ Rules:
   (`membership.ballot_box`), and an `inquiry` asks the others to publish both again;
 - with hidden updates, a `share` request is a `ShareRequest`, and the answer the holder's share under HPKE. A
   `vote` message is a holder's signature of a roster, and a `part` message its share of the sum;
-- the shards of a network's models and updates are requested as `blob`s (`node.shards`), and a `pace` message
+- the shards of models and updates are requested as `blob`s (`node.shards`), and a `pace` message
   says how long the sender's training and scoring take (`node.pacing`);
 - an `attendance` message says in one word whether the sender can send an update
   (`runtime.health.attendance`);
-- a `refit` message is the transcript at which the round opened that the sender asks for
-  (`tasks.risk.refit_calls`);
+- a `refit` message is the transcript at which the round opened that the sender asks for;
 - a receipt and a certificate signature are each a `Statement`, in the bytes below.
 """
 

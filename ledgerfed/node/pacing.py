@@ -1,4 +1,4 @@
-"""How long the nodes of a network federation wait for each other: by how long their work takes.
+"""How long nodes wait for each other if the scheme has shards: by how long their work takes.
 
 Training may take a second or an hour, so fractions of a window do not fit. Each member publishes its `Pace`.
 Rules:

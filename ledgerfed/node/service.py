@@ -6,7 +6,7 @@ Rules:
 - an error that makes the endpoint or the store untrustworthy ends the node: it must not go on signing;
 - a certified round is used only after other members confirm its epoch (`node.witnesses`);
 - the documents of every certified round are fetched, so that each node can serve and export the whole
-  history; a restart skips the rounds that are complete here. Of a network, so are the shards
+  history; a restart skips the rounds that are complete here. So are the shards, if the scheme has any
   (`node.kept_shards`).
 """
 

@@ -1,4 +1,4 @@
-"""Pulls the shards of a network's models and updates from peers, while the node goes on with its duties.
+"""Pulls the shards of models and updates from peers, while the node goes on with its duties.
 
 Rules:
 - each model or update is pulled by itself, one shard at a time: memory stays bounded, and a peer that stalls

@@ -22,7 +22,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ledgerfed.consensus import authenticate, decide
+from ledgerfed.consensus import authenticate, decide, scheme_of
 from ledgerfed.consensus.history import held_openings
 from ledgerfed.errors import InvalidValueError, NotFoundError, RoundAbortedError, VerificationError
 from ledgerfed.node.chain_view import ChainView
@@ -240,7 +240,8 @@ class Validator:
                 f"round {view.round}: the proposal leads to another transcript than the ledger's"
             )
         held = held_openings(config, proposal)
-        here = [self._fetcher.holds(opening) for opening in held] if config.network is not None else []
+        with_shards = held if scheme_of(config).has_shards else ()
+        here = [self._fetcher.holds(opening) for opening in with_shards]
         given = self._fetcher.round_input(proposal, {opening.update_hash for opening in held})
         if not all(here):
             raise PendingError("the shards of an update have not arrived yet")

@@ -51,7 +51,7 @@ _ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
     ),
 }
 """What each gate has found, and the remedy. `Reason.words` describe an attacker; these are for the owner."""
-_NETWORK_ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
+_VECTOR_ADVICE: Final[Mapping[Reason, tuple[str, str]]] = {
     Reason.UNDECODABLE: ("its shards cannot be read", _SAME_FILES),
     Reason.WRONG_SCHEMA: ("it has other tensors than the federation's", _SAME_FILES),
     Reason.WRONG_BASE: (
@@ -106,7 +106,7 @@ def foreseen_refusals(given: RoundInput) -> dict[int, str]:
 
 def in_words(reason: Reason, figures: str = "", *, of_network: bool = False) -> str:
     """Return the gate, what it has found and the remedy, to follow "would refuse the update"."""
-    advice = _NETWORK_ADVICE if of_network else _ADVICE
+    advice = _VECTOR_ADVICE if of_network else _ADVICE
     finding, remedy = advice.get(reason, ("its values fail that gate", _CHECK_TABLE))
     return f"at gate {reason.value}: {finding}{figures}; {remedy}"
 

@@ -19,7 +19,7 @@ from ledgerfed.node.shards import Shards
 from ledgerfed.node.work import AtOnce, Threads
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.store import BlobStore
-from ledgerfed.tasks.network.shared_learner import DismissedError, SharedLearner, Use
+from ledgerfed.tasks.network.shared_learner import DismissedError, LearnerSession, SharedLearner
 
 PIECES = {keccak(data): data for data in (b"shard %d" % number for number in range(6))}
 DIGESTS = tuple(PIECES)
@@ -120,9 +120,9 @@ def test_a_learner_gets_one_call_at_a_time_and_a_dismissed_job_stops_waiting() -
         train=lambda *_: goes_on.wait(PATIENCE), evaluate=lambda *_: calls.append(goes_on.is_set())
     )
     shared = SharedLearner(learner)
-    training = Threads().start(lambda: Use(shared).train(None, 1))
+    training = Threads().start(lambda: LearnerSession(shared).train(None, 1))
     until(lambda: len(shared.queue) == 1)
-    late, patient = Use(shared), Use(shared)
+    late, patient = LearnerSession(shared), LearnerSession(shared)
     waiting = [Threads().start(partial(use.evaluate, None, 1)) for use in (late, patient)]
     until(lambda: len(shared.queue) == 3)
     late.dismiss()

@@ -33,34 +33,45 @@ class Batches:
     """Reads batches; every method raises NotFoundError while a document has not arrived."""
 
     def __init__(self, chain: ChainView, archive: Archive) -> None:
-        self._chain, self._archive = chain, archive
+        self._chain = chain
+        self._archive = archive
         self._current: tuple[bytes, Batch] | None = None
 
     def current(self) -> Batch:
         """Return the batch of the present round."""
-        config, view = self._chain.config, self._chain.view
+        config = self._chain.config
+        view = self._chain.view
         if self._current is None or self._current[0] != view.opened_at:
-            number, holders = view.batch_of(view.round), view.epoch.holders
-            base, last = self._archive.base_model(view), self._archive.last(view)
+            number = view.batch_of(view.round)
+            holders = view.epoch.holders
+            base = self._archive.base_model(view)
+            last = self._archive.last(view)
             terms = batch_terms(config, view.federation, number, holders, base, last)
             by_index = dict(zip(config.committee, holders, strict=True))
-            self._current = (
-                view.opened_at,
-                Batch(number, BatchStart.of(config, base, last), terms, terms.hash(), by_index),
-            )
+            before = BatchStart.of(config, base, last)
+            batch = Batch(number=number, before=before, terms=terms, name=terms.hash(), holders=by_index)
+            self._current = view.opened_at, batch
         return self._current[1]
 
     def start(self, spent: Spent) -> SumStart:
         """Return what the member's task makes the present batch from."""
         batch = self.current()
-        return SumStart(batch.before, batch.terms.blocks, self._chain.index, spent, self._earlier)
+        return SumStart(
+            before=batch.before,
+            blocks=batch.terms.blocks,
+            index=self._chain.index,
+            spent=spent,
+            earlier=self._earlier,
+        )
 
     def _earlier(self) -> list[tuple[BatchStart, tuple[int, ...], int]]:
         """Return each certified sum as `training.sum_task.Earlier` describes it."""
-        archive, found = self._archive, []
+        archive = self._archive
+        found = []
         last: Manifest | None = None
         for done in self._chain.view.certified:
-            manifest, opened = archive.manifest(done.manifest), archive.evidence(done.manifest).opened
+            manifest = archive.manifest(done.manifest)
+            opened = archive.evidence(done.manifest).opened
             if opened is not None:
                 before = BatchStart.of(
                     archive.config(done.config_hash), archive.model(manifest.base_model), last

@@ -53,11 +53,18 @@ class _Dealt:
     @classmethod
     def from_bytes(cls, batch: Batch, data: bytes) -> _Dealt:
         line, _, rest = data.partition(b"\n")
-        said, public, size = _Declared.from_bytes(line), batch.terms.public_bytes, batch.terms.share_bytes
-        entry = Entry(batch.before.base.hash(), said.cases, batch.name, said.votes, rest[:public])
-        return cls(
-            batch, entry, said.spending, tuple(rest[k : k + size] for k in range(public, len(rest), size))
+        said = _Declared.from_bytes(line)
+        public = batch.terms.public_bytes
+        size = batch.terms.share_bytes
+        entry = Entry(
+            base_model=batch.before.base.hash(),
+            n_samples=said.cases,
+            terms=batch.name,
+            votes=said.votes,
+            public=rest[:public],
         )
+        shares = tuple(rest[k : k + size] for k in range(public, len(rest), size))
+        return cls(batch, entry, said.spending, shares)
 
 
 class Dealer:
@@ -76,16 +83,20 @@ class Dealer:
         has_withdrawn: Callable[[Sequence[str]], bool] = lambda _subjects: False,
     ) -> None:
         self._has_withdrawn = has_withdrawn
-        self._node, self._chain = node, node.chain
+        self._node = node
+        self._chain = node.chain
         self._shares = shares
-        self._batches, self._spendings, self._task = batches, spendings, task
+        self._batches = batches
+        self._spendings = spendings
+        self._task = task
         self._dealt: _Dealt | None = None
         self._shown: _Dealt | None = None
         node.ports.transport.serve(node.index, SHARE, self.answer)
 
     def lacks(self) -> str | None:
         """Return why the member has no entry for the present batch; None if it has or can make one."""
-        view, dealt = self._chain.view, self._recalled()
+        view = self._chain.view
+        dealt = self._recalled()
         if not self._node.consenting.is_given:
             return "this epoch discloses more than the member has accepted; see `ledgerfed terms`"
         until = self._node.archive.reputations(self._chain.config, view)[self._chain.index].quarantined_until
@@ -122,8 +133,10 @@ class Dealer:
 
     def answer(self, _sender: int, data: bytes) -> bytes:
         """Return a holder's share under its key, or nothing; runs in the network's threads."""
-        dealt, asked, own = self._shown, ShareRequest.from_bytes(data), self._chain.index
-        if dealt is None or asked.terms != dealt.batch.name or own not in asked.wanted:
+        dealt = self._shown
+        asked = ShareRequest.from_bytes(data)
+        own_index = self._chain.index
+        if dealt is None or asked.terms != dealt.batch.name or own_index not in asked.wanted:
             return b""
         batch = dealt.batch
         if asked.index not in batch.holders:
@@ -131,23 +144,30 @@ class Dealer:
         digest = key_digest(self._chain.view.federation, asked.terms, asked.key)
         require_signer(digest, asked.signature, batch.holders[asked.index], "a request for a share")
         seat = batch.seat(asked.index)
-        return seal(batch.terms, own, seat, asked.key, dealt.shares[seat])
+        return seal(batch.terms, own_index, seat, asked.key, dealt.shares[seat])
 
     def _recalled(self) -> _Dealt | None:
         batch = self._batches.current()
         if self._dealt is None or self._dealt.batch.name != batch.name:
             data = self._shares.get(DEALING, batch.number, batch.name)
             self._dealt = None if data is None else _Dealt.from_bytes(batch, data)
-        spending = self._dealt and self._dealt.spending
-        if spending and not self._spendings.has(spending) and self._has_withdrawn(spending.subjects):
-            self._dealt = None
+        if self._dealt is not None:
+            spending = self._dealt.spending
+            if not self._spendings.has(spending) and self._has_withdrawn(spending.subjects):
+                self._dealt = None
         return self._dealt
 
     def _deal(self, batch: Batch) -> bytes:
         start = self._batches.start(self._spendings.spent())
         summand = checked(start, self._task.summand(start))
         dealing = deal(batch.terms, start.index, summand.values, secrets.token_bytes(32))
-        entry = Entry(batch.before.base.hash(), summand.cases, batch.name, summand.votes, dealing.public)
+        entry = Entry(
+            base_model=batch.before.base.hash(),
+            n_samples=summand.cases,
+            terms=batch.name,
+            votes=summand.votes,
+            public=dealing.public,
+        )
         spending = Spending.of(batch.number, keccak(encode_entry(entry)), summand.spends)
         line = _Declared(summand.cases, summand.votes, spending).to_bytes()
         return b"".join((line, b"\n", dealing.public, *dealing.shares))

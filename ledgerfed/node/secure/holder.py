@@ -49,14 +49,18 @@ class Holder:
         batches: Batches,
         own_dealer: Callable[[int, bytes], bytes],
     ) -> None:
-        self._node, self._chain, self._signing = node, node.chain, node.signing
+        self._node = node
+        self._chain = node.chain
+        self._signing = node.signing
         self._shares = shares
-        self._batches, self._own_dealer = batches, own_dealer
+        self._batches = batches
+        self._own_dealer = own_dealer
         self._received: _Received | None = None
 
     def collect(self) -> bool:
         """Ask for the missing shares of opened entries, once a block; return whether all are here."""
-        batch, received = self._batches.current(), self._inbox()
+        batch = self._batches.current()
+        received = self._inbox()
         if (wanted := self._missing(batch)) and received.asked != (wanted, self._chain.head):
             received.asked = wanted, self._chain.head
             for member, letter in self._ask(batch, received.key, wanted):
@@ -68,7 +72,8 @@ class Holder:
 
     def receipts(self, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         """Return ONE at each position whose share is right and on disk, as a score vector."""
-        batch, received = self._batches.current(), self._inbox().shares
+        batch = self._batches.current()
+        received = self._inbox().shares
         examined = examine(given, batch.terms, held)
         publics = {i: entry.public for i, entry in examined.entries.items() if i not in examined.refused}
         hashes = {o.index: o.update_hash for o in given.evidence.openings if o.index in publics}
@@ -77,10 +82,8 @@ class Holder:
         for index in valid_shares(batch.terms, seat, {i: publics[i] for i in new}, new):
             self._shares.put(KEPT_SHARE, batch.number, _name(index, hashes[index]), new[index])
         right = {index for index in publics if self._has(batch, index, hashes[index])}
-        return tuple(
-            ONE if index in right else GATED if index in held else NOT_HELD
-            for index in range(given.config.capacity)
-        )
+        scores = dict.fromkeys(held, GATED) | dict.fromkeys(right, ONE)
+        return tuple(scores.get(index, NOT_HELD) for index in range(given.config.capacity))
 
     def share_of_sum(self, batch: Batch, roster: Mapping[int, bytes]) -> bytes | None:
         """Return the sum of the shares of these entries, by member and hash; None if one is missing."""
@@ -99,7 +102,8 @@ class Holder:
         return self._received
 
     def _missing(self, batch: Batch) -> tuple[int, ...]:
-        openings, received = self._node.inbox.notebook.openings, self._inbox().shares
+        openings = self._node.inbox.notebook.openings
+        received = self._inbox().shares
         lacking = (i for i, o in openings.items() if not self._has(batch, i, o.update_hash))
         return tuple(sorted(index for index in lacking if index not in received))
 
@@ -107,11 +111,20 @@ class Holder:
         return self._shares.has(KEPT_SHARE, batch.number, _name(index, entry))
 
     def _ask(self, batch: Batch, key: HolderKey, wanted: tuple[int, ...]) -> Iterable[tuple[int, bytes]]:
-        own, digest = self._chain.index, key_digest(self._chain.view.federation, batch.name, key.public)
-        request = ShareRequest(own, batch.name, key.public, wanted, self._signing.signer.sign_digest(digest))
+        own_index = self._chain.index
+        digest = key_digest(self._chain.view.federation, batch.name, key.public)
+        request = ShareRequest(
+            index=own_index,
+            terms=batch.name,
+            key=key.public,
+            wanted=wanted,
+            signature=self._signing.signer.sign_digest(digest),
+        )
         data = request.to_bytes()
-        others = self._node.ports.transport.request_all(SHARE, data, own) if wanted != (own,) else ()
-        return chain([(own, self._own_dealer(own, data))], others)
+        others: Iterable[tuple[int, bytes]] = ()
+        if wanted != (own_index,):
+            others = self._node.ports.transport.request_all(SHARE, data, own_index)
+        return chain([(own_index, self._own_dealer(own_index, data))], others)
 
 
 def _name(member: int, entry: bytes) -> bytes:

@@ -68,9 +68,13 @@ class Opener:
     def __init__(
         self, node: NodeContext, shares: ShareStore, batches: Batches, spendings: Spendings, holder: Holder
     ) -> None:
-        self._node, self._chain, self._signing = node, node.chain, node.signing
+        self._node = node
+        self._chain = node.chain
+        self._signing = node.signing
         self._shares = shares
-        self._batches, self._spendings, self._holder = batches, spendings, holder
+        self._batches = batches
+        self._spendings = spendings
+        self._holder = holder
         self._votes: defaultdict[int, deque[RosterVote]] = defaultdict(partial(deque, maxlen=2))
         self._parts: dict[int, Part] = {}
         self._checked = _Checked()
@@ -79,19 +83,19 @@ class Opener:
 
     def listen(self) -> None:
         """Keep each holder's newest votes and part; their signatures are checked when they are used."""
-        node, most = self._node, self._node.inbox.max_evidence_bytes()
-        for topic in (VOTE, PART):
+        node = self._node
+        most = self._node.inbox.max_evidence_bytes()
+        for topic, kind in ((VOTE, RosterVote), (PART, Part)):
             for message in node.ports.transport.receive(topic, node.index):
                 wanted = self._chain.is_validator and message.sender in self._chain.config.committee
                 if wanted and len(message.data) <= most:
                     with suppress(InvalidValueError):
-                        self._take(
-                            message.sender, (RosterVote if topic == VOTE else Part).from_bytes(message.data)
-                        )
+                        self._take(message.sender, kind.from_bytes(message.data))
 
     def while_scored(self) -> None:
         """Take the next step that is possible."""
-        batch, notebook = self._batches.current(), self._node.inbox.notebook
+        batch = self._batches.current()
+        notebook = self._node.inbox.notebook
         roster = self._roster(batch)
         if roster is None:
             return
@@ -176,15 +180,20 @@ class Opener:
         signers = {vote.index: vote for vote in votes if vote.roster == roster.name}
         second = {vote.index: vote for vote in votes if vote.index in signers and vote.roster != roster.name}
         false = tuple(part for _, part in sorted(checked.false.items()))
-        return OpenedSum(roster.members, (*signers.values(),), total, blinding, (*second.values(),), false)
+        return OpenedSum(
+            roster=roster.members,
+            votes=tuple(signers.values()),
+            total=total,
+            blinding=blinding,
+            double_votes=tuple(second.values()),
+            false_parts=false,
+        )
 
     def _check_parts(self, batch: Batch, roster: _Roster) -> _Checked:
         if self._checked.batch != batch.name:
             self._checked = _Checked(batch.name)
-        checked, digest = (
-            self._checked,
-            partial(part_digest, self._chain.view.federation, batch.name, roster.name),
-        )
+        checked = self._checked
+        digest = partial(part_digest, self._chain.view.federation, batch.name, roster.name)
         new = {
             batch.seat(index): part
             for index, part in self._parts.items()
@@ -196,12 +205,14 @@ class Opener:
         if may_open and new and (publics := self._publics(roster)):
             right = valid_parts(batch.terms, publics, {seat: part.share for seat, part in new.items()})
             for seat, part in new.items():
-                (checked.right if seat in right else checked.false)[part.index] = part
+                judged = checked.right if seat in right else checked.false
+                judged[part.index] = part
         return checked
 
     def _publics(self, roster: _Roster) -> dict[int, bytes]:
         """Return the public parts of the roster's entries; none while one is missing in this round."""
-        openings, fetcher = self._node.inbox.notebook.openings, self._node.fetcher
+        openings = self._node.inbox.notebook.openings
+        fetcher = self._node.fetcher
         for index, entry in roster.by_member.items():
             if (
                 index not in openings

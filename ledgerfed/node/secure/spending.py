@@ -51,8 +51,14 @@ class Spending(Document):
     @classmethod
     def of(cls, batch: int, entry: bytes, spans: tuple[Span, ...], restores: int = 0) -> Spending:
         """Return the record of these spans."""
-        times = tuple(span.first for span in spans), tuple(span.last for span in spans)
-        return cls(batch, entry, tuple(span.subject for span in spans), *times, restores)
+        return cls(
+            batch=batch,
+            entry=entry,
+            subjects=tuple(span.subject for span in spans),
+            firsts=tuple(span.first for span in spans),
+            lasts=tuple(span.last for span in spans),
+            restores=restores,
+        )
 
     @property
     def spans(self) -> tuple[Span, ...]:
@@ -74,8 +80,12 @@ class Spendings:
         everything: Callable[[], tuple[Span, ...]],
         upcoming: Callable[[Spent], tuple[Span, ...]],
     ) -> None:
-        self._chain, self._signing, self._archive = chain, signing, archive
-        self._reporter, self._everything, self._upcoming = reporter, everything, upcoming
+        self._chain = chain
+        self._signing = signing
+        self._archive = archive
+        self._reporter = reporter
+        self._everything = everything
+        self._upcoming = upcoming
         self._records = list(self._read())
         self._spent = Spent().plus(span for record in self._records for span in record.spans)
         self._checked: tuple[bytes, bool] | None = None
@@ -123,8 +133,10 @@ class Spendings:
             self._reporter.unhindered(ALL_SPENT)
 
     def _check(self) -> None:
-        view, restored = self._chain.view, self._signing.restored()
-        batch, restores = view.batch_of(view.round), restored.number if restored else 0
+        view = self._chain.view
+        restored = self._signing.restored()
+        batch = view.batch_of(view.round)
+        restores = restored.number if restored else 0
         joined = next(epoch.round for epoch in view.epochs if self._chain.index < len(epoch.members))
         is_new = not self._signing.silent and self._signing.recalled(KEPT_SINCE, b"", 1) is None
         if restores > max((record.restores for record in self._records), default=0):
@@ -139,16 +151,17 @@ class Spendings:
 
     def _lacks_an_entry(self, joined: int) -> bool:
         """Return whether a roster since the newest record has an entry of this member that none names."""
-        view, own = self._chain.view, self._chain.index
+        view = self._chain.view
+        own_index = self._chain.index
         newest = max((record.batch for record in self._records), default=0)
         known = {record.entry for record in self._records}
         for done in reversed(view.certified):
             if done.round < joined or view.batch_of(done.round) < newest:
                 break
             sums = self._archive.manifest(done.manifest).sums
-            if sums is not None and own in sums.roster:
+            if sums is not None and own_index in sums.roster:
                 openings = self._archive.evidence(done.manifest).openings
-                if any(o.index == own and o.update_hash not in known for o in openings):
+                if any(o.index == own_index and o.update_hash not in known for o in openings):
                     return True
         return False
 

@@ -94,7 +94,8 @@ class NodeSums(NodeTask, ModeSteps):
 
     def is_finished(self) -> bool:
         """Return whether a task that ends has had its sums: too few members offer another batch."""
-        node, view = self._node, self._chain.view
+        node = self._node
+        view = self._chain.view
         if not self._summands.ends_without_batch or view.phase is not Phase.OPEN or not view.certified:
             return False
         is_quiet = node.timing.is_idle() and not node.timing.should_wait()
@@ -111,10 +112,12 @@ class NodeSums(NodeTask, ModeSteps):
     def _upcoming(self, spent: Spent) -> tuple[Span, ...]:
         start = self._batches.start(spent)
         try:
-            summand = None if self._task.lacks(start) else self._task.summand(start)
+            if self._task.lacks(start):
+                return ()
+            summand = self._task.summand(start)
         except (FitError, InvalidValueError):  # it would have sent nothing; its next turn says why
             return ()
-        return () if summand is None else (*summand.spends, *summand.doubtful)
+        return (*summand.spends, *summand.doubtful)
 
 
 keep_released(__name__)

@@ -53,7 +53,8 @@ def sendable(before: Newest, now: Newest, least: int) -> Set[str]:
     `before` maps the series behind the last update, and `now` the present ones, to the time of their newest
     row.
     """
-    old, new = spellings(before), spellings(now)
+    old = spellings(before)
+    new = spellings(now)
     changed = {name for name in old | new if len(old.get(name, ())) != len(new.get(name, ()))}
     if len(changed) >= least:
         return now.keys()
@@ -125,10 +126,18 @@ class SeriesBehind:
         # decided once a round, whatever becomes of the chain's branches
         data = self._signing.remembered(_BEHIND, b"", lambda: canonical_json(self._next(made, theta, check)))
         self._last = parse_canonical(data)
-        payload, samples = bytes.fromhex(self._last["payload"]), self._last["samples"]
-        base, digest = made[0][1].base_model, update_hash(payload)
+        payload = bytes.fromhex(self._last["payload"])
+        samples = self._last["samples"]
+        base = made[0][1].base_model
+        digest = update_hash(payload)
         opening = Opening(
-            self._chain.view.round, self._chain.index, base, digest, samples, config.schema, EMPTY
+            round=self._chain.view.round,
+            index=self._chain.index,
+            base_model=base,
+            update_hash=digest,
+            n_samples=samples,
+            schema=config.schema,
+            salt=EMPTY,
         )
         return check(decode_update(payload, opening))
 
@@ -136,8 +145,11 @@ class SeriesBehind:
         self, made: Sequence[tuple[str, Update]], theta: Floats | None, check: Check
     ) -> Mapping[str, Any]:
         """Return the next update, its series and the time of each one's newest row, for the journal."""
-        config, newest, last = self._chain.config, self._rows.newest(), self._last_sent()
-        least, now = config.min_series, {name: newest[name] for name, _ in made}
+        config = self._chain.config
+        newest = self._rows.newest()
+        last = self._last_sent()
+        least = config.min_series
+        now = {name: newest[name] for name, _ in made}
         if short := shortage(count_different(now), least):
             raise InvalidValueError(short)
         before = {} if last is None else last["series"]
@@ -164,7 +176,8 @@ class SeriesBehind:
                 self._signing.recalled(_BEHIND, b"", number)
                 for number in range(self._chain.view.round, 0, -1)
             )
-            data, link = next(filter(None, found), None), self._chain.config.predecessor
+            data = next(filter(None, found), None)
+            link = self._chain.config.predecessor
             if data is None and link is not None:  # the others still have the updates from before an upgrade
                 data = self._signing.journal.newest(link.federation, f"{_BEHIND}:")[1]
             self._last = None if data is None else parse_canonical(data)

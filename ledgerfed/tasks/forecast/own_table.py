@@ -55,15 +55,21 @@ class OwnTable:
         return abs(self._clock() - stamp[0] / 1e9) >= WRITTEN_SECONDS
 
     def __call__(self) -> Reading:
-        self._read, self._read_at = file_stamp(Path(self._source.place)), self._clock()
-        now, stamp = self._read_at, None if self._places else self._read
-        if self._last is not None and self._last[0] == stamp and 0 <= now - self._last[1] < FRESH_SECONDS:
-            return self._last[2]
+        self._read = file_stamp(Path(self._source.place))
+        self._read_at = self._clock()
+        now = self._read_at
+        stamp = None if self._places else self._read
+        if self._last is not None:
+            last_stamp, last_read_at, last_reading = self._last
+            if last_stamp == stamp and 0 <= now - last_read_at < FRESH_SECONDS:
+                return last_reading
         basis = Basis.from_bytes(self._basis)
         rows = read_rows(self._source, basis, self._places, work_in(self._home, self._tell))
         watch_table(self._home, self._source, rows, self._tell)
         reading = usable(rows, basis)
-        self._last = (stamp, now, reading) if stamp and now > stamp[0] / 1e9 + SETTLED_SECONDS else None
+        self._last = None
+        if stamp is not None and now > stamp[0] / 1e9 + SETTLED_SECONDS:
+            self._last = stamp, now, reading
         return reading
 
 

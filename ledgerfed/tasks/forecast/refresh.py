@@ -62,9 +62,11 @@ class ForecastRecord:
 
     def look(self, agent: NodeAgent) -> None:
         """Forecast again some seconds after one of the member's files has changed."""
-        now, stamp = time.monotonic(), self._stamps()
+        now = time.monotonic()
+        stamp = self._stamps()
         if stamp != self._stamp:
-            self._stamp, self._due = stamp, self._due or now + SETTLED_SECONDS
+            self._stamp = stamp
+            self._due = self._due or now + SETTLED_SECONDS
         if self._due is None or now < max(self._due, self._rested):
             return
         self._due = None

@@ -22,6 +22,7 @@ import numpy as np
 
 from ledgerfed.errors import shown_url
 from ledgerfed.limits import some_of
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import EXTENT, write_record
 from ledgerfed.tables.member import MemberRows
@@ -58,9 +59,11 @@ class Extent:
 
     def losses(self, before: Extent) -> Iterator[str]:
         """Yield in words what is missing of an earlier extent."""
-        now, had = self.values, before.values
+        now = self.values
+        had = before.values
         if "" in now or "" in had:  # one series, or one that is left of several
-            now, had = {"": self.total}, {"": before.total}
+            now = {"": self.total}
+            had = {"": before.total}
             if len(self.values) < len(before.values):
                 yield f"it has 1 series of {len(before.values):,}"
         if gone := [repr(name) for name in had if name not in now]:
@@ -77,29 +80,31 @@ class Extent:
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
+class TableHistory:
     """What a node has seen of a table that it read with these `options`: `whole`, and perhaps `shrunk`."""
 
     options: Mapping[str, object]
     whole: Extent
     shrunk: Extent | None = None
 
-    def then(self, now: Extent) -> Seen:
+    def then(self, now: Extent) -> TableHistory:
         """Return what has been seen once the table has this extent."""
-        whole, shrunk = self.whole, self.shrunk
+        whole = self.whole
+        shrunk = self.shrunk
         if not now.lacks(whole):
-            return Seen(self.options, now)
+            return TableHistory(self.options, now)
         if shrunk is None or now.lacks(shrunk):
             return replace(self, shrunk=now)
         has_gone_on = now.newest > shrunk.newest and (now.newest > whole.newest or now.total >= whole.total)
-        return Seen(self.options, now) if has_gone_on else self
+        return TableHistory(self.options, now) if has_gone_on else self
 
     def note(self, place: str) -> str | None:
         """Return the note on the table at that place; None if it has not shrunk."""
         if self.shrunk is None:
             return None
+        shown = shown_url(place) if "://" in place else place
         return (
-            f"{shown_url(place) if '://' in place else place} has shrunk: "
+            f"{shown} has shrunk: "
             f"{'; '.join(self.shrunk.losses(self.whole))}. Forecasts use it as it is, and earlier ones are "
             "kept; restore the rows if that is a mistake"
         )
@@ -107,13 +112,13 @@ class Seen:
 
 def shrunk_note(home: Path, source: Source, rows: MemberRows) -> str | None:
     """Return a note if the `rows` are fewer than the node of this directory has seen; it writes nothing."""
-    return _with(_stored(home), source, rows).note(source.resolved().place)
+    return _updated(_stored(home), source, rows).note(source.resolved().place)
 
 
 def watch_table(home: Path, source: Source, rows: MemberRows, tell: Reporter | None) -> str | None:
     """Keep the extent of the `rows` in the node's directory; return `shrunk_note`, and tell it once."""
     before = _stored(home)
-    seen = _with(before, source, rows)
+    seen = _updated(before, source, rows)
     if seen != before:
         with suppress(OSError):  # a full disk is reported where it matters
             write_record(home / EXTENT, seen)
@@ -123,21 +128,26 @@ def watch_table(home: Path, source: Source, rows: MemberRows, tell: Reporter | N
     return note
 
 
-def _with(before: Seen | None, source: Source, rows: MemberRows) -> Seen:
+def _updated(before: TableHistory | None, source: Source, rows: MemberRows) -> TableHistory:
     options = {name: value for name, value in asdict(source).items() if value and name not in _NO_MATTER}
     now = Extent.of(rows)
-    return before.then(now) if before is not None and before.options == options else Seen(options, now)
+    if before is None or before.options != options:
+        return TableHistory(options, now)
+    return before.then(now)
 
 
-def _stored(home: Path) -> Seen | None:
+def _stored(home: Path) -> TableHistory | None:
     """Return what the directory has; a missing or damaged record begins anew."""
     try:
         found = json.loads((home / EXTENT).read_bytes())
-        shrunk = found["shrunk"] and _extent(**found["shrunk"])
-        return Seen(found["options"], _extent(**found["whole"]), shrunk or None)
+        shrunk = _extent(**found["shrunk"]) if found["shrunk"] else None
+        return TableHistory(found["options"], _extent(**found["whole"]), shrunk)
     except (OSError, ValueError, TypeError, KeyError, AttributeError):
         return None
 
 
 def _extent(values: Mapping[str, int], newest: int, label: str) -> Extent:
     return Extent({name: int(count) for name, count in values.items()}, int(newest), label)
+
+
+keep_released(__name__)

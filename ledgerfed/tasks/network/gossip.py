@@ -14,6 +14,7 @@ import hashlib
 import struct
 import time
 from dataclasses import dataclass
+from enum import Enum, auto
 from typing import TYPE_CHECKING, Final
 
 from ledgerfed.aggregation.shards import max_shard_bytes
@@ -36,6 +37,13 @@ MOST_MISSES: Final = 6
 _QUESTION: Final = struct.Struct("<32sIBH")
 
 
+class _NoShards(Enum):
+    """Why a request brought no shards: they may still come, or this neighbour will not give them."""
+
+    NOT_YET = auto()
+    NEVER = auto()
+
+
 @dataclass(frozen=True, slots=True)
 class _Step:
     base: bytes
@@ -48,10 +56,11 @@ class Gossiping:
     """A learner that trains with its neighbours, as often as the epoch's `gossip_steps` says."""
 
     def __init__(self, node: NodeContext, learner: Learner) -> None:
-        self._node, self._learner = node, learner
+        self._node = node
+        self._learner = learner
         self._newest: _Step | None = None
         self._misses: dict[int, int] = {}
-        self._unawaited: dict[int, int] = {}
+        self._waits_to_skip: dict[int, int] = {}
         node.ports.transport.serve(node.index, GOSSIP, self._answer)
 
     def evaluate(self, vector: Vector, round_number: int) -> Evaluated:
@@ -59,12 +68,16 @@ class Gossiping:
 
     def train(self, vector: Vector, round_number: int) -> Trained:
         config = self._node.chain.config
-        basis, training = config.network, config.training
+        basis = config.network
+        training = config.training
         is_accepted = self._node.consenting.covers(config)  # an epoch may have begun since this job did
         if basis is None or training is None or not training.gossip_steps or not is_accepted:
             return self._learner.train(vector, round_number)
-        steps, base = gossip(self._learner, basis, training, vector, round_number), _digest(vector)
-        number, counts, began = 0, [], time.monotonic()
+        steps = gossip(self._learner, basis, training, vector, round_number)
+        base = _digest(vector)
+        number = 0
+        counts = []
+        began = time.monotonic()
         trusted = {*self._neighbours()} - distrusted(self._last())
         try:
             shown = next(steps)
@@ -72,7 +85,8 @@ class Gossiping:
                 self._newest = step = _Step(base, round_number, number, shown)
                 heard = self._hear(basis, step, trusted, max(LEAST_PATIENCE, time.monotonic() - began))
                 counts.append(str(len(heard)))
-                number, began = number + 1, time.monotonic()
+                number = number + 1
+                began = time.monotonic()
                 shown = steps.send(heard)
         except StopIteration as done:
             trained: Trained = done.value
@@ -86,7 +100,8 @@ class Gossiping:
 
     def _last(self) -> Manifest | None:
         """Return the last certified manifest, if it is here: only the agent's thread may fetch it."""
-        certified, blobs = self._node.chain.view.certified, self._node.ports.blobs
+        certified = self._node.chain.view.certified
+        blobs = self._node.ports.blobs
         if not certified or not blobs.has(certified[-1].manifest):
             return None
         return Manifest.from_bytes(blobs.get(certified[-1].manifest))
@@ -94,26 +109,32 @@ class Gossiping:
     def _hear(self, basis: NetworkBasis, step: _Step, trusted: set[int], patience: float) -> dict[int, Shown]:
         """Return what the trusted neighbours show of a step within so many seconds, by index."""
         heard: dict[int, Shown] = {}
-        missing, end = set(trusted), time.monotonic() + patience
-        awaited = {index for index in missing if not self._unawaited.get(index)}
-        self._unawaited = {index: left - 1 for index, left in self._unawaited.items() if left}
+        pending = set(trusted)
+        end = time.monotonic() + patience
+        awaited = {index for index in pending if not self._waits_to_skip.get(index)}
+        self._waits_to_skip = {index: left - 1 for index, left in self._waits_to_skip.items() if left}
         while True:
-            for index in sorted(missing):
-                if (shown := self._ask(index, basis, step, end)) is not None:
-                    missing.remove(index)
-                    if shown:
-                        heard[index], self._misses[index], self._unawaited[index] = shown, 0, 0
-            if not missing & awaited or time.monotonic() >= end:
+            for index in sorted(pending):
+                answer = self._ask(index, basis, step, end)
+                if answer is _NoShards.NOT_YET:
+                    continue
+                pending.remove(index)
+                if answer is not _NoShards.NEVER:
+                    heard[index] = answer
+                    self._misses[index] = self._waits_to_skip[index] = 0
+            if not pending & awaited or time.monotonic() >= end:
                 break
             time.sleep(max(PAUSE, patience / 20))
-        for index in missing & awaited:
+        for index in pending & awaited:
             misses = self._misses.get(index, 0)
-            self._misses[index], self._unawaited[index] = min(misses + 1, MOST_MISSES), (1 << misses) - 1
+            self._misses[index] = min(misses + 1, MOST_MISSES)
+            self._waits_to_skip[index] = (1 << misses) - 1
         return heard
 
-    def _ask(self, index: int, basis: NetworkBasis, step: _Step, end: float) -> Shown | None:
-        """Return a neighbour's shards; None if they may still come, and none if they will not."""
-        shards, node = [], self._node
+    def _ask(self, index: int, basis: NetworkBasis, step: _Step, end: float) -> Shown | _NoShards:
+        """Return a neighbour's shards of a step, or whether it is worth asking again."""
+        node = self._node
+        shards = []
         end = max(end, time.monotonic() + LEAST_PATIENCE)  # another neighbour may have used the time
         for place, span in enumerate(basis.spans):
             question = _QUESTION.pack(step.base, step.round, step.number, place)
@@ -121,21 +142,25 @@ class Gossiping:
             try:
                 answer = node.ports.transport.request_bulk(index, GOSSIP, question, node.index, left)
             except LedgerFedError:  # it is away; the count of neighbours in the progress shows that
-                return None
+                return _NoShards.NOT_YET
             if not answer:
-                return None
-            if answer == NEVER or len(answer) > max_shard_bytes(len(span)) or time.monotonic() > end:
-                return ()
+                return _NoShards.NOT_YET
+            is_too_long = len(answer) > max_shard_bytes(len(span))
+            if answer == NEVER or is_too_long or time.monotonic() > end:
+                return _NoShards.NEVER
             shards.append(answer)
         return tuple(shards)
 
     def _answer(self, sender: int, question: bytes) -> bytes:
         if len(question) != _QUESTION.size or sender not in self._neighbours():
             return NEVER
-        (base, round_number, number, place), step = _QUESTION.unpack(question), self._newest
+        base, round_number, number, place = _QUESTION.unpack(question)
+        step = self._newest
         if step is None or (step.round, step.number) < (round_number, number):
             return b""
-        return step.shown[place] if step.base == base and place < len(step.shown) else NEVER
+        if step.base != base or place >= len(step.shown):
+            return NEVER
+        return step.shown[place]
 
 
 def _digest(vector: Vector) -> bytes:

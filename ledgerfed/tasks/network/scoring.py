@@ -17,7 +17,7 @@ from ledgerfed.node.context import NodeContext
 from ledgerfed.node.pacing import Pace, Stopwatch
 from ledgerfed.node.work import PendingError
 from ledgerfed.replay.rounds import CertifiedRound
-from ledgerfed.tasks.network.shared_learner import SharedLearner, Use
+from ledgerfed.tasks.network.shared_learner import LearnerSession, SharedLearner
 from ledgerfed.tasks.network.training import Drafts
 
 
@@ -27,7 +27,7 @@ class _Job:
 
     sealed: bytes
     evaluations: int
-    use: Use
+    session: LearnerSession
     task: NetworkTask
     result: Future[tuple[int, ...]]
 
@@ -36,7 +36,8 @@ class Scoring:
     """A validator's scoring of one round; its time includes the wait for the updates."""
 
     def __init__(self, node: NodeContext, learner: SharedLearner) -> None:
-        self._node, self._learner = node, learner
+        self._node = node
+        self._learner = learner
         self._store = Drafts(node.ports.blobs.drafts(), node.fetcher.shards)
         self._watch = Stopwatch(node.work.clock)
         self._job: _Job | None = None
@@ -45,7 +46,8 @@ class Scoring:
     def begin_round(self) -> None:
         """Give up the last round's scoring, and estimate how long it would have taken."""
         job = self._job
-        self._watch.give_up(0.0 if job is None else min(1.0, job.use.evaluations / job.evaluations))
+        share_done = 0.0 if job is None else job.session.evaluations / job.evaluations
+        self._watch.give_up(min(1.0, share_done))
         self._watch.begin_round()
         if job is not None and not job.result.done():
             said = (
@@ -54,7 +56,8 @@ class Scoring:
             )
             self._node.reporter.report("late", said)
         self.close()
-        self._job, self._has_begun = None, False
+        self._job = None
+        self._has_begun = False
 
     def begin(self) -> None:
         """Note that the round's updates are being opened."""
@@ -70,10 +73,16 @@ class Scoring:
         view = self._node.chain.view
         if self._job is None or self._job.sealed != view.sealed_transcript:
             self.close()
-            use = Use(self._learner)
-            task = NetworkTask(given.config, use, self._store)
+            session = LearnerSession(self._learner)
+            task = NetworkTask(given.config, session, self._store)
             result = self._node.work.start(lambda: task.scores(index, given, held))
-            self._job = _Job(view.sealed_transcript, len(held - {index}) + 1, use, task, result)
+            self._job = _Job(
+                sealed=view.sealed_transcript,
+                evaluations=len(held - {index}) + 1,
+                session=session,
+                task=task,
+                result=result,
+            )
         job = self._job
         if not job.result.done():
             raise PendingError("the member's client is scoring")
@@ -86,20 +95,22 @@ class Scoring:
 
     def close(self) -> None:
         if self._job is not None:
-            self._job.use.dismiss()
+            self._job.session.dismiss()
 
 
 class OwnLoss:
     """Reports the loss of the newest certified model; a member that is busy leaves models out."""
 
     def __init__(self, node: NodeContext, learner: SharedLearner) -> None:
-        self._node, self._use = node, Use(learner)
+        self._node = node
+        self._session = LearnerSession(learner)
         self._begun = b""
         self._job: tuple[int, Future[Evaluated]] | None = None
 
     def is_due(self) -> bool:
         certified = self._node.chain.view.certified
-        return self._job is not None or (bool(certified) and certified[-1].model != self._begun)
+        has_new_model = bool(certified) and certified[-1].model != self._begun
+        return self._job is not None or has_new_model
 
     def follow(self) -> None:
         """Begin the evaluation once the model is here, and report it once it is done."""
@@ -107,25 +118,29 @@ class OwnLoss:
         if self._job is None and self.is_due():
             self._begin(view.certified[-1])
         if self._job is not None and self._job[1].done():
-            (number, job), self._job = self._job, None
+            number, job = self._job
+            self._job = None
             try:
                 self._node.reporter.report("loss", _in_words(job.result()), round_number=number)
             except (FitError, NotFoundError) as error:
                 self._node.reporter.note("note", str(error), view.opened_at)
 
     def close(self) -> None:
-        self._use.dismiss()
+        self._session.dismiss()
 
     def _begin(self, done: CertifiedRound) -> None:
-        node, basis = self._node, self._node.chain.config.network
+        node = self._node
+        basis = self._node.chain.config.network
         if basis is None or not node.fetcher.has(done.model):
             return
-        model, shards = node.archive.model(done.model), node.fetcher.shards
+        model = node.archive.model(done.model)
+        shards = node.fetcher.shards
         if shards.has_all(model.shards, "the model"):
             job = node.work.start(
-                lambda: self._use.evaluate(read_model(basis, model, shards.get), done.round)
+                lambda: self._session.evaluate(read_model(basis, model, shards.get), done.round)
             )
-            self._begun, self._job = done.model, (done.round, job)
+            self._begun = done.model
+            self._job = (done.round, job)
 
 
 def _in_words(found: Evaluated) -> str:

@@ -9,6 +9,7 @@ from contextlib import contextmanager
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
+from ledgerfed.released import keep_released
 
 
 class DismissedError(LedgerFedError):
@@ -21,10 +22,10 @@ class SharedLearner:
     def __init__(self, learner: Learner) -> None:
         self.learner = learner
         self.changed = threading.Condition()
-        self.queue: deque[Use] = deque()
+        self.queue: deque[LearnerSession] = deque()
 
 
-class Use:
+class LearnerSession:
     """One job's use of a shared learner; `evaluations` counts those that are done.
 
     Once it is dismissed, its next call raises DismissedError, and so does one that waits for its turn.
@@ -53,7 +54,8 @@ class Use:
 
     @contextmanager
     def _turn(self) -> Iterator[None]:
-        queue, changed = self._shared.queue, self._shared.changed
+        queue = self._shared.queue
+        changed = self._shared.changed
         try:
             with changed:
                 queue.append(self)
@@ -65,3 +67,6 @@ class Use:
             with changed:
                 queue.remove(self)
                 changed.notify_all()
+
+
+keep_released(__name__)

@@ -21,7 +21,7 @@ from ledgerfed.node.shards import Shards
 from ledgerfed.node.work import PendingError
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.vector import VectorUpdate, decode_vector
-from ledgerfed.tasks.network.shared_learner import SharedLearner, Use
+from ledgerfed.tasks.network.shared_learner import LearnerSession, SharedLearner
 from ledgerfed.training.task import RoundStart
 
 if TYPE_CHECKING:
@@ -35,7 +35,8 @@ class Drafts:
     """The `ShardStore` of a node: what is put here is secret."""
 
     def __init__(self, secret: BlobStore, shards: Shards) -> None:
-        self._secret, self._shards = secret, shards
+        self._secret = secret
+        self._shards = shards
 
     def put(self, data: bytes) -> bytes:
         return self._secret.put(data)
@@ -48,9 +49,11 @@ class Training:
     """A member's one training, from its start until its update is opened or dropped."""
 
     def __init__(self, node: NodeContext, learner: SharedLearner) -> None:
-        self._node, self._chain = node, node.chain
-        self._drafts, self._use = node.ports.blobs.drafts(), Use(learner)
-        self._task = NetworkTask(node.chain.config, self._use, Drafts(self._drafts, node.fetcher.shards))
+        self._node = node
+        self._chain = node.chain
+        self._drafts = node.ports.blobs.drafts()
+        self._session = LearnerSession(learner)
+        self._task = NetworkTask(node.chain.config, self._session, Drafts(self._drafts, node.fetcher.shards))
         self._watch = Stopwatch(node.work.clock)
         self._start: RoundStart | None = None
         self._job: Future[VectorUpdate] | None = None
@@ -74,13 +77,16 @@ class Training:
             if not self._node.fetcher.shards.has_all(began.base.shards, "the model"):
                 raise PendingError("the model has not arrived yet")
             self._drafts.clear()
-            self._told_after, self._job = TOLD_AFTER, self._node.work.start(lambda: self._train(began))
+            self._told_after = TOLD_AFTER
+            self._job = self._node.work.start(lambda: self._train(began))
         if not self._job.done():
             raise PendingError("the member's client is training")
         try:
             update = self._job.result()
         except (FitError, InvalidValueError):
-            self._start, self._job, self._failed_in = None, None, self._chain.view.opened_at
+            self._start = None
+            self._job = None
+            self._failed_in = self._chain.view.opened_at
             raise
         except NotFoundError:
             self._job = None
@@ -106,7 +112,7 @@ class Training:
             self._node.reporter.report("note", f"the client has been training for {seconds:.0f} s")
 
     def close(self) -> None:
-        self._use.dismiss()
+        self._session.dismiss()
 
     def _train(self, start: RoundStart) -> VectorUpdate:
         try:
@@ -117,7 +123,8 @@ class Training:
     def _drop_if_useless(self, began: RoundStart, now: RoundStart) -> None:
         """Begin anew if the training failed in an earlier round, or its model has become too old."""
         error = None if self._job is None else self._job.exception()
-        view, reporter = self._chain.view, self._node.reporter
+        view = self._chain.view
+        reporter = self._node.reporter
         if isinstance(error, FitError | InvalidValueError) and began.round != now.round:
             reporter.report("sit out", str(error), round_number=began.round)
         elif began.base.hash() in (view.model, *self._node.archive.earlier_models(now.config, view)):

@@ -51,15 +51,17 @@ def own_settings(source: Source) -> OwnSettings:
 
 def own_tables(source: Source, places: Places, basis: RiskBasis) -> RiskData:
     """Return `risk_data` for predictions: attributes without a file of their own are in that of outcomes."""
-    own = own_encoding(basis.encodings)
-    return risk_data(source, places if own is None else {own.name: source.place, **places})
+    attributes = own_encoding(basis.encodings)
+    if attributes is not None:
+        places = {attributes.name: source.place, **places}
+    return risk_data(source, places)
 
 
 def own_cohort(source: Source, places: Places, basis: RiskBasis, work: Work) -> Cohort:
     """Read a member's cases; its outcomes may stand in a column of another name than the founder's."""
-    own = own_encoding(basis.encodings)
+    attributes = own_encoding(basis.encodings)
     own_settings(source).require_known(
-        [one.name for one in basis.encodings if one is not own or one.name in places]
+        [one.name for one in basis.encodings if one is not attributes or one.name in places]
     )
     return read_cohort(
         risk_data(source, places), replace(basis, outcome=source.target or basis.outcome), work
@@ -72,9 +74,11 @@ def cohort_in_words(
     """Yield what a member has and lacks, and whether its events are too few for an open update."""
     yield f"{len(cohort)} cases with {cohort.events} events"
     yield from cohort.notes
-    own = own_encoding(basis.encodings)
+    attributes = own_encoding(basis.encodings)
     for at, name in enumerate(basis.modalities):
-        is_in_outcomes = own is not None and name == own.name and cohort.design.present[:, at].any()
+        is_in_outcomes = (
+            attributes is not None and name == attributes.name and cohort.design.present[:, at].any()
+        )
         if name not in places and not is_in_outcomes:
             yield f"this member lacks the modality {name!r}; if you have it, add --modality {name}=FILE"
     if not hidden and (short := shortage(cohort, basis)):
@@ -96,8 +100,10 @@ class CohortFiles:
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self._read_cohort = partial(own_cohort, source, places, basis, work)
-        self._withdrawn, self._left_out = work.withdrawn, work.withdrawn()
-        self._clock, self._began = clock, clock()
+        self._withdrawn = work.withdrawn
+        self._left_out = work.withdrawn()
+        self._clock = clock
+        self._began = clock()
         self._places = source.place, *places.values()
         self._read = self._seen = self._stamp()
         self._seen_at = clock()
@@ -105,16 +111,20 @@ class CohortFiles:
         self._error: LedgerFedError | None = None
 
     def __call__(self) -> Cohort:
-        now, stamp = self._clock(), self._stamp()
+        now = self._clock()
+        stamp = self._stamp()
         if (withdrawn := self._withdrawn()) != self._left_out:
-            self._left_out, self._read = withdrawn, []
+            self._left_out = withdrawn
+            self._read = []
             if (gone := withdrawn.among(self._cohort.cases.units)).any():
                 self._cohort = self._cohort[~gone]
             return self._cohort
         if stamp != self._seen:
-            self._seen, self._seen_at = stamp, now
+            self._seen = stamp
+            self._seen_at = now
         elif stamp != self._read and now >= self._seen_at + SETTLED_SECONDS:
-            self._read, self._error = stamp, None
+            self._read = stamp
+            self._error = None
             try:
                 self._cohort = self._read_cohort()
             except LedgerFedError as error:
@@ -125,7 +135,8 @@ class CohortFiles:
 
     def _stamp(self) -> list[object]:
         period = (self._clock() - self._began) // SERVER_SECONDS
-        return [[file_stamp(file) for file in files_of(place)] or period for place in self._places]
+        stamps = ([file_stamp(file) for file in files_of(place)] for place in self._places)
+        return [of_files or period for of_files in stamps]  # a database on a server has no files
 
 
 def told_files(

@@ -18,12 +18,13 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.reputation import NEWCOMER
+from ledgerfed.released import keep_released
 from ledgerfed.replay import FederationState
 from ledgerfed.risk.task import MOST_ROUNDS
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class FitStatus:
     """Where the fit stands after the last certified round.
 
     It is `unsettled` if another round would change the model, and `stalled` if it has had its MOST_ROUNDS.
@@ -37,22 +38,27 @@ class Standing:
     streak: int = 0
 
 
-def standing(archive: Archive, config: FederationConfig, view: FederationState) -> Standing:
+def fit_status(archive: Archive, config: FederationConfig, view: FederationState) -> FitStatus:
     """Return where the fit stands; NotFoundError: a manifest has not arrived."""
     if not view.certified:
-        return Standing()
+        return FitStatus()
     recent = [archive.manifest(done.manifest) for done in view.certified[-MOST_ROUNDS:]]
-    last, cases = recent[-1], [manifest.fit.cases if manifest.fit else 0 for manifest in recent]
-    converged = last.fit is not None and last.fit.converged
+    last = recent[-1]
+    cases = [manifest.fit.cases if manifest.fit else 0 for manifest in recent]
     has_new_rules = view.certified[-1].config_hash != config.hash()
     has_left = any(verdict.weight and view.members[verdict.index] == VACANT for verdict in last.verdicts)
     grew = len(recent) > 1 and _influence_grew(recent[-2], last)
-    return Standing(
-        not converged or has_new_rules or has_left or grew,
-        len(recent) == MOST_ROUNDS and max(cases) == cases[0],
-        frozenset(verdict.index for verdict in last.verdicts if verdict.reason is not Reason.ABSENT),
-        len([*takewhile(lambda manifest: not (manifest.fit and manifest.fit.converged), reversed(recent))]),
+    unconverged = list(takewhile(lambda manifest: not _has_converged(manifest), reversed(recent)))
+    return FitStatus(
+        unsettled=not _has_converged(last) or has_new_rules or has_left or grew,
+        stalled=len(recent) == MOST_ROUNDS and max(cases) == cases[0],
+        present=frozenset(verdict.index for verdict in last.verdicts if verdict.reason is not Reason.ABSENT),
+        streak=len(unconverged),
     )
+
+
+def _has_converged(manifest: Manifest) -> bool:
+    return manifest.fit is not None and manifest.fit.converged
 
 
 def _influence_grew(before: Manifest, last: Manifest) -> bool:
@@ -62,3 +68,6 @@ def _influence_grew(before: Manifest, last: Manifest) -> bool:
         for verdict in last.verdicts
         if verdict.admitted
     )
+
+
+keep_released(__name__)

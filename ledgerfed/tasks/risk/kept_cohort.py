@@ -16,7 +16,8 @@ class KeptCohort:
     """
 
     def __init__(self, reporter: Reporter, read: Callable[[], Cohort]) -> None:
-        self._reporter, self._read = reporter, read
+        self._reporter = reporter
+        self._read = read
         self._cohort = read()
         self._trouble = ""
 
@@ -25,7 +26,8 @@ class KeptCohort:
 
     def renew(self) -> None:
         """Take the files' cases if they have changed, and say so."""
-        before, self._trouble = self._trouble, ""
+        before = self._trouble
+        self._trouble = ""
         try:
             cohort = self._read()
         except LedgerFedError as error:

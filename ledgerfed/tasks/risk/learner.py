@@ -36,7 +36,7 @@ from ledgerfed.risk.disclosure import sendable
 from ledgerfed.risk.rare_cases import without_rare
 from ledgerfed.risk.refit import first_refit, last_with
 from ledgerfed.risk.task import MOST_ROUNDS, RiskTask
-from ledgerfed.tasks.risk.due import Standing, standing
+from ledgerfed.tasks.risk.due import FitStatus, fit_status
 from ledgerfed.tasks.risk.kept_cohort import KeptCohort
 from ledgerfed.tasks.risk.refit_calls import RefitCalls
 from ledgerfed.training.self_check import unless_refused
@@ -54,7 +54,8 @@ class CasesBehind:
     """
 
     def __init__(self, node: NodeContext) -> None:
-        self._chain, self._signing = node.chain, node.signing
+        self._chain = node.chain
+        self._signing = node.signing
         self._distinct: dict[bytes, Behind] | None = None
 
     def so_far(self) -> tuple[Behind, ...]:
@@ -96,7 +97,8 @@ class _Retractions:
     """Says whether a record of the journal has cases that a cohort lacks, or has with other values."""
 
     def __init__(self, cohort: Cohort, basis: RiskBasis) -> None:
-        self._cohort, self._is_log = cohort, bool(basis.horizon)
+        self._cohort = cohort
+        self._is_log = bool(basis.horizon)
         self._found: dict[bytes, bool] = {}
 
     def __call__(self, record: bytes) -> bool:
@@ -123,16 +125,35 @@ class _Offer:
     retracts: _Retractions
     drops: _Retractions
 
+    @classmethod
+    def of(cls, cases: Cohort | None, cohort: Cohort, basis: RiskBasis) -> _Offer:
+        """Return the offer of those `cases` of a `cohort` that may be sent; they are None if none may."""
+        task = RiskTask(cases, basis)
+        retracts = _Retractions(cohort, basis)
+        if cases is None:
+            return cls(task=task, record=b"", as_written=b"", retracts=retracts, drops=retracts)
+        return cls(
+            task=task,
+            record=Behind.of(cases).to_bytes(),
+            as_written=Behind.as_written(cases).to_bytes(),
+            retracts=retracts,
+            drops=retracts if cases is cohort else _Retractions(cases, basis),
+        )
+
 
 class NodeRisk(NodeTask):
     """The `NodeTask` of a member that predicts risks; `read` returns the same object for unchanged files."""
 
     def __init__(self, node: NodeContext, basis: RiskBasis, read: Callable[[], Cohort]) -> None:
-        self._node, self._chain, self._reporter = node, node.chain, node.reporter
-        self._basis, self._cohort = basis, KeptCohort(node.reporter, read)
-        self._behind, self._calls = CasesBehind(node), RefitCalls(node)
+        self._node = node
+        self._chain = node.chain
+        self._reporter = node.reporter
+        self._basis = basis
+        self._cohort = KeptCohort(node.reporter, read)
+        self._behind = CasesBehind(node)
+        self._calls = RefitCalls(node)
         self._offered: _Offer | None = None
-        self._stood: tuple[object, Standing] | None = None
+        self._known_status: tuple[object, FitStatus] | None = None
         self._recent: tuple[bytes, list[Manifest]] = b"", []
         self._first_seen: int | None = None
 
@@ -144,9 +165,6 @@ class NodeRisk(NodeTask):
 
     def may_send(self) -> bool:
         return bool(self._offer().record)
-
-    def may_score(self) -> bool:
-        return True
 
     def news(self) -> object | None:
         if not self._is_due():
@@ -160,10 +178,11 @@ class NodeRisk(NodeTask):
 
     def is_finished(self) -> bool:
         """Return whether no round is due; cases that were new at the start get a round first."""
-        rounds, stands = len(self._chain.view.certified), self._standing()
+        rounds = len(self._chain.view.certified)
+        status = self._fit_status()
         if self._first_seen is None:
             self._first_seen = rounds
-        if stands is None or not rounds or self._is_due():
+        if status is None or not rounds or self._is_due():
             return False
         return rounds > self._first_seen or not self._has_new_cases()
 
@@ -171,7 +190,8 @@ class NodeRisk(NodeTask):
         offer = self._offer()
         if not offer.record:
             raise InvalidValueError("too few events stand behind an update of this member")
-        began = start.round - (self._standing() or Standing()).streak
+        status = self._fit_status() or FitStatus()
+        began = start.round - status.streak
         update = unless_refused(start, offer.task.update(replace(start, fit_began=began)))
         self._read_again()
         if self._offer().record != offer.record:
@@ -191,18 +211,18 @@ class NodeRisk(NodeTask):
     def _offer(self) -> _Offer:
         """Return what the next update is made from; say once what is held back, and why."""
         if self._offered is None:
-            cohort, basis, secret = self._cohort(), self._basis, self._node.signing.lasting_secret(_LOTS)
+            cohort = self._cohort()
+            basis = self._basis
+            secret = self._node.signing.lasting_secret(_LOTS)
             cases, note = sendable(self._without_rare(cohort), basis, self._behind.so_far(), secret)
             self._reporter.unhindered(HELD_BACK)
             if note is not None:
-                self._reporter.note(NO_UPDATE if cases is None else "note", note, EVER)
-                if cases is not None:
+                if cases is None:
+                    self._reporter.note(NO_UPDATE, note, EVER)
+                else:
+                    self._reporter.note("note", note, EVER)
                     self._reporter.hindered(HELD_BACK, note)
-            record = b"" if cases is None else Behind.of(cases).to_bytes()
-            as_written = b"" if cases is None else Behind.as_written(cases).to_bytes()
-            retracts = _Retractions(cohort, basis)
-            drops = retracts if cases is None or cases is cohort else _Retractions(cases, basis)
-            self._offered = _Offer(RiskTask(cases, basis), record, as_written, retracts, drops)
+            self._offered = _Offer.of(cases, cohort, basis)
         return self._offered
 
     def _without_rare(self, cohort: Cohort) -> Cohort:
@@ -214,14 +234,14 @@ class NodeRisk(NodeTask):
 
     def _is_due(self) -> bool:
         """Return whether all members have a reason for a round."""
-        stands = self._standing()
-        if stands is None:
+        status = self._fit_status()
+        if status is None:
             return False
-        missed = self._node.inbox.notebook.leaves.keys() - stands.present
-        is_due = not stands.stalled and (stands.unsettled or bool(missed))
+        missed = self._node.inbox.notebook.leaves.keys() - status.present
+        is_due = not status.stalled and (status.unsettled or bool(missed))
         if is_due or self._needs_refit() or self._calls.are_followed():
             return True
-        if stands.unsettled:
+        if status.unsettled:
             said = (
                 f"the fit has not settled in {MOST_ROUNDS} rounds; the last model stays until new outcomes "
                 "come. A larger `ridge` or fewer features help"
@@ -234,26 +254,32 @@ class NodeRisk(NodeTask):
 
         So has a round of which the journal knows nothing, as after a restore.
         """
-        view, entries, retracts = self._chain.view, self._behind.entries, self._offer().retracts
+        view = self._chain.view
+        entries = self._behind.entries
+        retracts = self._offer().retracts
         if any(map(retracts, entries(view.round))):
             return True
-        if self._standing() is None:
+        if self._fit_status() is None:
             return False
         if self._recent[0] != view.opened_at:
             manifests = [self._node.archive.manifest(done.manifest) for done in view.certified[-MOST_ROUNDS:]]
             self._recent = view.opened_at, manifests
         recent = self._recent[1]
-        last = last_with(
-            recent, self._chain.index, lambda n: not entries(n) or any(map(retracts, entries(n)))
-        )
+
+        def may_have_retracted_cases(number: int) -> bool:
+            return not entries(number) or any(map(retracts, entries(number)))
+
+        last = last_with(recent, self._chain.index, may_have_retracted_cases)
         return last is not None and first_refit(recent, last) is None
 
     def _has_new_cases(self) -> bool:
         """Return whether the last model lacks cases that this member may send."""
-        certified, stands, offer = self._chain.view.certified, self._standing(), self._offer()
-        if stands is None or not offer.record:
+        certified = self._chain.view.certified
+        status = self._fit_status()
+        offer = self._offer()
+        if status is None or not offer.record:
             return False
-        if self._chain.index not in stands.present:
+        if self._chain.index not in status.present:
             return True
         last = self._behind.of_round(certified[-1].round)
         if last in (offer.record, offer.as_written):
@@ -263,18 +289,19 @@ class NodeRisk(NodeTask):
 
     def _tell_waiting(self) -> None:
         """Say that one member's new outcomes start no round by themselves (`node.round_trigger`)."""
-        stands = self._standing()
-        if stands is not None and self._chain.index in stands.present:
-            needed, cases = self._chain.config.faults + 1, len(self._cohort())
+        status = self._fit_status()
+        if status is not None and self._chain.index in status.present:
+            needed = self._chain.config.faults + 1
+            cases = len(self._cohort())
             said = f"{cases} cases are ready; a round begins once {needed} members have new outcomes"
             self._reporter.note("note", said, EVER)
 
-    def _standing(self) -> Standing | None:
+    def _fit_status(self) -> FitStatus | None:
         """Return where the fit stands; None while the manifests have not arrived."""
         view = self._chain.view
         now = view.opened_at, view.epoch.transcript, self._chain.obstacle
-        if self._stood is None or self._stood[0] != now:
+        if self._known_status is None or self._known_status[0] != now:
             if not all(self._node.fetcher.has(done.manifest) for done in view.certified[-MOST_ROUNDS:]):
                 return None
-            self._stood = now, standing(self._node.archive, self._chain.config, view)
-        return self._stood[1]
+            self._known_status = now, fit_status(self._node.archive, self._chain.config, view)
+        return self._known_status[1]

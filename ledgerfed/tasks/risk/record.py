@@ -47,8 +47,11 @@ def _lines(manifest: Manifest, names: Mapping[int, str]) -> Iterator[tuple[str, 
         together = f"the totals of {members} members have set the shared units; the next sum gives a model"
     yield from (("round", line) for line in (together, *without))
     if (fit := manifest.fit) is not None:
-        line = _in_words(fit) if manifest.sums is None else _sum_in_words(fit, manifest.sums.batch)
-        yield "converged" if fit.converged else "newton step", line
+        step = "converged" if fit.converged else "newton step"
+        if manifest.sums is None:
+            yield step, _in_words(fit)
+        else:
+            yield step, _sum_in_words(fit, manifest.sums.batch)
 
 
 def _sum_in_words(fit: Fit, batch: int) -> str:

@@ -27,7 +27,9 @@ class RefitCalls:
     """Sends this member's calls, and keeps count of the rounds that it has joined for the others'."""
 
     def __init__(self, node: NodeContext, clock: Callable[[], float] = time.monotonic) -> None:
-        self._node, self._chain, self._clock = node, node.chain, clock
+        self._node = node
+        self._chain = node.chain
+        self._clock = clock
         self._heard: dict[int, bytes] = {}
         self._followed = defaultdict[int, dict[bytes, float]](dict)
         node.ports.transport.subscribe(REFIT, node.index)
@@ -45,7 +47,8 @@ class RefitCalls:
 
     def are_followed(self) -> bool:
         """Return whether the node takes part in the open round because another member calls for it."""
-        opened_at, now = self._chain.view.opened_at, self._clock()
+        opened_at = self._chain.view.opened_at
+        now = self._clock()
         for member in sorted(member for member, subject in self._heard.items() if subject == opened_at):
             rounds = {subject: at for subject, at in self._followed[member].items() if now - at < DAY}
             if opened_at in rounds or len(rounds) < MOST_ROUNDS:
