@@ -84,6 +84,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "node.trainer": {"forecasting.training.update": "TrainingContext UpdateMaker honest_update"},
     "observer": {"observer.finality": "parse_finality=Finality.from_text"},
+    "runtime.node_setup": {"runtime.node_setup": "Equipment=NodeSetup"},
     "runtime.progress": {"tasks.forecast.own_table": "tell_table"},
     "runtime.running": {"runtime.running": "Look=DutyStep"},
     "series": {

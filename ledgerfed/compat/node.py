@@ -58,7 +58,8 @@ def node(
     from ledgerfed.membership.federation_file import read_federation_file
     from ledgerfed.models import load_family
     from ledgerfed.runtime.members.roster import following_files
-    from ledgerfed.runtime.node_setup import Equipment, Run
+    from ledgerfed.runtime.node_setup import NodeSetup as Equipment
+    from ledgerfed.runtime.node_setup import Run
 
     file, run = read_federation_file(federation), Run(rounds, poll, following=tuple(following or ()))
     files = (file, *following_files(run, file))

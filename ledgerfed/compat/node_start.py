@@ -34,7 +34,8 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.runtime.members.roster import checked_members
 from ledgerfed.runtime.node import run_node
-from ledgerfed.runtime.node_setup import Equipment, Run
+from ledgerfed.runtime.node_setup import NodeSetup as Equipment
+from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.storage import moving
 from ledgerfed.runtime.storage.directory import EARLIER, founded, held
 from ledgerfed.runtime.storage.first_directory import first_lock

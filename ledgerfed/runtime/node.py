@@ -40,7 +40,8 @@ from ledgerfed.runtime.control import Announce, Control, Stopped
 from ledgerfed.runtime.health.condition import Condition
 from ledgerfed.runtime.members.door import door_duty
 from ledgerfed.runtime.members.roster import Roster
-from ledgerfed.runtime.node_setup import Equipment, Run
+from ledgerfed.runtime.node_setup import NodeSetup as Equipment
+from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.progress import Reporter, tell_privacy
 from ledgerfed.runtime.running import Again, Duty, Running
 from ledgerfed.runtime.running import DutyStep as Look
@@ -216,13 +217,13 @@ def _connected(own: Equipment, run: Run, control: Control, store: Store) -> Ledg
 
 
 def _tell_start(running: Running) -> None:
-    file, index, url = running.own.file, running.agent.index, running.transport.url
+    file, index, url = running.setup.file, running.agent.index, running.transport.url
     contract, where = (
         to_hex(file.federation.contract),
         "dialling others" if url is None else f"listening on {url}",
     )
     about = {"node": index, "contract": contract, "chain_id": file.federation.chain_id}
-    about |= {"address": to_hex(running.own.signer.address), "block": running.ledger.block_number()}
+    about |= {"address": to_hex(running.setup.signer.address), "block": running.ledger.block_number()}
     said = f"node {index} of {len(file.members)} in the federation {contract}, {where}"
     running.control.tell("started", said, **about, listening=url)
     if file.config.privacy is not None:

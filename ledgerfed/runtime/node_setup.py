@@ -18,6 +18,7 @@ from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.models import Family
 from ledgerfed.network import Links
 from ledgerfed.node.task import TaskMaker
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import Startup, own_signer
 from ledgerfed.runtime.storage.member_record import MemberData
@@ -50,7 +51,7 @@ def member_data(site: Site) -> MemberData:
 
 
 @dataclass(frozen=True, slots=True)
-class Equipment:
+class NodeSetup:
     """What a node runs with; `of` takes it from a member's directory.
 
     `file` is the federation file at `path`, and `rows` reads the member's rows. With `data` the node keeps
@@ -74,7 +75,7 @@ class Equipment:
     client: OwnClient | None = None
 
     @classmethod
-    def of(cls, home: Path, startup: Startup, tell: Reporter | None = None) -> Equipment:
+    def of(cls, home: Path, startup: Startup, tell: Reporter | None = None) -> NodeSetup:
         """Return what the node of a directory that `up` or `join` has made runs with."""
         file, family = read_federation_file(home / FOUNDED), named_family(startup.family)
         source, places = startup.source, startup.modalities
@@ -93,3 +94,6 @@ class Equipment:
             MemberData(source, horizon=startup.horizon, modalities=places, family=startup.family),
             client=startup.client,
         )
+
+
+keep_released(__name__)

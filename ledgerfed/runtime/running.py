@@ -12,7 +12,7 @@ from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.node import NodeAgent
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.node_setup import Equipment, Run
+from ledgerfed.runtime.node_setup import NodeSetup, Run
 from ledgerfed.store import Store
 
 
@@ -21,7 +21,7 @@ class Running:
     """The parts of the node in the directory `home`; `names` returns the present members' names by index."""
 
     home: Path
-    own: Equipment
+    setup: NodeSetup
     run: Run
     control: Control
     store: Store

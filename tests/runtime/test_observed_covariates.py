@@ -27,7 +27,7 @@ from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.models import load_family
 from ledgerfed.network import Links, Peer
 from ledgerfed.protocol.model import encode_model
-from ledgerfed.runtime.node_setup import Equipment
+from ledgerfed.runtime.node_setup import NodeSetup as Equipment
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.runtime.storage.directory import own_signer, remember, startup_of
 from ledgerfed.runtime.storage.member_record import continued

@@ -38,7 +38,7 @@ def run_node(
     from ledgerfed.runtime import node
 
     def duty(running: Running) -> AbstractContextManager[Callable[[], None]]:
-        return nullcontext(duties(running.ledger, running.own.signer))
+        return nullcontext(duties(running.ledger, running.setup.signer))
 
     today = partial(node.run_node, home, startup, run, duties=(duty,))
     return run_in_terminal(today, TerminalReporter(as_json=as_json), browser=run.page)

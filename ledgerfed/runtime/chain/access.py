@@ -38,7 +38,7 @@ from ledgerfed.runtime.chain.embedded import (
 from ledgerfed.runtime.chain.move import ChainNotes, chain_address, name_of
 from ledgerfed.runtime.chain.replica import BLOCKS, Blocks, ChainCopy, after_move, hand_out
 from ledgerfed.runtime.control import Control, Pause
-from ledgerfed.runtime.node_setup import Equipment
+from ledgerfed.runtime.node_setup import NodeSetup as Equipment
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.running import Again, Running
 from ledgerfed.runtime.running import DutyStep as Look

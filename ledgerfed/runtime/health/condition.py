@@ -23,7 +23,7 @@ from ledgerfed.runtime.chain.watch import ChainWatch
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.health.attendance import Attendance
 from ledgerfed.runtime.health.standing import Standing, Turnout, read_sight
-from ledgerfed.runtime.node_setup import Equipment
+from ledgerfed.runtime.node_setup import NodeSetup as Equipment
 from ledgerfed.runtime.running import DutyStep as Look
 from ledgerfed.runtime.running import Running
 

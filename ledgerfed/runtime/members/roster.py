@@ -22,7 +22,8 @@ from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.runtime.members.file_keeper import FileKeeper
 from ledgerfed.runtime.members.voting import Voting
-from ledgerfed.runtime.node_setup import Equipment, Run
+from ledgerfed.runtime.node_setup import NodeSetup as Equipment
+from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.running import DutyStep as Look
 from ledgerfed.runtime.running import Running
 from ledgerfed.store import Store

@@ -1,0 +1,22 @@
+"""The released `own` of a `Running` node."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ledgerfed.compat.notes import warn
+from ledgerfed.compat.python.calls import amends, besides
+from ledgerfed.runtime.running import Running
+
+
+@amends(Running)
+class _Running:
+    @besides(Running.__init__, "Running(own=)", "setup=", lambda *_, **named: "own" in named)
+    def __init__(self: Any, *args: Any, own: Any, **others: Any) -> None:
+        Running.__init__(self, *args, **{**others, "setup": own})  # `replace` gives both
+
+    @property
+    def own(self: Any) -> Any:
+        """The released name of `setup`."""
+        warn("Running.own", "setup")
+        return self.setup
