@@ -168,7 +168,7 @@ MOVED: Final = {
     "runtime.concerns": "runtime.health.concerns",
     "runtime.condition": "runtime.health.condition",
     "runtime.devnet": "runtime.chain.devnet",
-    "runtime.directory": "runtime.storage.directory tasks.products",
+    "runtime.directory": "runtime.storage.directory tasks.products tasks.forecast.files tasks.network.files",
     "runtime.door": "runtime.members.door",
     "runtime.doorkeeper": "runtime.members.doorkeeper",
     "runtime.embedded_chain": "runtime.chain.embedded",

@@ -10,7 +10,7 @@ Rules:
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -80,6 +80,11 @@ class Task(TaskSettings):
     INIT_OPTIONS: ClassVar[tuple[str, ...]] = ()
     """The `options` of a `Request` that the task takes; `init` refuses any other."""
 
+    TRAINS_EVERY_ROUND: ClassVar[bool] = False
+    """Whether rounds follow each other without new data, so that `status` counts on members who train."""
+    GATHERS_BATCHES: ClassVar[bool] = False
+    """Whether members may take long to gather a further secure sum's batch, and `status` counts on them."""
+
     @abstractmethod
     def propose(self, request: Request) -> Proposal:
         """Return the settings that the founder's files suggest, for `init` to write."""
@@ -122,9 +127,36 @@ class Task(TaskSettings):
         """Return what keeps the member's results from round to round."""
 
     def files(self, home: Path) -> Iterable[Path]:
-        """Return the task's own files in a node's directory: a backup has them, and no command overwrites."""
+        """Return the task's own files and folders in a node's directory; they need not exist yet.
+
+        A backup has them, and no command overwrites them.
+        """
         del home
         return ()
+
+    def inputs(self) -> Iterable[Path]:
+        """Return the files that the task reads besides those in the settings; no command overwrites them."""
+        return ()
+
+    def kept_blobs(self, home: Path) -> Iterable[bytes]:
+        """Return the hashes of the stored documents that a backup has; a node fetches the others again."""
+        del home
+        return ()
+
+    def describe_files(self, names: Sequence[str]) -> Iterable[str]:
+        """Return in words what the task's files are among those of a backup, such as "the tables"."""
+        del names
+        return ()
+
+    def require_movable(self, config: FederationConfig) -> None:
+        """Raise ConfigurationError unless `ledgerfed upgrade` can move the federation to a new contract."""
+        raise ConfigurationError(
+            f"{config.name!r} runs the task {config.task_name!r}, which cannot move; it goes on running on "
+            "its contract"
+        )
+
+    def set_aside(self, home: Path, label: str) -> None:
+        """Rename the results that are stored by round: on a new contract, rounds count from 1 again."""
 
     def open(self, home: Path) -> object:
         """Return what `ledgerfed.open` gives the member."""

@@ -16,8 +16,9 @@ from support.waiting import PATIENCE, until
 import ledgerfed as lf
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.network import Links
-from ledgerfed.runtime.storage.directory import JOINED, MODELS, Startup, remember, remembered
+from ledgerfed.runtime.storage.directory import JOINED, Startup, remember, remembered
 from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.files import MODELS
 from ledgerfed.tasks.forecast.kept_models import is_outdated, keep_models, kept_models
 
 TABLES = Path(__file__).parents[2] / "docs" / "tutorial"

@@ -7,9 +7,9 @@ import pytest
 
 from ledgerfed.exchange.features import shared_columns
 from ledgerfed.runtime.progress import CallbackReporter
-from ledgerfed.runtime.storage.directory import EXTENT
 from ledgerfed.tables.member import read_member
 from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.files import EXTENT
 from ledgerfed.tasks.forecast.table_extent import shrunk_note, watch_table
 
 BASIS = shared_columns("y", "", 86_400, 100)

@@ -22,6 +22,7 @@ from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.runtime.health.standing import Attends, Turnout
+from ledgerfed.runtime.task import task_for
 from ledgerfed.training.sum_task import Awaited
 
 if TYPE_CHECKING:
@@ -35,7 +36,7 @@ REGATHER_SECONDS: Final = 15.0
 _RUN_BYTES: Final = 8
 """Before the word stand random bytes, by which the others tell that the node has started again."""
 _TRAINING: Final = (Attends.READY, Attends.MISSED)
-"""What a member of a network says while its client is at work."""
+"""What a member says while it trains."""
 
 
 class Attendance:
@@ -49,6 +50,7 @@ class Attendance:
         clock: Callable[[], float] = time.time,
     ) -> None:
         self._node, self._clock = node, clock
+        self._task = task_for(node.chain.config)
         self._run = os.urandom(_RUN_BYTES)
         self._heard: dict[int, tuple[bytes, Attends, float]] = {}
         self._word = Attends.READY
@@ -133,7 +135,7 @@ class Attendance:
             self._since, self._after = None, after
         callers = at_least(config.faults + 1, range(len(view.members)))
         has_no_model = not view.certified and config.predecessor is None
-        is_called = callers.is_met(leaves) or has_no_model or config.network is not None
+        is_called = callers.is_met(leaves) or has_no_model or self._task.TRAINS_EVERY_ROUND
         if view.phase is Phase.OPEN and is_called:
             self._since = self._since or now
             self._wanted_at = now
@@ -147,10 +149,10 @@ class Attendance:
         """Return the members that may rightly take long for their update."""
         view, config = self._node.chain.view, self._node.chain.config
         members = range(len(view.members))
-        if config.network is not None:
+        if self._task.TRAINS_EVERY_ROUND:
             unknown = Attends.READY if view.block <= view.deadline else Attends.HELD
             return tuple(index for index in members if said.get(index, unknown) in _TRAINING)
-        if config.privacy is not None and config.risk is not None and view.certified:
+        if config.privacy is not None and self._task.GATHERS_BATCHES and view.certified:
             return tuple(index for index in members if said.get(index, Attends.WAITING) is Attends.WAITING)
         return ()
 

@@ -4,9 +4,9 @@ Rules:
 - a member sits out if it says so. Of one that says nothing, as a node of an earlier release, the last
   certified round tells;
 - a round is wanted once more than f members have committed in it, since then all others join who can. The
-  round for the first model, and each round of a network, is always wanted;
-- updates lack if a wanted round has had too few for PATIENCE_SECONDS. Members that train a network, or gather
-  patients for a further secure sum, are still counted on;
+  round for the first model, and each round of a task that trains in every round, is always wanted;
+- updates lack if a wanted round has had too few for PATIENCE_SECONDS. Members of such a task, and those that
+  gather a batch for a further secure sum, are still counted on;
 - they lack too if so many members are held back that no round can begin, or none be sealed;
 - a round that is aborted before its seal is a pause. It has failed if it was wanted and updates lacked, or if
   UNSEALED_IN_A_ROW end so on a contract whose pauses need no abort.

@@ -160,7 +160,8 @@ class Doorkeeper:
 
     def _fetch_terms(self) -> None:
         """Ask the founder for the terms, which a partner of an earlier release has not kept."""
-        told = DoorNote.from_bytes(self._transport.request(FOUNDER, TERMS, b"", self._index))
+        answer = self._transport.request(FOUNDER, TERMS, b"", self._index)
+        told = DoorNote.from_bytes(answer, task=self._running.agent.node.chain.config.task_name)
         self._note = DoorNote(told.decisions, told.chain)
         write_door_note(self._home, self._note)
 

@@ -12,13 +12,14 @@ that could happen (`node.recovery`).
 from __future__ import annotations
 
 import json
+import logging
 import os
 import shutil
 import sqlite3
 import tempfile
 import zipfile
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
@@ -31,10 +32,11 @@ from ledgerfed.errors import (
     NewerVersionError,
     NotFoundError,
 )
-from ledgerfed.files import disk_full, replace_file, sync_file
+from ledgerfed.files import disk_full, is_same_file, replace_file, sync_file
 from ledgerfed.membership.modality_tables import Places, resolved_places
 from ledgerfed.network.peers_note import FILE as PEERS
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.task import BUILT_IN
 from ledgerfed.protocol.versions import BACKUP
 from ledgerfed.runtime.storage.backup_cipher import ENCRYPTED_BACKUP, ENTRY, Encrypting, decrypt
 from ledgerfed.runtime.storage.directory import (
@@ -42,18 +44,18 @@ from ledgerfed.runtime.storage.directory import (
     ENCODINGS,
     JOINED,
     KEY,
-    OWN_MODEL,
     remember,
     remembered,
 )
 from ledgerfed.runtime.storage.member_record import remembered as member_data
+from ledgerfed.runtime.storage.task_files import DirectoryTasks, tasks_of
+from ledgerfed.runtime.task import task_named
 from ledgerfed.store import open_store
 from ledgerfed.store.blobs import DRAFTS
 from ledgerfed.store.block_copy import FOLDER as CHAIN_COPY
 from ledgerfed.store.chain_place import BEHIND, FORMER_CHAIN, OWN_CHAIN
 from ledgerfed.store.directory_version import MARKER, require_known, version_in
 from ledgerfed.store.last_backup import note_backup
-from ledgerfed.tasks.network.member import kept_blobs
 
 FORMAT: Final = BACKUP.name
 FIRST_RELEASED: Final = 2
@@ -74,6 +76,7 @@ _LEFT_OUT: Final = (
 """What a new node makes or gets from others; the chain's database is copied in its own way."""
 _SALTS: Final = slice(16, 24)
 """Of the head of a write-ahead log: random numbers that change when it begins anew."""
+_log = logging.getLogger(__name__)
 
 
 class NewerBackupError(NewerVersionError, InvalidValueError):
@@ -89,6 +92,9 @@ def write_backup(
     `passphrase`, nothing readable is written outside the node's directory.
     """
     require_known(home)
+    tasks = tasks_of(home, [decisions])
+    if tasks.failure is not None:
+        _log.warning("the backup lacks any hidden files and stored models of the task: %s", tasks.failure)
     with (
         _room_for(output),
         tempfile.TemporaryDirectory(prefix=".", dir=output.parent) as beside,
@@ -102,10 +108,9 @@ def write_backup(
                 zipfile.ZipFile(stream, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive,
             ):
                 archive.writestr(ABOUT, json.dumps({"format": FORMAT, "address": address}, indent=1))
-                for name, path in _files(home, Path(scratch)):
-                    if not (output.exists() and path.samefile(output)):
-                        with suppress(FileNotFoundError) if name.startswith("blobs/") else nullcontext():
-                            archive.write(path, HOME + name)  # a running node lets old shards go
+                for name, path in _files(tasks, Path(scratch)):
+                    if not is_same_file(path, output):
+                        _add(archive, name, path)
                 if not (home / JOINED).exists() and decisions.exists():
                     archive.write(decisions, HOME + DECISIONS)
             sync_file(file)
@@ -142,7 +147,7 @@ def unpack_backup(
                 draft = Path(scratch, "home")
                 draft.mkdir(mode=0o700)
                 names = _unpacked(archive, draft)
-                _settle(draft, data, listen, resolved_places(modalities))
+                _settle(draft, data=data, listen=listen, moved=resolved_places(modalities))
                 note_backup(draft)
                 if home.exists():
                     home.rmdir()
@@ -152,8 +157,8 @@ def unpack_backup(
     return address, names
 
 
-def kinds(names: list[str]) -> Iterator[str]:
-    """Yield in words what files with these names are."""
+def kinds(names: list[str], home: Path | None = None) -> Iterator[str]:
+    """Yield in words what files with these names are; `home` is their directory, which names their task."""
     words = {
         KEY: "the key",
         "founded.json": "the federation's papers",
@@ -162,11 +167,10 @@ def kinds(names: list[str]) -> Iterator[str]:
         "statement.json": "the member's statement",
         DATABASE: "the journal of what the node has signed",
         CHAIN: "the chain",
-        OWN_MODEL: "the member's own model",
     }
     yield from (kind for name, kind in words.items() if name in names)
-    if forecasts := sum(name.startswith("forecasts/") for name in names):
-        yield f"the forecasts of {forecasts} rounds"
+    tasks = map(task_named, BUILT_IN) if home is None else tasks_of(home, [home / DECISIONS]).tasks
+    yield from dict.fromkeys(kind for task in tasks for kind in task.describe_files(names))
 
 
 @contextmanager
@@ -213,35 +217,60 @@ def _opened(backup: Path, home: Path, passphrase: Callable[[], str] | None) -> I
                 yield inner
 
 
-def _files(home: Path, scratch: Path) -> Iterator[tuple[str, Path]]:
+def _add(archive: zipfile.ZipFile, name: str, path: Path) -> None:
+    try:
+        archive.write(path, HOME + name)
+    except FileNotFoundError:
+        if not name.startswith("blobs/"):  # a running node lets old shards go
+            raise
+
+
+def _files(tasks: DirectoryTasks, scratch: Path) -> Iterator[tuple[str, Path]]:
     """Yield the name of each file to keep, relative to the node's directory, and where to read it."""
+    home = tasks.home
     tops = (top for top in sorted(home.iterdir()) if top.name not in _LEFT_OUT)
     kept = (top for top in tops if not top.name.startswith((".", FORMER_CHAIN)))
-    for path in (file for top in kept for file in (sorted(top.rglob("*")) if top.is_dir() else (top,))):
-        passing = path.suffix == ".lock" or path.name.startswith((".", DATABASE))
-        if path.is_file() and not passing:
-            yield path.relative_to(home).as_posix(), path
+    lasting = {name: path for name, path in _below(home, kept) if not _is_passing(path)}
+    plain = lasting | dict(_below(home, tasks.files()))
+    yield from plain.items()
     if (home / DATABASE).exists():
         yield DATABASE, _copied(home / DATABASE, scratch)
     if (home / CHAIN).exists():
         yield CHAIN, _copied_exclusive(home / CHAIN, scratch)
-    yield from _newest_model(home)
-    for draft in sorted((home / "blobs" / DRAFTS).rglob("*")):
-        if draft.is_file() and not draft.name.startswith("."):
-            yield draft.relative_to(home).as_posix(), draft
+    yield from ((name, path) for name, path in _newest_model(tasks) if name not in plain)
+    for name, draft in _below(home, [home / "blobs" / DRAFTS]):
+        if not draft.name.startswith(".") and name not in plain:
+            yield name, draft
 
 
-def _newest_model(home: Path) -> Iterator[tuple[str, Path]]:
-    """Yield the last model, and a risk node's manifests: it needs them before it has met the others again.
+def _below(home: Path, paths: Iterable[Path]) -> Iterator[tuple[str, Path]]:
+    """Yield the files of a directory that are among these paths or in them, each with its relative name."""
+    roots = dict.fromkeys((Path(os.path.abspath(home)), home.resolve()))
+    for path in paths:
+        for file in sorted(path.rglob("*")) if path.is_dir() else [path]:
+            whole = Path(os.path.abspath(file))
+            root = next(filter(whole.is_relative_to, roots), None)
+            if root is not None and file.is_file():
+                yield whole.relative_to(root).as_posix(), file
 
-    Of a network, these are the manifests and the shards of the first and the last model.
+
+def _is_passing(path: Path) -> bool:
+    return path.suffix == ".lock" or path.name.startswith((".", DATABASE))
+
+
+def _newest_model(tasks: DirectoryTasks) -> Iterator[tuple[str, Path]]:
+    """Yield the last model, the manifests in the member's record, and the blobs that its task keeps.
+
+    A restored node needs them before it has met the others again.
     """
+    home = tasks.home
     digests = list[str | None]()
     with suppress(NotFoundError):
         data = member_data(home)
         digests += data.model, *data.manifests.values()
-    with suppress(LedgerFedError):  # a backup of a damaged directory is still one
-        digests += map(to_hex, kept_blobs(home))
+    for task in tasks.tasks:
+        with suppress(LedgerFedError):  # a backup of a damaged directory is still one
+            digests += map(to_hex, task.kept_blobs(home))
     for digest in dict.fromkeys(filter(None, digests)):
         name = digest.removeprefix("0x")
         path = f"blobs/{name[:2]}/{name[2:4]}/{name}"
@@ -263,7 +292,8 @@ def _copied_exclusive(database: Path, scratch: Path) -> Path:
     The file is copied first, then its write-ahead log. What the chain moves from the log into the file
     meanwhile is in both copies. Only when it begins the log anew is the copy made again.
     """
-    copy, log = scratch / database.name, database.with_name(database.name + "-wal")
+    copy = scratch / database.name
+    log = database.with_name(database.name + "-wal")
     copied_log = copy.with_name(copy.name + "-wal")
     while True:
         before = _salts(log)

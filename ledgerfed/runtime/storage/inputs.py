@@ -6,32 +6,27 @@ import json
 import os
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.files import read_toml, require_spared
-from ledgerfed.runtime.storage.directory import (
-    BASIS,
-    CERTIFIED,
-    CLIENT_LOG,
-    DEFAULT_FILE,
-    ENCODINGS,
-    EXTENT,
-    MODELS,
-    OWN_MODEL,
-)
+from ledgerfed.runtime.storage.directory import BASIS, CLIENT_LOG, DEFAULT_FILE, ENCODINGS
 
-_FILES: Final = (
-    *("key.json", "key.password", "cursor.key", "readers.json", "guests.json", "statement.json"),
-    *("founded.json", "federation.json", "joined.json", "member.json", "names.json", "peers.json"),
-    *("chain.url", "chain.behind", "directory.version", "page.port", "seed", BASIS, EXTENT, MODELS),
-    *("last-backup", "private", "deployments.sent", "block.seconds", "door.json", "doors.json"),
-    *("votes.json", "votes.lock", "motions.json", "handovers.json", "history.cache"),
-    *("terms.json", "terms.lock", "withdrawals.json", "withdrawals.lock"),
-    *("chain.place", "chain.vote", "followed.json", CERTIFIED, CLIENT_LOG, OWN_MODEL),
-    *("member.lock", "key.lock", "guests.lock"),
-    *("ledgerfed.sqlite", "ledgerfed.sqlite-wal", "ledgerfed.sqlite-shm"),
-)
+if TYPE_CHECKING:
+    from ledgerfed.runtime.task import Task
+
+_FILES: Final = {
+    "key": "key.json key.password key.lock cursor.key seed",
+    "federation": f"founded.json federation.json names.json followed.json history.cache {BASIS}",
+    "member": "joined.json member.json member.lock statement.json terms.json terms.lock",
+    "withdrawals": "withdrawals.json withdrawals.lock",
+    "newcomers": "guests.json guests.lock door.json doors.json",
+    "votes": "votes.json votes.lock motions.json handovers.json",
+    "chain": "chain.url chain.behind chain.place chain.vote deployments.sent block.seconds",
+    "node": f"directory.version private last-backup peers.json readers.json page.port {CLIENT_LOG}",
+    "database": "ledgerfed.sqlite ledgerfed.sqlite-wal ledgerfed.sqlite-shm",
+}
+"""The names of the files that a node of any task may write, by subject."""
 _FOLDERS: Final = (
     "devnet",
     "founders-chain",
@@ -44,36 +39,49 @@ _FOLDERS: Final = (
     ENCODINGS,
 )
 """All in them is the node's. Elsewhere in its directory people may keep backups, bundles and reports."""
+_MOVE_TABLE: Final = "the node writes it, so move the table or choose another --dir"
 
 
 def node_inputs(directory: Path, decided: Path = DEFAULT_FILE) -> list[Path]:
-    """Return a node's own files and folders, the founders' decisions, the member's table and its models.
+    """Return a node's files and folders, the founders' decisions, the member's table and its task's files.
 
     `decided` is where the command looks for the decisions; they are also looked for in and beside the
     directory, where `restore` puts them.
     """
-    from ledgerfed.forecasting.plugins import model_files
+    from ledgerfed.runtime.storage.task_files import tasks_of
     from ledgerfed.tables.read import files_of
 
     name = DEFAULT_FILE
     decisions = (decided, directory / name, Path(os.path.realpath(directory)).parent / name)
     places = [*_tables(directory, decisions), os.environ.get("LEDGERFED_DATABASE_URL", "")]
     return [
-        *_own_files(directory),
+        *_node_files(directory),
         *(directory / folder for folder in _FOLDERS),
         *decisions,
         *(file for place in places if place for file in files_of(place)),
-        *model_files(),
+        *tasks_of(directory, decisions).spared(),
     ]
 
 
-def require_table_spared(directory: Path, place: str, *others: str) -> None:
-    """Raise ConfigurationError if a member's table is one of the files that its node writes."""
+def require_table_spared(directory: Path, place: str, *others: str, task: Task | None = None) -> None:
+    """Raise ConfigurationError if a member's table is one of the files that its node writes.
+
+    `task` is the one that the node is about to run; by default the directory's files name it.
+    """
+    from ledgerfed.runtime.storage.task_files import task_name_in, tasks_of
     from ledgerfed.tables.read import files_of
 
-    files = [file for one in (place, *others) if one for file in files_of(one)]
-    for own in _own_files(directory):
-        require_spared(files, [own], "the node writes it, so move the table or choose another --dir")
+    tables = [file for one in (place, *others) if one for file in files_of(one)]
+    is_inside = any(table.resolve().is_relative_to(directory.resolve()) for table in tables)
+    of_task: list[Path] = []
+    if task is not None:
+        of_task += task.files(directory)
+    elif is_inside or task_name_in(directory) is not None:  # else all tasks would be loaded in vain
+        of_task += tasks_of(directory).files()
+    for path in (*_node_files(directory), *of_task):
+        require_spared(tables, [path], _MOVE_TABLE)
+    for table in tables:  # a task may name a folder
+        require_spared(of_task, [table], _MOVE_TABLE)
 
 
 def file_stamp(path: Path) -> tuple[int, int] | None:
@@ -85,8 +93,8 @@ def file_stamp(path: Path) -> tuple[int, int] | None:
     return found.st_mtime_ns, found.st_size
 
 
-def _own_files(directory: Path) -> list[Path]:
-    return [*(directory / name for name in _FILES), *directory.glob("forecasts/round-*.csv")]
+def _node_files(directory: Path) -> list[Path]:
+    return [directory / name for names in _FILES.values() for name in names.split()]
 
 
 def _tables(directory: Path, decisions: tuple[Path, ...]) -> Iterator[str]:
@@ -108,7 +116,8 @@ def _tables(directory: Path, decisions: tuple[Path, ...]) -> Iterator[str]:
 
 def _of_client(settings: Mapping[str, Any], base: Path) -> list[str]:
     """Return the file of a member's client, the public data set, and the files among the client's options."""
-    specs, options = _texts(settings.get("client")), _texts(*_section(settings, "options").values())
+    specs = _texts(settings.get("client"))
+    options = _texts(*_section(settings, "options").values())
     named = (*(spec.rpartition(":")[0] for spec in specs), *_texts(settings.get("public")))
     workdir = base.joinpath(*_texts(settings.get("workdir")))
     paths = (*(base / os.path.expanduser(one) for one in named), *(workdir / one for one in options))

@@ -4,7 +4,7 @@ Rules:
 - only a history that verifies is taken along (`consensus.succession` says what of it);
 - nothing on the old contract changes, and no file changes before the new contract stands and was checked;
 - a member's directory follows only after its own check of the link against the chain. It keeps the old
-  federation file, index, documents and forecasts.
+  federation file, index, documents and results.
 """
 
 from __future__ import annotations
@@ -17,9 +17,8 @@ from ledgerfed.audit.bundle import open_archive, write_bundle
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.verify import verify_bundle
 from ledgerfed.consensus.succession import Fetch, Succession, require_succession, succession
-from ledgerfed.errors import ConfigurationError, ConflictError, NotFoundError, VerificationError
+from ledgerfed.errors import ConflictError, NotFoundError, VerificationError
 from ledgerfed.files import write_whole
-from ledgerfed.forecasting.accuracy import FOLDER as FORECASTS
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
@@ -33,11 +32,11 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.reputation import reputation_tree
-from ledgerfed.protocol.update import Exchange
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.runtime.storage.audit_export import read_history
 from ledgerfed.runtime.storage.directory import SEED_FILE
 from ledgerfed.runtime.storage.workspace import connect
+from ledgerfed.runtime.task import task_for
 from ledgerfed.store import Store
 
 
@@ -61,20 +60,7 @@ def move(
     """
     old = files[0]
     url = ledger.endpoint
-    if old.config.exchange is Exchange.NEWTON:
-        raise ConfigurationError(
-            f"{old.config.name!r} is a risk federation, whose nodes would forget which cases they have "
-            "disclosed, so it cannot move; it goes on running on its contract"
-        )
-    if old.config.exchange is Exchange.VECTOR:
-        raise ConfigurationError(
-            f"{old.config.name!r} trains a network, which cannot move; it goes on running on its contract"
-        )
-    if old.config.exchange is not Exchange.INFORMATION:
-        raise ConfigurationError(
-            f"{old.config.name!r} exchanges {old.config.exchange}, which today's nodes do not send, so it "
-            "cannot move; keep its audit bundle, and found a federation with `ledgerfed init`"
-        )
+    task_for(old.config).require_movable(old.config)
     state = _settled(ledger, old, tell, stopped=stopped)
     tell(f"verifying the {state.round - 1} rounds on the old contract")
     export(store, ledger, old)
@@ -134,6 +120,7 @@ def follow(store: Store, url: str, old: FederationFile, new: FederationFile, giv
         VerificationError: the chain does not show it to be the successor.
         NotFoundError: a document for that check is missing.
     """
+    task = task_for(old.config)
     beside = None if given is None else given.with_name(bundle_name(old))
 
     def fetch(digest: bytes) -> bytes:
@@ -154,9 +141,7 @@ def follow(store: Store, url: str, old: FederationFile, new: FederationFile, giv
     for document in (new.config.to_bytes(), encode_model(new.config.genesis_model())):
         store.blobs.put(document)
     keep_original(store.directory / FOUNDED, old)
-    forecasts = store.directory / FORECASTS
-    if forecasts.is_dir():  # they are stored by round, and rounds count from 1 again
-        forecasts.rename(forecasts.with_name(f"{FORECASTS}-{old.federation.contract.hex()[:8]}"))
+    task.set_aside(store.directory, old.federation.contract.hex()[:8])
     (store.directory / PEERS).unlink(missing_ok=True)  # its rounds are those of the old contract
     write_federation_file(store.directory / FOUNDED, new)
 

@@ -11,7 +11,7 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.files import write_whole
 from ledgerfed.forecasting.result import Forecast
 from ledgerfed.forecasting.tried import COLUMNS, Tried, tried
-from ledgerfed.runtime.storage.directory import MODELS
+from ledgerfed.tasks.forecast.files import MODELS
 
 
 @dataclass(frozen=True, slots=True)

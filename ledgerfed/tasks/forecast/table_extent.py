@@ -24,9 +24,10 @@ from ledgerfed.errors import shown_url
 from ledgerfed.limits import some_of
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.storage.directory import EXTENT, write_record
+from ledgerfed.runtime.storage.directory import write_record
 from ledgerfed.tables.member import MemberRows
 from ledgerfed.tables.source import Source
+from ledgerfed.tasks.forecast.files import EXTENT
 
 SHRUNK: Final = "shrunk"
 """The name of the event."""

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.named_fit import require_family
+from ledgerfed.forecasting.plugins import model_files
 from ledgerfed.forecasting.training.reading import read_rows, usable
 from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines
 from ledgerfed.membership.modality_tables import require_among, resolved_places
@@ -19,12 +20,14 @@ from ledgerfed.membership.settings_file import Founder
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.task import Summands, TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.update import Exchange
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.runtime.task import Recorder, Seat, Site, Task
 from ledgerfed.tables.profile import require_magnitude
 from ledgerfed.tasks.forecast import init, node
+from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files, set_forecasts_aside
 from ledgerfed.tasks.forecast.founding import told_founder, with_encodings
 from ledgerfed.tasks.forecast.lines import forecast_lines, read_decisions
 from ledgerfed.tasks.forecast.member import Member, open_node
@@ -105,6 +108,25 @@ class Forecasting(Task):
 
     def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
         return node.recorder(site, config, seat)
+
+    def files(self, home: Path) -> Iterable[Path]:
+        return forecast_files(home)
+
+    def inputs(self) -> Iterable[Path]:
+        return model_files()
+
+    def describe_files(self, names: Sequence[str]) -> Iterable[str]:
+        return describe_forecasts(names)
+
+    def require_movable(self, config: FederationConfig) -> None:
+        if config.exchange is not Exchange.INFORMATION:
+            raise ConfigurationError(
+                f"{config.name!r} exchanges {config.exchange}, which today's nodes do not send, so it "
+                "cannot move; keep its audit bundle, and found a federation with `ledgerfed init`"
+            )
+
+    def set_aside(self, home: Path, label: str) -> None:
+        set_forecasts_aside(home, label)
 
     def open(self, home: Path) -> Member:
         return open_node(home)

@@ -17,9 +17,10 @@ from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, adopt_model
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.task import FORECAST, RISK
-from ledgerfed.runtime.storage.directory import CERTIFIED, OWN_MODEL, require_founded
+from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.runtime.storage.inputs import node_inputs
 from ledgerfed.store import BlobStore
+from ledgerfed.tasks.network.files import CERTIFIED, OWN_MODEL
 from ledgerfed.tasks.withdrawal import WithoutWithdrawals
 
 if TYPE_CHECKING:

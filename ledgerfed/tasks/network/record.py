@@ -10,8 +10,8 @@ from ledgerfed.node import NodeAgent, Progress
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.runtime.progress import round_in_words
-from ledgerfed.runtime.storage.directory import CERTIFIED
 from ledgerfed.runtime.task import Recorder, Seat
+from ledgerfed.tasks.network.files import CERTIFIED
 from ledgerfed.tasks.network.member import certified_in
 
 

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import ClassVar
 
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines, setting_lines
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.settings import Settings
@@ -22,11 +22,12 @@ from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.task import Recorder, Seat, Site, Task, refuse_options
 from ledgerfed.tasks.network.defaults import network_resized
+from ledgerfed.tasks.network.files import CERTIFIED, OWN_MODEL
 from ledgerfed.tasks.network.founding import Genesis, in_scratch, with_basis
 from ledgerfed.tasks.network.gossip import Gossiping
 from ledgerfed.tasks.network.learner import NodeNetwork
 from ledgerfed.tasks.network.lines import network_text, without_rounds
-from ledgerfed.tasks.network.member import open_network
+from ledgerfed.tasks.network.member import kept_blobs, open_network
 from ledgerfed.tasks.network.own_learners import Learners
 from ledgerfed.tasks.network.record import NetworkRecord
 from ledgerfed.tasks.network.settings import NetworkDecisions
@@ -35,6 +36,7 @@ from ledgerfed.tasks.network.settings import NetworkDecisions
 class VectorTask(Task):
     """Gives a task shards, compression, gossip and late updates; its `settings` extend `NetworkDecisions`."""
 
+    TRAINS_EVERY_ROUND = True
     settings: ClassVar[type[NetworkDecisions]]
     INIT_OPTIONS: ClassVar[tuple[str, ...]] = ("plan",)
 
@@ -96,6 +98,20 @@ class VectorTask(Task):
     def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
         del config
         return NetworkRecord(site.home, seat)
+
+    def files(self, home: Path) -> Iterable[Path]:
+        return home / CERTIFIED, home / OWN_MODEL
+
+    def kept_blobs(self, home: Path) -> Iterable[bytes]:
+        return kept_blobs(home)
+
+    def describe_files(self, names: Sequence[str]) -> Iterable[str]:
+        return ["the member's own model"] if OWN_MODEL in names else []
+
+    def require_movable(self, config: FederationConfig) -> None:
+        raise ConfigurationError(
+            f"{config.name!r} trains a network, which cannot move; it goes on running on its contract"
+        )
 
     def open(self, home: Path) -> object:
         return open_network(home)

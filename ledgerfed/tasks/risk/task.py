@@ -38,6 +38,7 @@ class RiskPrediction(Task):
     """Members bring outcomes and modalities. The scheme is `newton`, open or in secure sums."""
 
     settings = RiskDecisions
+    GATHERS_BATCHES = True
     INIT_OPTIONS = ("horizon", "publish_units", "predictors", "ignore", "categories", "min_events")
 
     def read(self, file: FounderFile) -> Chosen:
@@ -115,6 +116,12 @@ class RiskPrediction(Task):
 
     def recorder(self, site: Site, config: FederationConfig, seat: Seat) -> Recorder:
         return node.recorder(site, config, seat)
+
+    def require_movable(self, config: FederationConfig) -> None:
+        raise ConfigurationError(
+            f"{config.name!r} is a risk federation, whose nodes would forget which cases they have "
+            "disclosed, so it cannot move; it goes on running on its contract"
+        )
 
     def open(self, home: Path) -> RiskMember:
         return open_risk(home)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Iterable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from importlib.util import find_spec
@@ -11,6 +12,7 @@ from typing import Final
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.forecasting.named_fit import require_family
+from ledgerfed.forecasting.plugins import model_files
 from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.own_client import OwnClient
@@ -28,6 +30,7 @@ from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.runtime.storage.member_record import MemberData, continued
 from ledgerfed.runtime.task import Recorder, Seat, Site
 from ledgerfed.tasks.any_risk import open_any_risk
+from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files
 from ledgerfed.tasks.forecast.founding import with_encodings
 from ledgerfed.tasks.forecast.member import open_node
 from ledgerfed.tasks.forecast.settings import Decisions
@@ -131,6 +134,15 @@ class TransformerTraining(NetworkTraining):
         inputs = inputs_for(product_of(config))
         results = inputs.recorder(site.home, data, seat.names, seat.on_progress, site.tell)
         return NetworkRecord(site.home, seat, results)
+
+    def files(self, home: Path) -> Iterable[Path]:
+        return *super().files(home), *forecast_files(home)
+
+    def inputs(self) -> Iterable[Path]:
+        return model_files()
+
+    def describe_files(self, names: Sequence[str]) -> Iterable[str]:
+        return *super().describe_files(names), *describe_forecasts(names)
 
     def open(self, home: Path) -> object:
         return open_any_risk(home) if is_risk(home) else open_node(home)
