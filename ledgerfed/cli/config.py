@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections.abc import Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Annotated, Any, Unpack
 
 import typer
 
-from ledgerfed.cli import network_options, options
+from ledgerfed.cli import options
+from ledgerfed.cli.flags import with_flags
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.cli.risk_text import basis_lines, modality_lines
+from ledgerfed.commands.keywords import PlanKeywords
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.protocol.hashing import from_hex
+from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, TRANSFORMER
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.storage.directory import founded
 
@@ -54,36 +57,17 @@ def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
     """Return the configuration that a founder's settings give, and what stands before the founding."""
     from ledgerfed.membership.settings_file import read_founder
     from ledgerfed.runtime.chain.access import block_seconds_in
-    from ledgerfed.tasks.network.settings import NetworkDecisions
-    from ledgerfed.tasks.risk.settings import RiskDecisions
+    from ledgerfed.runtime.task import task_named
 
-    founder, what = read_founder(file), "as it would be founded now"
-    decisions = founder.decisions
-    if isinstance(decisions, NetworkDecisions):
-        from ledgerfed.tasks.network.founding import tried
-
-        decisions = replace(decisions, basis=tried(founder, TerminalReporter(as_json=False)).basis)
-        what += "; the hash changes with the first weights"
-    elif isinstance(decisions, RiskDecisions):
-        from ledgerfed.runtime.storage.encoding_work import work_in
-        from ledgerfed.tasks.risk.cohort_files import own_cohort
-        from ledgerfed.tasks.risk.founding import shown_basis
-
-        basis = shown_basis(directory, founder, tell := TerminalReporter(as_json=False))
-        decisions = replace(decisions, basis=basis)
-        if decisions.privacy is not None:
-            work = work_in(directory if directory.is_dir() else None, tell)
-            cohort = own_cohort(founder.source, founder.places, basis, work)
-            decisions = decisions.sized(len(cohort), cohort.units, cohort.events)
-        what += "; all of this would be public"
-    elif decisions.modalities:
-        from ledgerfed.tasks.forecast.founding import with_encodings
-
-        decisions = with_encodings(founder, decisions)
-    return decisions.configuration(decisions.members, block_seconds_in(directory)), what
+    founder = read_founder(file)
+    task = task_named(founder.task_name)
+    settings, remark = task.preview(directory, founder, TerminalReporter(as_json=False))
+    config = settings.configuration(settings.members, block_seconds_in(directory))
+    return config, f"as it would be founded now{remark}"
 
 
 @config_app.command("propose")
+@with_flags("following directory rpc as_json", PlanKeywords)
 def config_propose(
     following: Annotated[
         Path | None,
@@ -92,16 +76,13 @@ def config_propose(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     rpc: options.ChainFound = None,
     as_json: options.AsJson = False,
-    rule: network_options.Rule = None,
-    top_k: network_options.TopK = None,
-    bits: network_options.Bits = None,
-    gossip_steps: network_options.GossipSteps = None,
     stale_rounds: Annotated[
         int | None, typer.Option(help="Network: so many rounds later an update still counts.")
     ] = None,
     stale_discount: Annotated[
         float | None, typer.Option(help="Network: the factor on its weight for each of them.")
     ] = None,
+    **given: Unpack[PlanKeywords],
 ) -> None:
     """Change rules, keys or members, or vote for it.
 
@@ -116,15 +97,15 @@ def config_propose(
     from ledgerfed.membership.vector_plan import NetworkPlan
     from ledgerfed.runtime.members.governance import propose_file, propose_plan
 
-    given = {"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps}
-    plan = NetworkPlan.written(given | {"stale_rounds": stale_rounds, "stale_discount": stale_discount})
+    plan = NetworkPlan.written({**given, "stale_rounds": stale_rounds, "stale_discount": stale_discount})
     if (following is None) == (plan == NetworkPlan()):
         raise ConfigurationError(
             "name either the next federation file, or a network's settings such as --rule"
         )
-    moved = (
-        propose_plan(directory, plan, rpc) if following is None else propose_file(directory, following, rpc)
-    )
+    if following is None:
+        moved = propose_plan(directory, plan, rpc)
+    else:
+        moved = propose_file(directory, following, rpc)
     tell_moved(moved, as_json=as_json)
 
 
@@ -282,36 +263,40 @@ def shown_address(address: bytes) -> str | None:
 
 def _lines(config: FederationConfig) -> list[str]:
     from ledgerfed.membership.secure_settings import promises
-    from ledgerfed.tasks.products import task_of
 
-    windows, anchors = config.windows, config.anchors
-    anchored = f"after every {anchors.every} rounds, on chain {anchors.chain_id}" if anchors else ""
+    windows = config.windows
+    lines = [f"hash         0x{config.hash().hex()}"]
+    if config.task is not None:
+        lines.append(f"task         {config.task.name}, version {config.task.version}")
     members = f"members      up to {config.capacity}; a round needs the updates of {config.min_updates}"
-    return [
-        f"hash         0x{config.hash().hex()}",
-        *(_of_forecasts(config, members) if task_of(config) == "forecast" else [members]),
+    lines += _of_forecasts(config, members) if config.task_name == FORECAST else [members]
+    lines += [
         f"committee    members {', '.join(map(str, config.committee))}; {config.quorum} of them must sign, "
         f"{config.faults} may be faulty",
         f"windows      {windows.commit} blocks to commit, {windows.score} to score, "
         f"{windows.certify} to sign",
         *(f"{'' if at else 'privacy':<13}{line}" for at, line in enumerate(promises(config))),
-        *([f"aggregation  {config.aggregation.rule}"] if config.privacy is None else []),
-        *([f"anchors      {anchored}"] if anchored else []),
-        *(() if config.risk is None else basis_lines(config.risk, hidden=config.privacy is not None)),
-        *_of_network(config),
-        "all of it    ledgerfed config show --json",
     ]
+    if config.privacy is None:
+        lines.append(f"aggregation  {config.aggregation.rule}")
+    if (anchors := config.anchors) is not None:
+        lines.append(f"anchors      after every {anchors.every} rounds, on chain {anchors.chain_id}")
+    if config.task_name == RISK and config.risk is not None:
+        lines += basis_lines(config.risk, hidden=config.privacy is not None)
+    return [*lines, *_of_vectors(config), "all of it    ledgerfed config show --json"]
 
 
-def _of_network(config: FederationConfig) -> list[str]:
+def _of_vectors(config: FederationConfig) -> Iterator[str]:
     from ledgerfed.membership.vector_plan import NetworkPlan
     from ledgerfed.tasks.network.settings import model_in_words
 
     if config.network is None:
-        return []
+        return
+    if config.task_name in (NETWORK, TRANSFORMER):
+        yield f"trains       {model_in_words(config.network)}"
     plan = NetworkPlan.of(config).as_written()
     settings = ", ".join(f"{name} = {value}" for name, value in plan.items() if name != "rule")
-    return [f"trains       {model_in_words(config.network)}", f"updates      {settings}"]
+    yield f"updates      {settings}"
 
 
 def _of_forecasts(config: FederationConfig, members: str) -> list[str]:

@@ -117,6 +117,7 @@ def _forecast_part(
     from ledgerfed.runtime.chain.devnet import own_chain
     from ledgerfed.runtime.storage.audit_export import gas_by_round, read_history
     from ledgerfed.store import open_store
+    from ledgerfed.tasks.forecast.learner import first_fit
     from ledgerfed.tasks.forecast.simulation.plots import draw
 
     members = demo_members(seed, chosen)
@@ -126,7 +127,7 @@ def _forecast_part(
         first, file, ledger = federation.agents[0], federation.file, federation.ledger
         history = read_history(ledger, file.deployed_in, federation.fetch)
         deployment, gas = gas_by_round(ledger, JsonRpc(url), file.deployed_in)
-        own = [agent.local_model() for agent in federation.agents]
+        own = [first_fit(agent)[1] for agent in federation.agents]
         model, reputations = first.base_model(), [r.trainer.value / 65536 for r in first.reputations()]
         known = TrustInputs(  # without the bundle: rules, members, the chain's transcript
             config_hash=file.config.hash(),

@@ -2,68 +2,36 @@
 
 from __future__ import annotations
 
-from functools import partial
-from typing import Annotated
+from typing import Annotated, Unpack
 
 import typer
 
-from ledgerfed.cli import network_options, options
+from ledgerfed.cli import options
+from ledgerfed.cli.flags import with_flags
 from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import TerminalReporter
+from ledgerfed.commands.keywords import ColumnKeywords, JoinKeywords, ReadingKeywords, RunKeywords
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.released import keep_released
 
 
+@with_flags(
+    "invitation data",
+    ColumnKeywords,
+    "family directory listen peers rpc other_size",
+    RunKeywords,
+    "page as_json anchor_chain table modalities",
+    ReadingKeywords,
+)
 def join(
     invitation: Annotated[str, typer.Argument(help="What the inviting member has sent.")],
-    data: Annotated[str | None, typer.Option(help="Your table, if it is not given as TABLE.")] = None,
-    target: options.TargetColumn = None,
-    time: options.TimeColumn = None,
-    series: options.SeriesColumn = None,
-    query: options.Query = None,
-    keep_unusual: options.KeepUnusual = False,
-    family: options.Family = None,
-    directory: options.NodeDirectory = options.DEFAULT_NODE,
-    listen: Annotated[
-        str | None,
-        typer.Option(help="HOST:PORT at which others can dial this node; default: it only dials them."),
-    ] = None,
-    peers: Annotated[
-        list[str] | None,
-        typer.Option("--peer", help="HOST:PORT of a node or relay to dial besides; repeatable."),
-    ] = None,
-    rpc: Annotated[
-        list[str] | None,
-        typer.Option(
-            help="The chain's JSON-RPC URL; several, repeated or with commas, fail over. Default: what the "
-            "inviter names."
-        ),
-    ] = None,
-    other_size: Annotated[
-        bool, typer.Option("--other-size", help="Your values are much larger or smaller than the founder's.")
-    ] = False,
-    rounds: options.Rounds = None,
-    poll: options.Poll = 1.0,
-    page: options.OpenPage = False,
-    as_json: options.AsJson = False,
-    anchor_chain: Annotated[
-        str | None, typer.Option(help="The anchors' chain by URL; default: what the inviter names.")
-    ] = None,
     table: Annotated[
         str | None, typer.Argument(help="Your series or outcomes: CSV, Excel, Parquet or a database URL.")
     ] = None,
-    modality: options.Modalities = None,
-    freq: options.Freq = None,
-    agg: options.Agg = None,
-    timezone: options.Timezone = None,
-    country: options.Country = None,
-    sheet: options.Sheet = None,
-    client: network_options.Client = None,
-    python: network_options.Python = None,
-    time_limit: network_options.TimeLimit = None,
-    option: network_options.Options = None,
-    config: network_options.Config = None,
-    public: network_options.Public = None,
+    data: Annotated[str | None, typer.Option(help="Your table, if it is not given as TABLE.")] = None,
+    page: options.OpenPage = False,
+    as_json: options.AsJson = False,
+    **given: Unpack[JoinKeywords],
 ) -> None:
     """Join a federation with your own table or client.
 
@@ -75,34 +43,16 @@ def join(
 
     Example: ledgerfed join lf1.… --client client.py:make_client --option data=south.csv
     """
-    from ledgerfed.membership.invitation import Invitation
-    from ledgerfed.membership.modality_tables import named_places
-    from ledgerfed.runtime.node_setup import Run
-    from ledgerfed.runtime.partner import Partner, run_partner
-    from ledgerfed.tables.source import Source
+    from ledgerfed.commands.node import node_to_join
 
     place = data if table is None else table
-    if (place is None and client is None) or None not in (data, table):
+    is_named_twice = data is not None and table is not None
+    needs_table = given["client"] is None and given["task"] is None  # a plug-in says itself if it needs one
+    if is_named_twice or (place is None and needs_table):
         raise ConfigurationError(
             "name your table once: after the invitation, or with --data; or else a --client"
         )
-    asked = Invitation.from_text(invitation)
-    source = Source(
-        place or "", target, time, series, query, keep_unusual, freq, agg, timezone, country, sheet
-    )
-    partner = Partner(
-        asked,
-        source,
-        family,
-        listen,
-        tuple(peers or ()),
-        options.listed(rpc),
-        anchor_chain,
-        other_size,
-        named_places(modality),
-        network_options.own_client(client, python, time_limit, option, config, public),
-    )
-    node = partial(run_partner, directory, partner, Run(rounds, poll, page))
+    node = node_to_join(invitation, place or "", given, page=page)
     raise typer.Exit(run_in_terminal(node, TerminalReporter(as_json=as_json), browser=page))
 
 

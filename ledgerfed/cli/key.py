@@ -8,11 +8,13 @@ import typer
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
+from ledgerfed.protocol.task import FORECAST, NETWORK, RISK
 from ledgerfed.runtime.storage.directory import founded, own_signer
 from ledgerfed.tasks.products import product_in
 
 key_app = typer.Typer(no_args_is_help=True, help="Show your node's key, and issue REST API keys.")
-_READ = {"risk": "risks", "network": "network"}
+_RESULTS = {FORECAST: "forecasts", RISK: "risks", NETWORK: "network"}
+"""The resource of the REST API that has a member's results; a plug-in has none."""
 
 
 @key_app.command("show")
@@ -53,10 +55,12 @@ def reader(
         dismiss(directory, name)
         emit({"reader": name, "key": None}, as_json=as_json, lines=[f"{name} can read nothing any more"])
         return
-    key, what = admit(directory, name), _READ.get(product_in(directory) or "", "forecasts")
+    key = admit(directory, name)
+    results = _RESULTS.get(product_in(directory) or FORECAST)
+    what = "the federation's updates" if results is None else f"the federation's updates and your {results}"
     lines = [
-        f"{name} reads the federation's updates and your {what} with this key, which is shown only now:",
-        f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/{what}',
+        f"{name} reads {what} with this key, which is shown only now:",
+        f'  curl -H "Authorization: Bearer {key}" http://HOST:8080/v1/{results or "federations"}',
         "In a browser, give it as the password, with any user name.",
     ]
     emit({"reader": name, "key": key}, as_json=as_json, lines=lines)

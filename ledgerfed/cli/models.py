@@ -101,8 +101,17 @@ def models(
         raise ConfigurationError("--export writes the certified model of a node; name --dir, and no tables")
     if files and directory is None:
         settings = {"keep_unusual": keep_unusual, "modalities": named_places(modality), "n_members": members}
-        read = files, (target, time, series_col), sheet, member_col, steps or 7, jobs, timing
-        asked = Asked(*read, settings | {"ignore": ignore or ()}, family or ())
+        asked = Asked(
+            files=files,
+            columns=(target, time, series_col),
+            sheet=sheet,
+            member_col=member_col,
+            horizon=steps or 7,
+            jobs=jobs,
+            timing=timing,
+            settings=settings | {"ignore": ignore or ()},
+            families=family or (),
+        )
         _show(_of_tables(asked, series), as_json=as_json)
         return
     if files:
@@ -112,6 +121,9 @@ def models(
     _require_absent({**of_tables, **timing, "members": members, "keep-unusual": keep_unusual})
     here = next(filter(_is_node, (options.DEFAULT_NODE, Path())), None)
     node = directory or here or options.DEFAULT_NODE
+    asks_for_node = (directory, export, series, steps) != (None, None, None, None)
+    if asks_for_node:
+        _require_built_in(node)
     if export is not None:
         from ledgerfed.files import require_spared
         from ledgerfed.runtime.storage.inputs import node_inputs
@@ -125,7 +137,7 @@ def models(
             return
     if export is not None or (series is None and steps is None and is_network(node)):
         show_network(node, export, round_number, as_json=as_json)
-    elif directory is not None or series is not None or steps is not None:
+    elif asks_for_node:
         _show(_of_node(node, series, steps, jobs), as_json=as_json)
     else:
         _show(None if here is None else _of_node_here(here, jobs), as_json=as_json, with_registry=True)
@@ -133,6 +145,18 @@ def models(
 
 def _is_node(directory: Path) -> bool:
     return (directory / "member.json").is_file() or is_network(directory)
+
+
+def _require_built_in(directory: Path) -> None:
+    """Raise NotFoundError if a directory's federation runs a plug-in, whose models only it can read."""
+    from ledgerfed.protocol.task import BUILT_IN
+    from ledgerfed.tasks.products import product_in
+
+    if (product := product_in(directory)) not in (None, *BUILT_IN):
+        raise NotFoundError(
+            f"the federation of {directory} runs the task {product!r}, whose models ledgerfed cannot list or "
+            "export; `ledgerfed.open` gives its results"
+        )
 
 
 def _require_absent(given: Mapping[str, object]) -> None:

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.cli.output import aligned, emit
+from ledgerfed.protocol.task import NETWORK, TRANSFORMER
 
 MOST_SHOWN: Final = 20
 
@@ -16,7 +17,7 @@ def is_network(directory: Path) -> bool:
     from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
 
     path = directory / FOUNDED
-    return path.is_file() and read_federation_file(path).config.network is not None
+    return path.is_file() and read_federation_file(path).config.task_name in (NETWORK, TRANSFORMER)
 
 
 def show_network(directory: Path, export: Path | None, number: int | None, *, as_json: bool) -> None:

@@ -2,38 +2,36 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
+from ledgerfed.cli.flags import flag
+from ledgerfed.commands.keywords import (
+    ColumnKeywords,
+    InitKeywords,
+    PredictorKeywords,
+    ReadingKeywords,
+    RunKeywords,
+    UpKeywords,
+)
 from ledgerfed.limits import MOST_HORIZON
 from ledgerfed.protocol.hashing import from_hex
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.storage import directory
 
-TargetColumn = Annotated[
-    str | None, typer.Option(help="The column to forecast, or of outcomes; default: detected.")
-]
-TimeColumn = Annotated[str | None, typer.Option(help="The column of timestamps; default: detected.")]
-SeriesColumn = Annotated[
-    str | None,
-    typer.Option(help="The column that names the series, or several: shop,item. `columns`: each is one."),
-]
+TargetColumn = Annotated[str | None, flag(ColumnKeywords, "target")]
+TimeColumn = Annotated[str | None, flag(ColumnKeywords, "time")]
+SeriesColumn = Annotated[str | None, flag(ColumnKeywords, "series")]
 MemberColumn = Annotated[
     str | None, typer.Option(help="The column that names the member; default: each series is one.")
 ]
-Sheet = Annotated[str | None, typer.Option(help="The sheet of an Excel workbook; default: detected.")]
-Freq = Annotated[
-    str | None, typer.Option(help="The frequency, such as D, B, MS or '15 minutes'; default: detected.")
-]
-Agg = Annotated[str | None, typer.Option(help="How several rows of one period become one: sum, mean, ...")]
-Timezone = Annotated[str | None, typer.Option(help="The local time zone, such as Europe/Berlin.")]
-Country = Annotated[str | None, typer.Option(help="Use this country's public holidays, such as DE or DE-BY.")]
-Query = Annotated[str | None, typer.Option(help="The SQL query for a database URL: SELECT …")]
-KeepUnusual = Annotated[
-    bool, typer.Option("--keep-unusual", help="Keep outliers: values many times as large as usual.")
-]
+Sheet = Annotated[str | None, flag(ReadingKeywords, "sheet")]
+Freq = Annotated[str | None, flag(ReadingKeywords, "freq")]
+Agg = Annotated[str | None, flag(ReadingKeywords, "agg")]
+Timezone = Annotated[str | None, flag(ReadingKeywords, "timezone")]
+KeepUnusual = Annotated[bool, flag(ColumnKeywords, "keep_unusual")]
 Task = Annotated[
     str,
     typer.Option(
@@ -43,28 +41,10 @@ Task = Annotated[
 Privacy = Annotated[
     str, typer.Option(help="open: members read each other's updates; secure-sum: they learn only sums.")
 ]
-Modalities = Annotated[
-    list[str] | None,
-    typer.Option("--modality", metavar="NAME=PATH", help="A modality's table, by name; repeatable."),
-]
-Predictors = Annotated[
-    list[str] | None,
-    typer.Option(metavar="COLUMNS", help="Risk: use only these columns of the table, such as age,sex."),
-]
-Categories = Annotated[
-    list[str] | None, typer.Option(metavar="COLUMNS", help="Risk: columns whose numbers are codes of levels.")
-]
-MinEvents = Annotated[
-    int | None,
-    typer.Option(min=1, help="Risk: the least events, and non-events, behind an open update; default: 5."),
-]
-Family = Annotated[
-    str | None,
-    typer.Option(
-        help="Your local model, for updates and forecasts: a name of `ledgerfed models`; default: auto, "
-        "which selects one for each series."
-    ),
-]
+Modalities = Annotated[list[str] | None, flag(InitKeywords, "modalities")]
+Predictors = Annotated[list[str] | None, flag(PredictorKeywords, "predictors")]
+Categories = Annotated[list[str] | None, flag(PredictorKeywords, "categories")]
+MinEvents = Annotated[int | None, flag(PredictorKeywords, "min_events")]
 Families = Annotated[
     list[str] | None,
     typer.Option(
@@ -76,7 +56,7 @@ Families = Annotated[
 Level = Annotated[float, typer.Option(help="The level of confidence intervals, in per cent.")]
 AsJson = Annotated[bool, typer.Option("--json", help="Print JSON, one object a line.")]
 DEFAULT_NODE = directory.DEFAULT_NODE
-NodeDirectory = Annotated[Path, typer.Option("--dir", help="Your node's directory.", file_okay=False)]
+NodeDirectory = Annotated[Path, flag(UpKeywords, "directory")]
 OneSeries = Annotated[str | None, typer.Option("--series", help="Only the series of this name.")]
 Tables = Annotated[
     list[Path] | None,
@@ -103,22 +83,16 @@ Workspace = Annotated[
         file_okay=False,
     ),
 ]
-Rounds = Annotated[
-    int | None, typer.Option(min=1, help="End after this round, or when a risk model has converged.")
-]
-Poll = Annotated[float, typer.Option(min=0.01, help="Least seconds between polls of the chain while idle.")]
+Rounds = Annotated[int | None, flag(RunKeywords, "rounds")]
+Poll = Annotated[float, flag(RunKeywords, "poll")]
 OpenPage = Annotated[bool, typer.Option("--open", help="Open this member's dashboard in your browser.")]
-Decided = Annotated[
-    Path, typer.Option("--file", help="The founder's settings, as `init` writes them.", dir_okay=False)
-]
+Decided = Annotated[Path, flag(UpKeywords, "file")]
 DEFAULT_FILE = directory.DEFAULT_FILE
-
-
-def listed(urls: Sequence[str] | str | None) -> str | None:
-    """Return the endpoints of a repeated option as one text with commas; None if it was not given."""
-    return urls if urls is None or isinstance(urls, str) else ",".join(urls) if urls else None
 
 
 def addresses_in(members: str) -> tuple[bytes, ...]:
     """Return the addresses that `Members` names, in any letter case; InvalidValueError: one is none."""
     return tuple(from_hex("a member", address.strip().lower(), 20) for address in members.split(","))
+
+
+keep_released(__name__)

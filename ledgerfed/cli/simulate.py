@@ -102,13 +102,17 @@ def simulate(
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.membership.secure_settings import require_mode
     from ledgerfed.membership.task import require_task
-    from ledgerfed.protocol.task import FORECAST, RISK
+    from ledgerfed.protocol.task import FORECAST, NETWORK, RISK
 
     mode = require_mode("open" if privacy is None else privacy)
     places = named_places(modality)
     timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
-    if require_task(task) not in (FORECAST, RISK):
+    if require_task(task) == NETWORK:
         raise ConfigurationError("a network is simulated in Python: ledgerfed.simulate_network(clients)")
+    if task not in (FORECAST, RISK):
+        raise ConfigurationError(
+            f"this command simulates forecasts and risks, got --task {task}; run it with `ledgerfed init`"
+        )
     if task == RISK:
         from ledgerfed.cli.simulate_risk import Asked as AskedOfRisk
         from ledgerfed.cli.simulate_risk import simulate_risk
@@ -116,8 +120,18 @@ def simulate(
         _require_absent("forecast", hostile=hostile, rounds=rounds, plot=picture, keep_unusual=keep_unusual)
         _require_absent("forecast", sheet=sheet, members=members, jobs=jobs, family=family, **timing)
         risks = AskedOfRisk(
-            *(files or (), places, member_col, target, time, series, horizon, cases, level or ()),
-            *(privacy, epsilon, delta),
+            files=files or (),
+            modalities=places,
+            member_col=member_col,
+            target=target,
+            time=time,
+            series=series,
+            horizon=horizon,
+            cases=cases,
+            levels=level or (),
+            privacy=privacy,
+            epsilon=epsilon,
+            delta=delta,
             predictors=predictors or (),
             ignore=ignore or (),
             categories=categories or (),
@@ -139,15 +153,15 @@ def simulate(
         "n_members": members,
     }
     asked = Asked(
-        files or (),
-        (target, time, series),
-        sheet,
-        member_col,
-        _steps(horizon),
-        jobs,
-        timing,
-        settings,
-        family or (),
+        files=files or (),
+        columns=(target, time, series),
+        sheet=sheet,
+        member_col=member_col,
+        horizon=_steps(horizon),
+        jobs=jobs,
+        timing=timing,
+        settings=settings,
+        families=family or (),
     )
     _forecast(asked, level or [80], output, picture, as_json=as_json)
 
@@ -281,7 +295,15 @@ def compare(
     }
     timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
     asked = Asked(
-        files or (), (target, time, series), sheet, member_col, horizon, jobs, timing, settings, family or ()
+        files=files or (),
+        columns=(target, time, series),
+        sheet=sheet,
+        member_col=member_col,
+        horizon=horizon,
+        jobs=jobs,
+        timing=timing,
+        settings=settings,
+        families=family or (),
     )
     with trained(asked, None, cost=_RIVALS_COST) as (read, own, federation):
         found = federation.worth()

@@ -187,10 +187,14 @@ def read_answers(file: Path) -> dict[str, str]:
 def _measured(directory: Path) -> str:
     """Return how good a node's forecasts or risks were, in a sentence; empty if it has none or too few."""
     from ledgerfed.forecasting.accuracy import accuracy_in_words
+    from ledgerfed.protocol.task import FORECAST, RISK
     from ledgerfed.runtime.results import open_member
     from ledgerfed.tasks.forecast.member import Member
+    from ledgerfed.tasks.products import product_in
     from ledgerfed.tasks.risk.member import RiskMember
 
+    if product_in(directory) not in (None, FORECAST, RISK):
+        return ""
     try:
         member = open_member(directory)
         if isinstance(member, RiskMember):

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
+from ledgerfed.protocol.task import NETWORK, TRANSFORMER
 
 if TYPE_CHECKING:
     from ledgerfed.runtime.health.concerns import Concern
@@ -23,16 +24,16 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
     """
     from ledgerfed.membership.secure_settings import mode_of
     from ledgerfed.runtime.health.status import read_status
-    from ledgerfed.tasks.products import task_of
 
     found = read_status(directory)
     node = found.node
+    task = found.file.config.task_name
     runs = node is not None and node.runs
     document = {
         "federation": found.file.config.name,
         "contract": "0x" + found.file.federation.contract.hex(),
         "privacy": mode_of(found.file.config.privacy),
-        "task": task_of(found.file.config),
+        "task": NETWORK if task == TRANSFORMER else task,  # as the founder's settings spell it
         "ok": runs and not any(concern.stops for concern in found.concerns),
         "runs": runs,
         "age": node and node.age,
@@ -57,7 +58,9 @@ def _lines(found: Status) -> Iterator[str]:
 
     node, file = found.node, found.file
     yield f"{file.config.name}: contract 0x{file.federation.contract.hex()}, chain {file.federation.chain_id}"
-    if file.config.network is not None:
+    if (task := file.config.task) is not None and task.is_plug_in:
+        yield f"It runs the plug-in task {task.name!r}, version {task.version}."
+    elif file.config.network is not None:
         yield f"It trains {model_in_words(file.config.network)}, by the rule {file.config.aggregation.rule}."
     if file.config.privacy is not None:
         yield f"Privacy is {'; '.join(promises(file.config))}."

@@ -2,36 +2,33 @@
 
 from __future__ import annotations
 
-from functools import partial
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Unpack
 
 import typer
 
-from ledgerfed.cli import network_options, options
+from ledgerfed.cli import options
+from ledgerfed.cli.flags import with_flags
 from ledgerfed.cli.process import run_in_terminal
 from ledgerfed.cli.progress import TerminalReporter
+from ledgerfed.commands.keywords import ReadingKeywords, RunKeywords, UpKeywords
 from ledgerfed.errors import ConfigurationError
 
 SIMULATED = Path("ledgerfed-simulated")
 
 
+class _UpFlags(UpKeywords, ReadingKeywords, total=False):
+    """The command also takes how `--simulate` reads its table."""
+
+
+@with_flags(
+    "file rpc directory",
+    RunKeywords,
+    "following simulate target time series keep_unusual page as_json public_rpc anchor_chain",
+    ReadingKeywords,
+    "family private listen",
+)
 def up(
-    file: options.Decided = options.DEFAULT_FILE,
-    rpc: Annotated[
-        list[str] | None,
-        typer.Option(
-            help="The chain's JSON-RPC URL; several, repeated or with commas, fail over. Default: the last "
-            "ones, or a devnet inside the founder's node."
-        ),
-    ] = None,
-    directory: options.NodeDirectory = options.DEFAULT_NODE,
-    rounds: options.Rounds = None,
-    poll: options.Poll = 1.0,
-    following: Annotated[
-        list[Path] | None,
-        typer.Option("--next", help="The federation file of an epoch to come; once each.", dir_okay=False),
-    ] = None,
     simulate: Annotated[
         str | None, typer.Option(help="Try it: a process for each series of this table, on this machine.")
     ] = None,
@@ -41,38 +38,9 @@ def up(
         str | None,
         typer.Option(help="With --simulate: the column that names the series; `columns`: each is one."),
     ] = None,
-    keep_unusual: options.KeepUnusual = False,
     page: options.OpenPage = False,
     as_json: options.AsJson = False,
-    public_rpc: Annotated[
-        str | None,
-        typer.Option(help="Founder: the chain's URL for partners; default: yours, if it can hold no key."),
-    ] = None,
-    anchor_chain: Annotated[
-        str | None, typer.Option(help="Partner: the anchors' chain by URL; default: where it was last.")
-    ] = None,
-    freq: options.Freq = None,
-    agg: options.Agg = None,
-    timezone: options.Timezone = None,
-    country: options.Country = None,
-    sheet: options.Sheet = None,
-    family: Annotated[
-        str | None,
-        typer.Option(help="Partner: your model family from now on, or auto; default: the last one."),
-    ] = None,
-    private: Annotated[
-        bool,
-        typer.Option("--private", help="Close an existing directory for good: reader keys, and pinned TLS."),
-    ] = False,
-    listen: Annotated[
-        str | None, typer.Option(help="Partner: HOST:PORT at which others can dial this node from now on.")
-    ] = None,
-    client: network_options.Client = None,
-    python: network_options.Python = None,
-    time_limit: network_options.TimeLimit = None,
-    option: network_options.Options = None,
-    config: network_options.Config = None,
-    public: network_options.Public = None,
+    **given: Unpack[_UpFlags],
 ) -> None:
     """Run this member's node.
 
@@ -82,46 +50,38 @@ def up(
 
     Example: ledgerfed up
     """
-    changed = network_options.own_client(client, python, time_limit, option, config, public)
-    if simulate is not None and not changed.is_empty:
-        raise ConfigurationError("--simulate trains no network; leave out --client and its options")
-    own = freq, agg, timezone, country, sheet
-    if simulate is not None and family is not None:
-        raise ConfigurationError(
-            "--family is for one partner's node; `ledgerfed simulate --family` tries families"
-        )
-    if simulate is not None and (private or listen is not None):
-        raise ConfigurationError("--private and --listen are for a member's own node; leave out --simulate")
+    columns = {"target": target, "time": time, "series": series}
     if simulate is not None:
-        from ledgerfed.cli.up_simulated import run_simulated
-        from ledgerfed.tables.source import Source
-
-        home = SIMULATED if directory == options.DEFAULT_NODE else directory
-        source = Source(simulate, target, time, series, None, keep_unusual, *own)
-        raise typer.Exit(run_simulated(source, home, rounds, poll, as_json=as_json))
-    if (target, time, series) != (None, None, None):
+        raise typer.Exit(_simulate(simulate, columns, given, as_json=as_json))
+    file = given["file"]
+    if any(column is not None for column in columns.values()):
         raise ConfigurationError(f"--target, --time and --series belong to --simulate; otherwise edit {file}")
-    if any(option is not None for option in own):
+    if any(given.get(keyword) is not None for keyword in ReadingKeywords.__annotations__):
         raise ConfigurationError(
             f"--freq, --agg, --timezone, --country and --sheet belong to --simulate; otherwise edit {file}, "
             "or give them to `ledgerfed join`"
         )
-    from ledgerfed.runtime.node_setup import Run
-    from ledgerfed.runtime.start import start_node
+    from ledgerfed.commands.node import node_to_start
 
-    run = Run(rounds, poll, page, tuple(following or ()))
-    node = partial(
-        start_node,
-        directory,
-        file,
-        run,
-        rpc=options.listed(rpc),
-        public_rpc=public_rpc,
-        anchor_chain=anchor_chain,
-        keep_unusual=keep_unusual,
-        family=family,
-        private=private,
-        listen=listen,
-        client=changed,
-    )
+    node = node_to_start(given, page=page)
     raise typer.Exit(run_in_terminal(node, TerminalReporter(as_json=as_json), browser=page))
+
+
+def _simulate(table: str, columns: dict[str, str | None], given: _UpFlags, *, as_json: bool) -> int:
+    """Run a process for each series of the table, and return the exit code."""
+    from ledgerfed.commands.values import client_of, source_of
+
+    if not client_of(given).is_empty:
+        raise ConfigurationError("--simulate trains no network; leave out --client and its options")
+    if given["family"] is not None:
+        raise ConfigurationError(
+            "--family is for one partner's node; `ledgerfed simulate --family` tries families"
+        )
+    if given["private"] or given["listen"] is not None:
+        raise ConfigurationError("--private and --listen are for a member's own node; leave out --simulate")
+    from ledgerfed.cli.up_simulated import run_simulated
+
+    directory = Path(given["directory"])
+    home = SIMULATED if directory == options.DEFAULT_NODE else directory
+    source = source_of(table, {**given, **columns})
+    return run_simulated(source, home, given["rounds"], given["poll"], as_json=as_json)

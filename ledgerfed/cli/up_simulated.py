@@ -24,11 +24,12 @@ import pandas as pd
 from ledgerfed.cli.output import say
 from ledgerfed.cli.process import until_told
 from ledgerfed.cli.progress import PLAIN
-from ledgerfed.errors import InvalidValueError, LedgerFedError
+from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.files import require_spared, write_whole
 from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
-from ledgerfed.membership.table_options import checked_source
+from ledgerfed.membership.table_options import valid_source
+from ledgerfed.protocol.task import BUILT_IN
 from ledgerfed.runtime.members.inviting import founders_url
 from ledgerfed.runtime.storage.closing import settle_founders_privacy
 from ledgerfed.runtime.storage.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
@@ -97,7 +98,7 @@ def _times(rows: LongRows) -> Any:
 
 def run_simulated(source: Source, home: Path, rounds: int | None, poll: float, *, as_json: bool) -> int:
     """Run the federation until it is interrupted, or its rounds are over; return the exit code."""
-    found = survey(checked_source(source))
+    found = survey(valid_source(source))
     names = found.series
     if len(names) > MOST_PROCESSES:
         raise InvalidValueError(
@@ -109,6 +110,7 @@ def run_simulated(source: Source, home: Path, rounds: int | None, poll: float, *
     for name in names:
         require_known(home / name)
         require_table_spared(home / name, source.place)
+    _require_no_plug_in(home / DECISIONS)
     tables = Tables(source, home, names, (*found.known, *_observed_columns(found, home)))
     tables.write()
     if not (home / DECISIONS).exists():
@@ -122,6 +124,14 @@ def run_simulated(source: Source, home: Path, rounds: int | None, poll: float, *
             options += ["--keep-unusual"] * source.keep_unusual
             stack.enter_context(_member(name, [*command, *options], said))
         return _watch(set(names), said, tables, book, stop, as_json=as_json)
+
+
+def _require_no_plug_in(file: Path) -> None:
+    """Raise ConfigurationError if the settings that are there already name a plug-in task."""
+    if file.exists() and (task := read_founder(file).task_name) not in BUILT_IN:
+        raise ConfigurationError(
+            f"--simulate forecasts, and {file} names the task {task!r}; choose another --dir"
+        )
 
 
 def _observed_columns(found: Survey, home: Path) -> list[str]:

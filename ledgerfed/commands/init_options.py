@@ -32,6 +32,3 @@ class InitOptions:
     ignore: Sequence[str] = ()
     categories: Sequence[str] = ()
     min_events: int | None = None
-
-
-Wanted = InitOptions

@@ -17,6 +17,7 @@ MOVED: Final = {
     "cli.history": "runtime.storage.audit_export",
     "cli.home": "compat.python.runtime runtime.storage.directory",
     "cli.lost_chain": "runtime.chain.recovery",
+    "cli.network_options": "compat.python.network_options commands.keywords",
     "cli.node": (
         "compat.python.runtime runtime.node runtime.node_setup runtime.chain.access "
         "runtime.members.roster cli.process"

@@ -1,0 +1,38 @@
+"""Writes a founder's settings from the keywords of `init`, in a terminal or in a program."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from ledgerfed.commands.init import write_task_settings
+from ledgerfed.commands.init_options import InitOptions
+from ledgerfed.commands.keywords import InitKeywords, Place
+from ledgerfed.commands.values import client_of, plan_of, source_of
+from ledgerfed.membership.modality_tables import as_places
+from ledgerfed.runtime.init_options import Written
+from ledgerfed.runtime.progress import Reporter
+
+
+def write_settings_of(table: Place, given: InitKeywords, tell: Reporter | None = None) -> Written:
+    """Write the settings that the table and the keywords suggest; it raises what `ledgerfed.init` raises."""
+    source, options = source_of(table, given), _init_options_of(given)
+    return write_task_settings(Path(given["file"]), source, given["name"], given["members"], options, tell)
+
+
+def _init_options_of(given: InitKeywords) -> InitOptions:
+    horizon = given["horizon"]
+    return InitOptions(
+        task=given["task"],
+        modalities=as_places(given["modalities"]),
+        horizon=None if horizon is None else str(horizon),
+        publish_units=given["publish_units"],
+        family=given["family"],
+        privacy=given["privacy"],
+        epsilon=given["epsilon"],
+        client=client_of(given),
+        plan=plan_of(given),
+        predictors=given["predictors"],
+        ignore=given["ignore"],
+        categories=given["categories"],
+        min_events=given["min_events"],
+    )

@@ -1,0 +1,259 @@
+"""The options of `init`, `join` and `up`, each with its type, default and help.
+
+The commands (`cli.flags`) and the Python functions (`commands.signature`) get their parameters from here.
+`--help` imports this module, so it imports nothing that takes long.
+"""
+
+import os
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Annotated, Any, Final, TypedDict
+
+from ledgerfed.commands.signature import Option
+from ledgerfed.runtime.storage.directory import DEFAULT_FILE, DEFAULT_NODE
+
+Place = str | os.PathLike[str]
+_REPEATED: Final = list[str] | None
+
+
+def _places(texts: Sequence[str]) -> dict[str, str]:
+    from ledgerfed.membership.modality_tables import named_places
+
+    return named_places(texts)
+
+
+def _pairs(name: str, text: str) -> Option:
+    """Return an option that the command line takes as `--name KEY=VALUE`, and Python as a mapping."""
+
+    def read(texts: Sequence[str]) -> dict[str, Any]:
+        from ledgerfed.membership.own_client import named_options
+
+        return named_options(texts, f"--{name}")
+
+    return Option(
+        text, name=name, flag=f"--{name}", written=_REPEATED, read=read, settings={"metavar": "KEY=VALUE"}
+    )
+
+
+def _columns(text: str) -> Option:
+    return Option(text, default=(), written=_REPEATED, settings={"metavar": "COLUMNS"})
+
+
+def _endpoints(default: str) -> Option:
+    text = f"The chain's JSON-RPC URL; several, repeated or with commas, fail over. Default: {default}."
+    return Option(text, written=_REPEATED, read=",".join)
+
+
+_KEEP_UNUSUAL: Final = Option("Keep outliers: values many times as large as usual.", default=False)
+_FAMILY: Final = Option(
+    "Your local model, for updates and forecasts: a name of `ledgerfed models`; default: auto, "
+    "which selects one for each series."
+)
+_MODALITIES: Final = Option(
+    "A modality's table, by name; repeatable.",
+    name="modality",
+    flag="--modality",
+    written=_REPEATED,
+    read=_places,
+    settings={"metavar": "NAME=PATH"},
+)
+_FILE: Final = Option(
+    "The founder's settings, as `init` writes them.",
+    default=DEFAULT_FILE,
+    written=Path,
+    settings={"dir_okay": False},
+)
+_DIRECTORY: Final = Option(
+    "Your node's directory.", default=DEFAULT_NODE, flag="--dir", written=Path, settings={"file_okay": False}
+)
+
+
+class ColumnKeywords(TypedDict, total=False):
+    """Which rows of a table are used, and what its columns mean."""
+
+    target: Annotated[str | None, Option("The column to forecast, or of outcomes; default: detected.")]
+    time: Annotated[str | None, Option("The column of timestamps; default: detected.")]
+    series: Annotated[
+        str | None, Option("The column that names the series, or several: shop,item. `columns`: each is one.")
+    ]
+    query: Annotated[str | None, Option("The SQL query for a database URL: SELECT …")]
+    keep_unusual: Annotated[bool, _KEEP_UNUSUAL]
+
+
+class ReadingKeywords(TypedDict, total=False):
+    """How a table's times are read, and from which sheet."""
+
+    freq: Annotated[str | None, Option("The frequency, such as D, B, MS or '15 minutes'; default: detected.")]
+    agg: Annotated[str | None, Option("How several rows of one period become one: sum, mean, ...")]
+    timezone: Annotated[str | None, Option("The local time zone, such as Europe/Berlin.")]
+    country: Annotated[str | None, Option("Use this country's public holidays, such as DE or DE-BY.")]
+    sheet: Annotated[str | None, Option("The sheet of an Excel workbook; default: detected.")]
+
+
+class TableKeywords(ColumnKeywords, ReadingKeywords, total=False):
+    """The fields of a `Source`, but for its place."""
+
+
+class ClientKeywords(TypedDict, total=False):
+    """The fields of an `OwnClient`."""
+
+    client: Annotated[
+        str | None,
+        Option(
+            "Network: your client, or the function that makes it; `transformer` is the built-in one.",
+            settings={"metavar": "FILE.py:NAME"},
+        ),
+    ]
+    python: Annotated[
+        Place | None,
+        Option(
+            "The interpreter that runs the client; default: this one.",
+            written=str | None,
+            settings={"metavar": "PATH"},
+        ),
+    ]
+    time_limit: Annotated[float | None, Option("Seconds for each call of the client; default: 600.")]
+    options: Annotated[
+        Mapping[str, Any] | None, _pairs("option", "A keyword for what makes the client; repeatable.")
+    ]
+    config: Annotated[
+        Mapping[str, Any] | None, _pairs("config", "An entry of the `config` that it gets; repeatable.")
+    ]
+    public: Annotated[
+        Place | None,
+        Option(
+            "Distil on this public data set: .npy, .npz or safetensors.",
+            written=str | None,
+            settings={"metavar": "FILE"},
+        ),
+    ]
+
+
+class PlanKeywords(TypedDict, total=False):
+    """The fields of a `NetworkPlan` that a founder chooses."""
+
+    rule: Annotated[str | None, Option("Network: the aggregation rule, such as median.")]
+    top_k: Annotated[float | None, Option("Network: the share of differences to send, such as 0.05.")]
+    bits: Annotated[int | None, Option("Network: 8 or 16 bits for each difference.")]
+    gossip_steps: Annotated[int | None, Option("Network: how often neighbours average before each round.")]
+
+
+class PredictorKeywords(TypedDict, total=False):
+    """What a risk model takes from a table of outcomes."""
+
+    predictors: Annotated[
+        Sequence[str], _columns("Risk: use only these columns of the table, such as age,sex.")
+    ]
+    ignore: Annotated[Sequence[str], _columns("Risk: columns that are no predictors.")]
+    categories: Annotated[Sequence[str], _columns("Risk: columns whose numbers are codes of levels.")]
+    min_events: Annotated[
+        int | None,
+        Option(
+            "Risk: the least events, and non-events, behind an open update; default: 5.", settings={"min": 1}
+        ),
+    ]
+
+
+class RunKeywords(TypedDict, total=False):
+    """How long a node runs, and how often it looks at the chain."""
+
+    rounds: Annotated[
+        int | None, Option("End after this round, or when a risk model has converged.", settings={"min": 1})
+    ]
+    poll: Annotated[
+        float,
+        Option("Least seconds between polls of the chain while idle.", default=1.0, settings={"min": 0.01}),
+    ]
+
+
+class InitKeywords(TableKeywords, ClientKeywords, PlanKeywords, PredictorKeywords, total=False):
+    """What `init` takes beside the table."""
+
+    name: Annotated[str | None, Option("The federation's name; default: the target's.")]
+    members: Annotated[
+        int, Option("The number of founding members.", default=4, settings={"min": 4, "max": 1024})
+    ]
+    file: Annotated[Place, _FILE]
+    task: Annotated[
+        str,
+        Option(
+            "forecast: a series' next values; risk: the probability of an event; network: a --client. "
+            "Installed plug-ins add names.",
+            default="forecast",
+        ),
+    ]
+    modalities: Annotated[Mapping[str, Place] | None, _MODALITIES]
+    horizon: Annotated[str | None, Option("Risk: the table logs events; predict one within, say, '30 days'.")]
+    publish_units: Annotated[
+        bool, Option("Risk: publish the centres and scales of your features.", default=False)
+    ]
+    family: Annotated[str | None, _FAMILY]
+    privacy: Annotated[
+        str | None, Option("open (default): members read each other's updates; secure-sum: only their sums.")
+    ]
+    epsilon: Annotated[
+        float | None, Option("Risk: secure sums with this differential privacy for each patient.")
+    ]
+
+
+class JoinKeywords(TableKeywords, RunKeywords, ClientKeywords, total=False):
+    """What `join` takes beside the invitation and the table."""
+
+    family: Annotated[str | None, _FAMILY]
+    directory: Annotated[Place, _DIRECTORY]
+    listen: Annotated[
+        str | None, Option("HOST:PORT at which others can dial this node; default: it only dials them.")
+    ]
+    peers: Annotated[
+        Sequence[str],
+        Option(
+            "HOST:PORT of a node or relay to dial besides; repeatable.",
+            default=(),
+            flag="--peer",
+            written=_REPEATED,
+        ),
+    ]
+    rpc: Annotated[str | None, _endpoints("what the inviter names")]
+    other_size: Annotated[
+        bool, Option("Your values are much larger or smaller than the founder's.", default=False)
+    ]
+    anchor_chain: Annotated[str | None, Option("The anchors' chain by URL; default: what the inviter names.")]
+    modalities: Annotated[Mapping[str, Place] | None, _MODALITIES]
+    task: Annotated[
+        str | None,
+        Option("The federation's task, if it is a plug-in: your node runs only one that you name."),
+    ]
+
+
+class UpKeywords(RunKeywords, ClientKeywords, total=False):
+    """What `up` takes for a member's node."""
+
+    file: Annotated[Place, _FILE]
+    rpc: Annotated[str | None, _endpoints("the last ones, or a devnet inside the founder's node")]
+    directory: Annotated[Place, _DIRECTORY]
+    following: Annotated[
+        Sequence[Place],
+        Option(
+            "The federation file of an epoch to come; once each.",
+            default=(),
+            flag="--next",
+            written=list[Path] | None,
+            settings={"dir_okay": False},
+        ),
+    ]
+    keep_unusual: Annotated[bool, _KEEP_UNUSUAL]
+    public_rpc: Annotated[
+        str | None, Option("Founder: the chain's URL for partners; default: yours, if it can hold no key.")
+    ]
+    anchor_chain: Annotated[
+        str | None, Option("Partner: the anchors' chain by URL; default: where it was last.")
+    ]
+    family: Annotated[
+        str | None, Option("Partner: your model family from now on, or auto; default: the last one.")
+    ]
+    private: Annotated[
+        bool, Option("Close an existing directory for good: reader keys, and pinned TLS.", default=False)
+    ]
+    listen: Annotated[
+        str | None, Option("Partner: HOST:PORT at which others can dial this node from now on.")
+    ]

@@ -1,0 +1,79 @@
+"""The node that `join` or `up` is to run, in a terminal or in a program.
+
+The keywords are checked here, before anybody is asked for anything and before the directory changes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+
+from ledgerfed.commands.keywords import JoinKeywords, Place, RunKeywords, UpKeywords
+from ledgerfed.commands.values import client_of, source_of
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.invitation import Invitation
+from ledgerfed.membership.modality_tables import as_places
+from ledgerfed.runtime.control import Control
+from ledgerfed.runtime.node_setup import Run
+from ledgerfed.runtime.partner import Partner, run_partner
+from ledgerfed.runtime.start import start_node
+
+
+def node_to_join(
+    invitation: str, table: Place, given: JoinKeywords, *, page: bool = False
+) -> Callable[[Control], None]:
+    """Return what joins the federation and runs the node; with `page` the browser shows its dashboard."""
+    partner = Partner(
+        invitation=Invitation.from_text(invitation),
+        source=source_of(table, given),
+        family=given["family"],
+        listen=given["listen"],
+        peers=tuple(given["peers"]),
+        rpc=given["rpc"],
+        anchor_chain=given["anchor_chain"],
+        other_size=given["other_size"],
+        modalities=as_places(given["modalities"]),
+        client=client_of(given),
+        task=given["task"],
+    )
+    run = _run_of(given, page=page)
+    _require_family(partner.family)
+    return partial(run_partner, Path(given["directory"]), partner, run)
+
+
+def node_to_start(given: UpKeywords, *, page: bool = False) -> Callable[[Control], None]:
+    """Return what runs the node of a founder or a partner; with `page` the browser shows its dashboard."""
+    run = _run_of(given, page=page, following=tuple(map(Path, given["following"])))
+    client = client_of(given)
+    _require_family(given["family"])
+    return partial(
+        start_node,
+        Path(given["directory"]),
+        Path(given["file"]),
+        run,
+        rpc=given["rpc"],
+        public_rpc=given["public_rpc"],
+        anchor_chain=given["anchor_chain"],
+        keep_unusual=given["keep_unusual"],
+        family=given["family"],
+        private=given["private"],
+        listen=given["listen"],
+        client=client,
+    )
+
+
+def _run_of(given: RunKeywords, *, page: bool, following: tuple[Path, ...] = ()) -> Run:
+    rounds, poll = given["rounds"], given["poll"]
+    if rounds is not None and rounds < 1:
+        raise InvalidValueError(f"rounds is 1 or more, or None for no end; got {rounds}")
+    if not poll >= 0.01:
+        raise InvalidValueError(f"poll is 0.01 seconds or more; got {poll}")
+    return Run(rounds=rounds, poll=poll, page=page, following=following)
+
+
+def _require_family(name: str | None) -> None:
+    if name is not None:
+        from ledgerfed.forecasting.named_fit import require_family  # only a forecast has a family
+
+        require_family(name)

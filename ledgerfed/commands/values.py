@@ -1,0 +1,31 @@
+"""Turns the keywords of a command into the values that the layers below take."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from typing import Any
+
+from ledgerfed.commands.keywords import ClientKeywords, Place, PlanKeywords, TableKeywords
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.tables.source import Source
+
+
+def source_of(place: Place, given: Mapping[str, Any]) -> Source:
+    """Return a table's source, with those of the `TableKeywords` that a command has."""
+    return Source(os.fspath(place), **_among(given, TableKeywords))
+
+
+def client_of(given: ClientKeywords) -> OwnClient:
+    """Return the member's client; InvalidValueError: a keyword is malformed."""
+    return OwnClient.named(**_among(given, ClientKeywords))
+
+
+def plan_of(given: PlanKeywords) -> NetworkPlan:
+    """Return a network's plan; InvalidValueError: a value has no meaning."""
+    return NetworkPlan.written(_among(given, PlanKeywords))
+
+
+def _among(given: Mapping[str, Any], group: type) -> dict[str, Any]:
+    return {keyword: value for keyword, value in given.items() if keyword in group.__annotations__}

@@ -1,0 +1,39 @@
+"""The released `cli.network_options`: the flags of a network one by one, which commands now take by group."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from ledgerfed.cli.flags import flag
+from ledgerfed.commands.keywords import ClientKeywords, PlanKeywords
+from ledgerfed.membership.own_client import OwnClient, named_options
+
+Client = Annotated[str | None, flag(ClientKeywords, "client")]
+Python = Annotated[str | None, flag(ClientKeywords, "python")]
+TimeLimit = Annotated[float | None, flag(ClientKeywords, "time_limit")]
+Options = Annotated[list[str] | None, flag(ClientKeywords, "options")]
+Config = Annotated[list[str] | None, flag(ClientKeywords, "config")]
+Public = Annotated[str | None, flag(ClientKeywords, "public")]
+Rule = Annotated[str | None, flag(PlanKeywords, "rule")]
+TopK = Annotated[float | None, flag(PlanKeywords, "top_k")]
+Bits = Annotated[int | None, flag(PlanKeywords, "bits")]
+GossipSteps = Annotated[int | None, flag(PlanKeywords, "gossip_steps")]
+
+
+def own_client(
+    client: str | None,
+    python: str | None,
+    time_limit: float | None,
+    options: list[str] | None,
+    config: list[str] | None,
+    public: str | None,
+) -> OwnClient:
+    """Return what the options say of the member's client; InvalidValueError: one is malformed."""
+    return OwnClient.named(
+        client=client,
+        python=python,
+        time_limit=time_limit,
+        options=named_options(options),
+        config=named_options(config, "--config"),
+        public=public,
+    )
