@@ -9,8 +9,8 @@ from ledgerfed.commands.init_options import InitOptions
 from ledgerfed.commands.keywords import InitKeywords, Place
 from ledgerfed.commands.values import client_of, plan_of, source_of
 from ledgerfed.membership.modality_tables import as_places
-from ledgerfed.runtime.init_options import Written
 from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.proposal import Written
 
 
 def write_settings_of(table: Place, given: InitKeywords, tell: Reporter | None = None) -> Written:
