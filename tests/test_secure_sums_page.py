@@ -31,12 +31,12 @@ from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.sum_choice import sums_of
 from ledgerfed.risk.task import RiskTask
 from ledgerfed.risk.totals import in_units
-from ledgerfed.runtime.node import BATCHES
 from ledgerfed.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.runtime.storage.member_record import remembered
 from ledgerfed.store import BlobStore, open_store
 from ledgerfed.tasks.risk.cohort_files import own_cohort
+from ledgerfed.tasks.risk.node import BATCHES
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import SumStart
 from ledgerfed.training.task import RoundStart

@@ -94,7 +94,8 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     },
     "node.trainer": {"forecasting.training.update": "TrainingContext UpdateMaker honest_update"},
     "observer": {"observer.finality": "parse_finality=Finality.from_text"},
-    "runtime.node_setup": {"runtime.node_setup": "Equipment=NodeSetup"},
+    "runtime.node": {"tasks.risk.node": "BATCHES"},
+    "runtime.node_setup": {"compat.python.equipment": "Equipment"},
     "runtime.progress": {"tasks.forecast.own_table": "tell_table"},
     "runtime.running": {"runtime.running": "Look=DutyStep"},
     "series": {

@@ -58,13 +58,14 @@ def node(
     from ledgerfed.membership.federation_file import read_federation_file
     from ledgerfed.models import load_family
     from ledgerfed.runtime.members.roster import following_files
-    from ledgerfed.runtime.node_setup import NodeSetup as Equipment
-    from ledgerfed.runtime.node_setup import Run
+    from ledgerfed.runtime.node_setup import NodeSetup, Run
+    from ledgerfed.tasks.forecast.learner import forecast_task
 
     file, run = read_federation_file(federation), Run(rounds, poll, following=tuple(following or ()))
     files = (file, *following_files(run, file))
     fits, reading = load_family(family), read_rows(file, panel, known_ahead or (), demo_station, rows)
     signer = open_signer(keystore, password_file)
     url, bind = own_place(rpc, federation, files, signer.address, index, listen)
-    own = Equipment(federation, file, signer, lambda: reading, fits, rpc, url, bind, news_rows=0)
-    raise typer.Exit(run_in(directory, own, run, [keystore, password_file, panel], as_json=as_json))
+    task = forecast_task(lambda: reading, family=fits, news_rows=0)
+    setup = NodeSetup(path=federation, file=file, signer=signer, rpc=rpc, url=url, bind=bind, task=task)
+    raise typer.Exit(run_in(directory, setup, run, [keystore, password_file, panel], as_json=as_json))

@@ -34,8 +34,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.runtime.members.roster import checked_members
 from ledgerfed.runtime.node import run_node
-from ledgerfed.runtime.node_setup import NodeSetup as Equipment
-from ledgerfed.runtime.node_setup import Run
+from ledgerfed.runtime.node_setup import NodeSetup, Run
 from ledgerfed.runtime.storage import moving
 from ledgerfed.runtime.storage.directory import EARLIER, founded, held
 from ledgerfed.runtime.storage.first_directory import first_lock
@@ -83,7 +82,7 @@ def own_place(
     return url, f"{scheme}://{f'[{host}]' if ':' in host else host}:{port}"
 
 
-def run_in(directory: Path, own: Equipment, run: Run, inputs: Sequence[Path | None], *, as_json: bool) -> int:
+def run_in(directory: Path, own: NodeSetup, run: Run, inputs: Sequence[Path | None], *, as_json: bool) -> int:
     """Run the node in a directory, and return the exit code; `inputs` are the other files that it read."""
     written = [directory / name for name in (peers_note.FILE, chain_place.FILE, MARKER, DATABASE_FILE)]
     remedy = "move it, or choose another --dir"
@@ -94,7 +93,7 @@ def run_in(directory: Path, own: Equipment, run: Run, inputs: Sequence[Path | No
 
 
 @contextmanager
-def claimed_directory(directory: Path, own: Equipment) -> Iterator[None]:
+def claimed_directory(directory: Path, own: NodeSetup) -> Iterator[None]:
     """Hold a directory for the node's federation, and leave its file there for `serve` and `audit`.
 
     The directory of its predecessor follows it to the new contract.

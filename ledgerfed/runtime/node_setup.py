@@ -2,20 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from ledgerfed.forecasting.selection import named_family
-from ledgerfed.forecasting.training.local import Reading
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.federation_file import (
     FOUNDED,
     FederationFile,
     read_federation_file,
 )
-from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.models import Family
 from ledgerfed.network import Links
 from ledgerfed.node.task import TaskMaker
 from ledgerfed.released import keep_released
@@ -23,7 +18,6 @@ from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import Startup, own_signer
 from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.runtime.task import Site
-from ledgerfed.tasks.forecast.own_table import OwnTable
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +34,42 @@ class Run:
     following: tuple[Path, ...] = ()
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NodeSetup:
+    """What a node runs with; `of` takes it from a member's directory.
+
+    `file` is the federation file at `path`. From the `site`, the federation's task makes the member's updates
+    and keeps its results; a node without one keeps none and shows no page. A given `task` makes the updates
+    instead. The others are as in `Startup`.
+    """
+
+    path: Path
+    file: FederationFile
+    signer: Signer
+    rpc: str
+    url: str | None
+    bind: str | None
+    links: Links | None = None
+    anchor_chain: str = ""
+    site: Site | None = None
+    task: TaskMaker | None = None
+
+    @staticmethod
+    def of(home: Path, startup: Startup, tell: Reporter) -> NodeSetup:
+        """Return what the node of a directory that `up` or `join` has made runs with."""
+        return NodeSetup(
+            path=home / FOUNDED,
+            file=read_federation_file(home / FOUNDED),
+            signer=own_signer(home),
+            rpc=startup.rpc,
+            url=startup.url,
+            bind=startup.bind,
+            links=startup.links,
+            anchor_chain=startup.anchor_chain,
+            site=startup.site(home, tell),
+        )
+
+
 def member_data(site: Site) -> MemberData:
     """Return what a starting node records of its member's files and options."""
     return MemberData(
@@ -48,52 +78,6 @@ def member_data(site: Site) -> MemberData:
         modalities=site.modalities,
         family=site.options["family"],
     )
-
-
-@dataclass(frozen=True, slots=True)
-class NodeSetup:
-    """What a node runs with; `of` takes it from a member's directory.
-
-    `file` is the federation file at `path`, and `rows` reads the member's rows. With `data` the node keeps
-    forecasts and shows its page. A `task` stands in place of `rows` and `family`, which is None where it is
-    selected. The others are as in `Startup`.
-    """
-
-    path: Path
-    file: FederationFile
-    signer: Signer
-    rows: Callable[[], Reading]
-    family: Family | None
-    rpc: str
-    url: str | None
-    bind: str | None
-    news_rows: int
-    links: Links | None = None
-    anchor_chain: str = ""
-    data: MemberData | None = None
-    task: TaskMaker | None = None
-    client: OwnClient | None = None
-
-    @classmethod
-    def of(cls, home: Path, startup: Startup, tell: Reporter | None = None) -> NodeSetup:
-        """Return what the node of a directory that `up` or `join` has made runs with."""
-        file, family = read_federation_file(home / FOUNDED), named_family(startup.family)
-        source, places = startup.source, startup.modalities
-        return cls(
-            home / FOUNDED,
-            file,
-            own_signer(home),
-            OwnTable(home, source, file.config.basis, places, tell),
-            family,
-            startup.rpc,
-            startup.url,
-            startup.bind,
-            startup.news_rows,
-            startup.links,
-            startup.anchor_chain,
-            MemberData(source, horizon=startup.horizon, modalities=places, family=startup.family),
-            client=startup.client,
-        )
 
 
 keep_released(__name__)

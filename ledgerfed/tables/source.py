@@ -1,20 +1,23 @@
-"""Where a member's rows are, and what its columns mean."""
+"""Where a member's rows are, and what its columns mean.
+
+Every node has a `Source`, whatever its task, so the readers of tables are imported only when one is read.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-
-import numpy as np
+from typing import TYPE_CHECKING
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import some_of
-from ledgerfed.tables.read import read_dated
-from ledgerfed.tables.schema import Layout, long_rows
-from ledgerfed.tables.series_rows import LongRows
-from ledgerfed.tables.table import Table
-from ledgerfed.tables.timing import Timing
+
+if TYPE_CHECKING:
+    from ledgerfed.tables.schema import Layout
+    from ledgerfed.tables.series_rows import LongRows
+    from ledgerfed.tables.table import Table
+    from ledgerfed.tables.timing import Timing
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,15 +45,23 @@ class Source:
     @property
     def timing(self) -> Timing:
         """What the member says about the table's times."""
+        from ledgerfed.tables.timing import Timing
+
         return Timing(self.freq, self.agg, self.timezone, self.country)
 
     def read(self) -> Table:
         """Return the table; NotFoundError, InvalidValueError: there is none, or it cannot be read."""
+        from ledgerfed.tables.read import read_dated
+
         named = (self.target, self.series)
         return read_dated(self.place, self.query, sheet=self.sheet, time=self.time, named=named)
 
     def rows(self, table: Table, layout: Layout, columns: Sequence[str]) -> LongRows:
         """Return the table's rows with these other columns; InvalidValueError: it has no value to use."""
+        import numpy as np
+
+        from ledgerfed.tables.schema import long_rows
+
         rows = long_rows(table, layout, columns, zoned=self.timezone is not None)
         if np.isnan(rows.target).all():
             raise InvalidValueError(f"{table.place} has no value in {some_of(layout.targets)}")

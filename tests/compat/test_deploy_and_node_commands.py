@@ -24,6 +24,7 @@ from ledgerfed.membership.federation_file import read_federation_file, write_fed
 from ledgerfed.models import load_family
 from ledgerfed.network import Peer
 from ledgerfed.runtime import node as todays_node
+from ledgerfed.runtime.node_setup import Equipment
 from ledgerfed.store.lock import locked
 
 pytestmark = pytest.mark.integration
@@ -171,7 +172,7 @@ def test_a_directory_of_the_first_release_is_taken_by_its_own_federation_only(fo
 
     def claimed(given):
         rest = demo_key(5, 0), lambda: Reading(()), load_family("ar"), founded.url, None, None, 0
-        return claimed_directory(home, todays_node.Equipment(founded.file, given, *rest))
+        return claimed_directory(home, Equipment(founded.file, given, *rest))
 
     record = file.federation.document() | {"config_hash": "0x" + file.config.hash().hex(), "deployed_in": 3}
     (home / "federation.json").write_text(json.dumps(record | {"contract": "0x" + "56" * 20}))

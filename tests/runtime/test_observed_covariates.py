@@ -27,7 +27,7 @@ from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.models import load_family
 from ledgerfed.network import Links, Peer
 from ledgerfed.protocol.model import encode_model
-from ledgerfed.runtime.node_setup import NodeSetup as Equipment
+from ledgerfed.runtime.node_setup import NodeSetup, member_data
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.runtime.storage.directory import own_signer, remember, startup_of
 from ledgerfed.runtime.storage.member_record import continued
@@ -36,6 +36,7 @@ from ledgerfed.store import BlobStore
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast import refresh as forecast_refresh
 from ledgerfed.tasks.forecast.founding import told_founder, with_encodings
+from ledgerfed.tasks.forecast.node import own_table
 from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.forecast.simulation.dry_run import DryRun
 
@@ -68,7 +69,7 @@ def told(home: Path) -> tuple[Decisions, str]:
     return found.decisions, "\n".join(event.detail for event in said)
 
 
-def equipped(plants: Plants, name: str) -> Equipment:
+def equipped(plants: Plants, name: str) -> NodeSetup:
     """Make a member's directory as `join` leaves it, and return what its node runs with."""
     home, decisions = plants.folder / name, decided(plants.folder)
     own_signer(home)
@@ -77,7 +78,9 @@ def equipped(plants: Plants, name: str) -> Equipment:
     write_federation_file(home / FOUNDED, FederationFile(NOWHERE, 1, b"\1" * 32, config, peers))
     startup = startup_of(decisions, "http://127.0.0.1:1", None, Source(str(plants.table(name)), "y"), Links())
     remember(home, replace(startup, modalities=plants.places(name)))
-    return Equipment.of(home, replace(startup, modalities=plants.places(name)))
+    return NodeSetup.of(
+        home, replace(startup, modalities=plants.places(name)), CallbackReporter(lambda _: None)
+    )
 
 
 @pytest.fixture(scope="module")
@@ -97,14 +100,14 @@ def trained(tmp_path_factory: pytest.TempPathFactory) -> SimpleNamespace:
     """Four directories after a round on the rows that their nodes read."""
     plants = initialised(tmp_path_factory.mktemp("plants"), finer=True)
     nodes = {name: equipped(plants, name) for name in NAMES}
-    series = [node.rows().series[0] for node in nodes.values()]
+    series = [own_table(node.site, node.file.config)().series[0] for node in nodes.values()]
     run = DryRun(nodes["north"].file.config, series, [fit_local(s, load_family("ar")) for s in series], {})
     outcome, renewing = run.play(), {}
     for name, node in nodes.items():
         home = plants.folder / name
         BlobStore(home / "blobs").put(encode_model(outcome.model))
         renewing[name] = forecast_refresh.ForecastRecord(
-            home, continued(home, node.data), dict, lambda _: None
+            home, continued(home, member_data(node.site)), dict, lambda _: None
         )
         renewing[name].after_round(outcome.manifest())
     return SimpleNamespace(

@@ -23,6 +23,7 @@ AMENDED: Final = ("consensus", "exchange", "network", "node", "series")
 AMENDED_MODULES: Final = {
     "forecasting.training.update": "node_bench",
     "node.secure.sums": "node_sums",
+    "runtime.node": "node_run",
     "runtime.running": "node_running",
     "tasks.forecast.local_data": "node_rows",
     "tasks.forecast.min_cohort": "node_series",

@@ -6,6 +6,7 @@ from typing import Any
 
 from ledgerfed.compat.notes import warn
 from ledgerfed.compat.python.calls import amends, besides
+from ledgerfed.runtime.node_setup import NodeSetup
 from ledgerfed.runtime.running import Running
 
 
@@ -17,6 +18,8 @@ class _Running:
 
     @property
     def own(self: Any) -> Any:
-        """The released name of `setup`."""
+        """The released form of `setup`."""
+        from ledgerfed.compat.python.equipment import Equipment
+
         warn("Running.own", "setup")
-        return self.setup
+        return Equipment.from_setup(self.setup) if isinstance(self.setup, NodeSetup) else self.setup

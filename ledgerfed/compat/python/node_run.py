@@ -1,0 +1,29 @@
+"""`run_node` takes the released `Equipment`, too."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ledgerfed.compat.python.calls import besides
+from ledgerfed.runtime import node
+from ledgerfed.runtime.control import Control
+from ledgerfed.runtime.node_setup import NodeSetup, Run
+from ledgerfed.runtime.storage.directory import Startup
+
+if TYPE_CHECKING:
+    from ledgerfed.compat.python.equipment import Equipment
+
+
+def _has_equipment(*args: Any, **named: Any) -> bool:
+    return not any(isinstance(value, Startup | NodeSetup) for value in (*args, *named.values()))
+
+
+@besides(node.run_node, "run_node(Equipment)", "a Startup or a NodeSetup", _has_equipment)
+def _run_node(
+    home: Path, startup: Equipment, run: Run, control: Control, chain: Any = None, duties: Any = ()
+) -> None:
+    node.run_node(home, startup.setup(home, control.tell), run, control, chain, duties)
+
+
+vars(node)["run_node"] = _run_node
