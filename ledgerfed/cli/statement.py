@@ -19,6 +19,7 @@ from ledgerfed.files import read_toml, require_spared, write_whole
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.statement import ANSWERS, OPTIONAL, MemberStatement, digest_of, require_answers
+from ledgerfed.protocol.task import BUILT_IN, FORECAST, RISK
 from ledgerfed.runtime.storage.directory import own_signer, require_founded, require_home
 
 if TYPE_CHECKING:
@@ -67,11 +68,8 @@ def sign(
     signature = signer.sign_digest(digest_of(founded.federation, index, answers))
     statement = MemberStatement(founded.federation, index, answers, signature)
     write_whole(path, statement.to_bytes())
-    accuracy = (
-        answers["accuracy"] or "nothing, since too few predictions have met their truth; sign again later"
-    )
     lines = [
-        f"on accuracy it says: {accuracy}",
+        f"on accuracy it says: {answers['accuracy'] or _why_unmeasured(founded.config.task_name)}",
         f"signed for {founded.names[index]}: {path}",
         "your node binds it to the ledger with its next update; `ledgerfed statement show` says when",
     ]
@@ -187,7 +185,6 @@ def read_answers(file: Path) -> dict[str, str]:
 def _measured(directory: Path) -> str:
     """Return how good a node's forecasts or risks were, in a sentence; empty if it has none or too few."""
     from ledgerfed.forecasting.accuracy import accuracy_in_words
-    from ledgerfed.protocol.task import FORECAST, RISK
     from ledgerfed.runtime.results import open_member
     from ledgerfed.tasks.forecast.member import Member
     from ledgerfed.tasks.products import product_in
@@ -202,6 +199,12 @@ def _measured(directory: Path) -> str:
         return accuracy_in_words(member.accuracy()) if isinstance(member, Member) else ""
     except NotFoundError:  # no node has had a round here
         return ""
+
+
+def _why_unmeasured(task: str) -> str:
+    if task in BUILT_IN:
+        return "nothing, since too few predictions have met their truth; sign again later"
+    return f"nothing, since ledgerfed does not measure the task {task!r}; answer `accuracy` yourself"
 
 
 def _of_risks(member: RiskMember) -> str:
