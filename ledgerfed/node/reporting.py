@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from ledgerfed.ledger.transactions import MinedTransaction
 from ledgerfed.node.chain_view import ChainView
-from ledgerfed.training.sum_task import Awaited
+from ledgerfed.training.task import Awaited
 
 EVER = "ever"
 TOLD_EVERY = 1_000

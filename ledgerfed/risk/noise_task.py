@@ -44,7 +44,8 @@ from ledgerfed.risk.row_identity import with_corrections
 from ledgerfed.risk.units import modality_of_columns
 from ledgerfed.series.arrays import Floats, Integers
 from ledgerfed.training.spent import Span
-from ledgerfed.training.sum_task import Awaited, Summand, SumStart
+from ledgerfed.training.sum_task import Summand, SumStart
+from ledgerfed.training.task import Awaited
 
 SLICES: Final = 16
 SHARES: Final = {2: (13, 3), 3: (8, 6, 2)}

@@ -39,7 +39,8 @@ from ledgerfed.risk.totals import in_units, totals_lacks, totals_summand
 from ledgerfed.risk.validation import design_effect_in
 from ledgerfed.training.bounded_update import Whitening, integers
 from ledgerfed.training.spent import Span
-from ledgerfed.training.sum_task import Awaited, Summand, SumStart
+from ledgerfed.training.sum_task import Summand, SumStart
+from ledgerfed.training.task import Awaited
 
 SLACK: Final = 1.5
 """A batch has its full weight up to so many times the usual size."""

@@ -42,12 +42,6 @@ class Summand:
     doubtful: tuple[Span, ...] = ()
 
 
-class Awaited(str):
-    """A reason for having no batch that is no fault: new data have yet to come, or the model is final."""
-
-    __slots__ = ()
-
-
 class SumTask(Protocol):
     """A member's private data, for secure sums."""
 

@@ -70,3 +70,9 @@ class Task(Protocol):
 def is_honest(task: Task) -> bool:
     """Return whether a simulated member tries its update at the gates; a Byzantine one does not."""
     return bool(getattr(task, "is_honest", False))
+
+
+class Awaited(str):
+    """A reason for having no batch that is no fault: new data have yet to come, or the model is final."""
+
+    __slots__ = ()

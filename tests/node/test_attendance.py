@@ -22,7 +22,7 @@ from ledgerfed.runtime.health.attendance import Attendance
 from ledgerfed.runtime.health.concerns import concerns
 from ledgerfed.runtime.health.standing import Attends, NodeSight, Standing, Turnout
 from ledgerfed.runtime.health.turnout import PATIENCE_SECONDS
-from ledgerfed.training.sum_task import Awaited
+from ledgerfed.training.task import Awaited
 
 NAME = namer(("north", "south", "east", "west"))
 NOTHING = Reading(())

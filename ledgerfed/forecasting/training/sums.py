@@ -25,7 +25,8 @@ from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.bounded_update import Whitening, integers
 from ledgerfed.training.spent import Span
-from ledgerfed.training.sum_task import Awaited, Summand, SumStart
+from ledgerfed.training.sum_task import Summand, SumStart
+from ledgerfed.training.task import Awaited
 
 LEAST_NOISE: Final = 1e-6
 """Of a standardised series that the base model predicts exactly."""

@@ -23,7 +23,7 @@ from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.runtime.health.standing import Attends, Turnout
 from ledgerfed.runtime.task import task_for
-from ledgerfed.training.sum_task import Awaited
+from ledgerfed.training.task import Awaited
 
 if TYPE_CHECKING:
     from ledgerfed.node.context import NodeContext

@@ -160,7 +160,7 @@ class Gossiping:
             return b""
         if step.base != base or place >= len(step.shown):
             return NEVER
-        return step.shown[place]
+        return step.shown[int(place)]
 
 
 def _digest(vector: Vector) -> bytes:
