@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from concurrent.futures import Executor
 from dataclasses import replace
+from functools import partial
 from numbers import Integral
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -25,6 +26,7 @@ from ledgerfed.forecasting.training.modalities import read_tables, settle_all, s
 from ledgerfed.limits import checked_horizon, some_of
 from ledgerfed.membership.secure_settings import require_mode
 from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.neural.schedule import Schedule
 from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.simulation.progress import progress_bar
@@ -37,8 +39,11 @@ from ledgerfed.tasks.forecast.simulation.covariates import Modalities
 from ledgerfed.tasks.forecast.simulation.frames import Frames
 from ledgerfed.tasks.forecast.simulation.gains import ENOUGH_HORIZONS as ENOUGH_HORIZONS
 from ledgerfed.tasks.forecast.simulation.members import grouped
+from ledgerfed.tasks.forecast.simulation.played import PlayClient
 from ledgerfed.tasks.forecast.simulation.trained_federation import Simulation as Simulation
+from ledgerfed.tasks.network.simulation.round_options import RoundOptions
 from ledgerfed.tasks.transformer.simulation.forecast import ROUNDS as TRANSFORMER_ROUNDS
+from ledgerfed.tasks.transformer.simulation.forecast import play_transformer
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -76,6 +81,12 @@ def simulate(
     privacy: str = OPEN,
     client: str | None = None,
     options: Mapping[str, Any] | None = None,
+    rule: str | None = None,
+    top_k: float | None = None,
+    bits: int | None = None,
+    gossip_steps: int | None = None,
+    topology: str = FULL,
+    degree: int = DEGREE,
 ) -> Simulation:
     """Return a federation of the series of `df`, after it has trained together.
 
@@ -115,6 +126,8 @@ def simulate(
         client: "transformer" trains the built-in patch Transformer in place of the linear model, by default
             for 20 rounds. It needs the extra `torch`.
         options: the Transformer's `steps` in a round, `batch_size` and `learning_rate`.
+        rule, top_k, bits, gossip_steps, topology, degree: how the Transformer's rounds go, as for
+            `simulate_network`.
     Raises:
         InvalidValueError: the frame cannot be used or is beyond the `limits`, all series are too short, or
             there are too few members for an attack or a ledger.
@@ -124,16 +137,25 @@ def simulate(
     h = checked_horizon(h)
     require_executor(executor)
     require_families(family)
-    schedule = _schedule(client, options, hostile or {}, require_mode(privacy), ledger=ledger)
-    rounds = TRANSFORMER_ROUNDS if schedule and rounds is None else _rounds(rounds, privacy)
+    require_mode(privacy)
+    round_options = RoundOptions.chosen(
+        rule=rule, top_k=top_k, bits=bits, gossip_steps=gossip_steps, topology=topology, degree=degree
+    )
+    play_client = _play_client(client, options, round_options)
+    if play_client is not None:
+        _require_simple_rounds(hostile or {}, privacy, ledger=ledger)
+        rounds = TRANSFORMER_ROUNDS if rounds is None else rounds
+    rounds = _rounds(rounds, privacy)
     if directory is not None and not ledger:
         raise InvalidValueError("only the ledger needs a directory; give ledger=True, too")
     timing = Timing(freq, agg, timezone, country).checked()
     grouping, keys = grouped(df, id_col, member_col, n_members)
     grouping.require_few_enough(df, keys, h, ledger=ledger)
     frames = Frames.of(df, keys, time_col, target_col, timing)
-    names, rows = frames.names, frames.long(df) if X_df is None else frames.joined(df, X_df)
-    series, of_members = frames.known, grouping.of_members(frames)
+    names = frames.names
+    rows = frames.long(df) if X_df is None else frames.joined(df, X_df)
+    series = frames.known
+    of_members = grouping.of_members(frames)
     families = families_of(family, [*dict.fromkeys(grouping.owners(frames, series).values())], of_members)
     ignored, timing_of_each = _ignored(ignore, frames, df, X_df), grouping.by_series(timing, frames, series)
     with progress_bar(None) as tell:
@@ -155,9 +177,14 @@ def simulate(
     others = Modalities(tables, encodings, frames.zone, None if cache is None else Path(cache))
     table, said = others.added_to(table)
     table = replace(table, notes=(*table.notes, *static_notes(tables, names.time), *said))
-    given = rows, frames, table, h, attacks, rounds, workspace
     return Simulation(
-        *given,
+        rows,
+        frames,
+        table,
+        h=h,
+        attacks=attacks,
+        rounds=rounds,
+        workspace=workspace,
         keep_unusual=keep_unusual,
         modalities=others,
         timing=timing,
@@ -165,32 +192,43 @@ def simulate(
         executor=executor,
         families=families,
         privacy=privacy,
-        schedule=schedule,
+        play_client=play_client,
     )
 
 
-def _schedule(
-    client: str | None,
-    options: Mapping[str, Any] | None,
-    hostile: Mapping[Any, str],
-    privacy: str,
-    *,
-    ledger: bool,
-) -> Schedule | None:
-    """Return how the members train the Transformer; None if their model is linear."""
+def _play_client(
+    client: str | None, options: Mapping[str, Any] | None, round_options: RoundOptions
+) -> PlayClient | None:
+    """Return what trains the Transformer; None if the members' model is linear."""
     if client is None and not options:
+        _require_no_round_options(round_options)
         return None
     if client != TRANSFORMER:
         raise InvalidValueError(
             f'client and options are for client="{TRANSFORMER}", got {client!r:.60}; `simulate_network` '
             "takes clients of your own"
         )
-    if ledger or privacy != OPEN or {*hostile.values()} - {"sign flip"}:
+    return partial(play_transformer, schedule=Schedule().chosen(options or {}), round_options=round_options)
+
+
+def _require_no_round_options(round_options: RoundOptions) -> None:
+    given = round_options.plan.as_written()
+    if round_options.links.topology != FULL:
+        given["topology"] = round_options.links.topology
+    if round_options.links.degree != DEGREE:
+        given["degree"] = round_options.links.degree
+    if given:
+        named = ", ".join(f"{name}={value!r}" for name, value in given.items())
+        raise InvalidValueError(f'the linear model takes no {named}; give client="{TRANSFORMER}", too')
+
+
+def _require_simple_rounds(hostile: Mapping[Any, str], privacy: str, *, ledger: bool) -> None:
+    other_attacks = {*hostile.values()} - {"sign flip"}
+    if ledger or privacy != OPEN or other_attacks:
         raise InvalidValueError(
             'the Transformer is simulated in memory, with open updates and the attack "sign flip"; leave out '
             "ledger, privacy and other attacks"
         )
-    return Schedule().chosen(options or {})
 
 
 def _rounds(rounds: int | None, privacy: str) -> int:

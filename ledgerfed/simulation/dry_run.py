@@ -1,12 +1,13 @@
 """Runs rounds without a chain: the same updates, gates, scores and decisions, no signatures or transactions.
 
-`simulation.federation` runs rounds on a real chain.
+`simulation.chain_run` runs rounds on a real chain.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from ledgerfed.consensus import PastUpdate, RoundInput, decide
 from ledgerfed.consensus.history import authors_of_copies, past_updates
@@ -15,43 +16,46 @@ from ledgerfed.protocol.commitment import Commitment, make_leaf
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence, SignedScoreCommitment
 from ledgerfed.protocol.hashing import keccak, word
-from ledgerfed.protocol.manifest import Manifest, Outcome
+from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.released import keep_released
+from ledgerfed.simulation.record import PlayedRound, PlayedRounds
+from ledgerfed.simulation.run import MemoryRun
 from ledgerfed.simulation.shards import MemoryShards
 from ledgerfed.training.self_check import NOWHERE, foreseen_refusals, unsigned_evidence
 from ledgerfed.training.task import RoundStart, SatOut, Task, is_honest
+
+if TYPE_CHECKING:
+    from ledgerfed.ledger.keys import Signer
+    from ledgerfed.simulation.federation import SimulatedMember
 
 __all__ = ["NOWHERE", "TaskRun"]
 
 _UNSIGNED = bytes(SIGNATURE_BYTES)
 
 
-class TaskRun:
+class TaskRun(MemoryRun):
     """A federation whose members, by index, take part in every round in which their task makes an update.
 
-    `models` are the certified ones, the genesis model first; `last` is the newest certified manifest, and
-    `reputations` are those after it. `sat_out` says who sent no update in which round, and why: its task
-    made none, or it is honest and the gates would have refused it (`training.self_check`).
-    `payload_sizes` are the bytes of each round's updates, by index, without the shards that they name.
-    Those, and the shards of the models, are in `store`.
+    A member sits out if its task makes none, or if it is honest and the gates would refuse its update
+    (`training.self_check`). The `silent` ones give no scores, as a node without rows to train on does.
     """
 
     def __init__(
-        self, config: FederationConfig, tasks: Sequence[Task], store: MemoryShards | None = None
+        self,
+        config: FederationConfig,
+        tasks: Sequence[Task],
+        store: MemoryShards | None = None,
+        *,
+        silent: Collection[int] = (),
     ) -> None:
-        self.config, self.tasks = config, tasks
-        self.store = MemoryShards() if store is None else store
-        self.round = 0
-        self.models = [config.genesis_model()]
-        self.last: Manifest | None = None
-        self.reputations = (config.genesis_reputation,) * len(tasks)
-        self.sat_out: list[SatOut] = []
-        self.payload_sizes: list[dict[int, int]] = []
+        super().__init__(config, len(tasks), store)
+        self.tasks = tasks
+        self._silent = silent
         self._decided: list[tuple[FederationConfig, RoundEvidence]] = []
         self._payloads: dict[bytes, bytes] = {}
         self._copies: dict[int, Mapping[int, int]] = {}
@@ -72,12 +76,20 @@ class TaskRun:
             return error
         for data in outcome.shards:
             self.store.put(data)
-        self.models.append(outcome.model)
-        self.reputations = outcome.reputations
+        self._certify(outcome)
         self._decided.append((self.config, given.evidence))
         self._copies[self.round] = authors_of_copies(outcome.verdicts)
-        self.last = outcome.manifest()
         return outcome
+
+    def record(self, rounds: Sequence[PlayedRound]) -> PlayedRounds:
+        """Return the record of the run after these rounds, with the sizes of the payloads."""
+        return replace(super().record(rounds), payload_sizes=tuple(self.payload_sizes))
+
+    def as_node(self, index: int, name: str, signer: Signer) -> SimulatedMember:
+        """Return a member as the node that plays the same rounds on a chain."""
+        from ledgerfed.simulation.federation import TaskMember
+
+        return TaskMember(name, self.tasks[index], signer, silent=index in self._silent)
 
     def sent(self, history: tuple[PastUpdate, ...]) -> Mapping[int, Update | VectorUpdate]:
         """Return the round's updates by index; a member whose task has none sits the round out."""
@@ -107,6 +119,7 @@ class TaskRun:
         return tuple(
             ScoreVector(self.round, index, self.scores(index, given, held), self.salt(index))
             for index in self.config.committee
+            if index not in self._silent
         )
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
@@ -127,14 +140,22 @@ class TaskRun:
         refused = foreseen_refusals(given) if checking else {}
         out = {index: refused[index] for index in checking if index in refused}
         self.sat_out += [SatOut(self.round, index, why) for index, why in out.items()]
-        return self._unscored([c for c in made if c.opening.index not in out], history) if out else given
+        if not out:
+            return given
+        return self._unscored([c for c in made if c.opening.index not in out], history)
 
     def _unscored(self, made: Sequence[Commitment], history: tuple[PastUpdate, ...]) -> RoundInput:
         payloads = {c.opening.update_hash: c.payload for c in made}
         earlier = tuple(model.hash() for model in reversed(self.models[:-1]))
-        known = self.config, self.models[-1], self.reputations
         return RoundInput(
-            *known, self.evidence(made), payloads, history, earlier=earlier, shard=self.store.get
+            config=self.config,
+            base=self.models[-1],
+            reputations=self.reputations,
+            evidence=self.evidence(made),
+            payloads=payloads,
+            history=history,
+            earlier=earlier,
+            shard=self.store.get,
         )
 
     def _with_scores(self, evidence: RoundEvidence, reveals: tuple[ScoreVector, ...]) -> RoundEvidence:

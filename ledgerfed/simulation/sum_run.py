@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from ledgerfed.consensus import RoundInput
 from ledgerfed.consensus.scheme import sum_rules
@@ -16,29 +17,29 @@ from ledgerfed.consensus.summed_round import conclude
 from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.entry import Block
-from ledgerfed.protocol.manifest import Manifest, Outcome, Reason
+from ledgerfed.protocol.manifest import Outcome, Reason
 from ledgerfed.protocol.score import ScoreVector
+from ledgerfed.simulation.run import MemoryRun
 from ledgerfed.training.self_check import unsigned_evidence
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import Summand, SumStart, SumTask, checked
 from ledgerfed.training.task import SatOut
 
+if TYPE_CHECKING:
+    from ledgerfed.ledger.keys import Signer
+    from ledgerfed.simulation.federation import SimulatedMember
 
-class SumRun:
+
+class SumRun(MemoryRun):
     """A federation whose members, by index, take part in every sum for which they have a batch.
 
-    The attributes are those of `dry_run.TaskRun`. `sums` has what each sum began with, its total and the
-    number of its members; `summands` are the newest batch's, which on real nodes nobody sees.
+    `sums` has what each sum began with, its total and the number of its members; `summands` are the newest
+    batch's, which on real nodes nobody sees.
     """
 
     def __init__(self, config: FederationConfig, tasks: Sequence[SumTask]) -> None:
-        self.config, self.tasks = config, tasks
-        self.round = 0
-        self.models = [config.genesis_model()]
-        self.last: Manifest | None = None
-        self.reputations = (config.genesis_reputation,) * len(tasks)
-        self.sat_out: list[SatOut] = []
-        self.payload_sizes: list[dict[int, int]] = []
+        super().__init__(config, len(tasks))
+        self.tasks = tasks
         self.spent = [Spent() for _ in tasks]
         self.sums: list[tuple[BatchStart, tuple[int, ...], int]] = []
         self.summands: dict[int, Summand] = {}
@@ -61,16 +62,24 @@ class SumRun:
         for index, summand in sent.items():
             self.spent[index] = self.spent[index].plus(summand.spends)
         total = tuple(map(sum, zip(*(summand.values for summand in sent.values()), strict=True)))
-        declared = tuple(one.cases for one in sent.values()), tuple(one.votes for one in sent.values())
-        absent = {index: Reason.ABSENT for index in range(len(self.tasks)) if index not in sent}
-        outcome = conclude(
-            self._given(), VerifiedSum(tuple(sent), OpenedTotal(total, len(sent), *declared), absent)
+        opened = OpenedTotal(
+            total=total,
+            members=len(sent),
+            cases=tuple(one.cases for one in sent.values()),
+            votes=tuple(one.votes for one in sent.values()),
         )
+        absent = {index: Reason.ABSENT for index in range(len(self.tasks)) if index not in sent}
+        outcome = conclude(self._given(), VerifiedSum(tuple(sent), opened, absent))
         self.sums.append((starts[0].before, total, len(sent)))
         self.payload_sizes.append({})
-        self.models.append(outcome.model)
-        self.reputations, self.last = outcome.reputations, outcome.manifest()
+        self._certify(outcome)
         return outcome
+
+    def as_node(self, index: int, name: str, signer: Signer) -> SimulatedMember:
+        """Return a member as the node that gives the same batches on a chain."""
+        from ledgerfed.simulation.federation import TaskMember
+
+        return TaskMember(name, self.tasks[index], signer)
 
     def sent(self, starts: Sequence[SumStart]) -> dict[int, Summand]:
         """Return the batch's summands by ascending index; a member without one sits it out."""
@@ -92,5 +101,13 @@ class SumRun:
     def _given(self) -> RoundInput:
         receipts = tuple(ScoreVector(self.round, index, (), bytes(32)) for index in self.config.committee)
         evidence = replace(unsigned_evidence(self.round, ()), reveals=receipts)
-        known = self.config, self.models[-1], self.reputations
-        return RoundInput(*known, evidence, {}, (), batch=len(self.sums) + 1, last=self.last)
+        return RoundInput(
+            config=self.config,
+            base=self.models[-1],
+            reputations=self.reputations,
+            evidence=evidence,
+            payloads={},
+            history=(),
+            batch=len(self.sums) + 1,
+            last=self.last,
+        )

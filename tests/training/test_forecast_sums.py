@@ -23,9 +23,10 @@ from ledgerfed.protocol.sums import Sums
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.series.panel import Modality
+from ledgerfed.simulation.loop import play_task
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.tasks.forecast.defaults import configuration, forecast_privacy
-from ledgerfed.tasks.forecast.simulation.secure_rounds import all_sums, sum_tasks
+from ledgerfed.tasks.forecast.simulation.secure_rounds import ALL_BATCHES, sum_tasks
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import SumStart
 
@@ -178,7 +179,7 @@ def test_after_a_lost_journal_everything_up_to_the_newest_value_is_spent():
 
 def trained(config, members):
     run = SumRun(config, sum_tasks(members, {}))
-    assert list(all_sums(run))
+    assert play_task(run, ALL_BATCHES, lambda *_: None).decided
     return run
 
 

@@ -26,11 +26,11 @@ from ledgerfed.forecasting.selection import fit_chosen
 from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, prepare, windows
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.series import Panel
+from ledgerfed.simulation.loop import NAME
 from ledgerfed.tables.dataframe import read_series
 from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.log_transform import suits_logarithm
 from ledgerfed.tasks.forecast.simulation.covariates import chosen_basis
-from ledgerfed.tasks.forecast.simulation.rounds import NAME
 
 YEAR: Final = 365
 MEMBERS: Final = 12

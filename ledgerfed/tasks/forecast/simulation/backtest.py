@@ -147,8 +147,10 @@ class _Test:
         made: list[Forecast] = []
         for cutoff in places(self.rows, self.h):
             earlier, after = _before([panel], self.last, cutoff)
-            given = earlier, self.basis, self.model, self.h, (), after, self.added
-            made += forecast_all(*given, family=family).found
+            found = forecast_all(
+                earlier, self.basis, self.model, steps=self.h, after=after, added=self.added, family=family
+            )
+            made += found.found
         true = np.concatenate([truth(panel, forecast) for forecast in made])
         naive, alone, together = np.hstack([[f.naive, f.alone, f.mean] for f in made])
         missed = {"naive": true - naive, "alone": true - alone, "together": true - together}
@@ -193,8 +195,18 @@ def forecasts_at(
     last, added = newest(panels), added_models()
     for cutoff in cutoffs:
         earlier, after = _before(panels, last, cutoff)
-        given = earlier, basis, model, h, levels, after, added
-        yield forecast_all(*given, family=family, executor=executor, on_progress=on_progress)
+        yield forecast_all(
+            earlier,
+            basis,
+            model,
+            steps=h,
+            levels=levels,
+            after=after,
+            added=added,
+            family=family,
+            executor=executor,
+            on_progress=on_progress,
+        )
 
 
 def _before(panels: Sequence[Panel], last: np.datetime64, cutoff: int) -> tuple[list[Panel], np.datetime64]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -57,10 +58,18 @@ def chosen_basis(table: SeriesTable, ahead: int, encodings: Sequence[Encoding], 
     known = [ChannelTerm(KNOWN, (name,), 0, ANY if name in table.flags else HELD) for name in table.known]
     known += [PUBLIC_HOLIDAY] * table.panels[0].has(CALENDAR, *PUBLIC_HOLIDAY.channels)
     ordinary = int(np.median([(~np.isnan(panel.target)).sum() for panel in table.panels])) - ahead
-    given = table.panels[0].target_name, "", table.frequency, ordinary, known
+    columns = partial(
+        shared_columns,
+        target=table.panels[0].target_name,
+        unit="",
+        step=table.frequency,
+        rows=ordinary,
+        known_ahead=known,
+        logarithm=logarithm,
+    )
     seen = [panel.head(len(panel) - ahead) for panel in table.panels if len(panel) > ahead]
-    observed = screen(seen, shared_columns(*given, logarithm=logarithm), ordinary)
-    return shared_columns(*given, logarithm=logarithm, observed=observed, encodings=encodings, yearly=True)
+    observed = screen(seen, columns(), ordinary)
+    return columns(observed=observed, encodings=encodings, yearly=True)
 
 
 def usage(table: SeriesTable, basis: Basis, encodings: Sequence[Encoding]) -> Iterator[str]:

@@ -1,15 +1,19 @@
-"""The result of simulated rounds, and notes on who took no part in them."""
+"""The result of a forecast federation's simulated rounds."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
+from pathlib import Path
+from typing import Protocol
 
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.forecaster import Forecaster, trained
 from ledgerfed.forecasting.network import Shared
 from ledgerfed.forecasting.selection import AUTO
+from ledgerfed.forecasting.training.update import UpdateMaker
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.series import Panel
@@ -62,3 +66,26 @@ class Played:
             trained(panel, self.basis, self.ahead, self.shared, self.family_of(panel.name))
             for panel in self.panels
         )
+
+    def save(self, path: Path) -> None:
+        """Write the certified weights as safetensors; InvalidValueError: the model is linear."""
+        del path
+        raise InvalidValueError('only a network has weights to save; give client="transformer" to simulate')
+
+
+class PlayClient(Protocol):
+    """Trains a model in place of the linear one, in memory; the arguments are those of `rounds.play`."""
+
+    def __call__(
+        self,
+        panels: Sequence[Panel],
+        basis: Basis,
+        ahead: int,
+        attacks: Mapping[int, UpdateMaker],
+        rounds: int,
+        on_progress: Callable[[str], None],
+        *,
+        steps: int,
+        owners: Sequence[str],
+        families: Mapping[str, str],
+    ) -> Played: ...

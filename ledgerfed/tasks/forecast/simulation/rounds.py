@@ -12,18 +12,15 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Executor
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from time import time
-from typing import Final
 
 import numpy as np
 
-from ledgerfed.consensus import RoundInput
-from ledgerfed.errors import ConfigurationError, InvalidValueError, RoundAbortedError
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.cold_start import fewest_values
 from ledgerfed.forecasting.named_fit import fit_or_select, selected_for_update, unselected
@@ -34,39 +31,25 @@ from ledgerfed.forecasting.training.task import ForecastTask
 from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
 from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, FederationConfig
-from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.privacy import OPEN
-from ledgerfed.protocol.score import ScoreVector
 from ledgerfed.series import Panel
 from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.dry_run import TaskRun
+from ledgerfed.simulation.loop import NAME, Until, announcing, play_task
+from ledgerfed.simulation.record import PlayedRounds
 from ledgerfed.simulation.sum_run import SumRun
+from ledgerfed.simulation.workspace import require_empty
 from ledgerfed.tasks.forecast.defaults import configuration
 from ledgerfed.tasks.forecast.simulation.played import Played as Played
-from ledgerfed.tasks.forecast.simulation.secure_rounds import all_sums, secure_configuration, sum_tasks
-from ledgerfed.training.sum_task import SumTask
-from ledgerfed.training.task import RoundStart, SatOut
+from ledgerfed.tasks.forecast.simulation.secure_rounds import ALL_BATCHES, secure_configuration, sum_tasks
+from ledgerfed.training.task import RoundStart
 
-NAME: Final = "simulation"
 _Fit = tuple[PreparedSeries, LocalModel]
 
 
-@dataclass(frozen=True, slots=True)
-class _Decided:
-    """What came of the rounds; the fields are those of `Played`."""
-
-    model: GlobalModel
-    decided: tuple[Manifest, ...]
-    given_up: tuple[str, ...]
-    sat_out: tuple[SatOut, ...]
-    models: tuple[GlobalModel, ...] = ()
-    payload_sizes: tuple[Mapping[int, int], ...] = ()
-
-
 @dataclass(frozen=True, slots=True, eq=False)
-class _Task(ForecastTask):
+class _ReportingTask(ForecastTask):
     """A member that says when it has sent."""
 
     on_sent: Callable[[], None] = lambda: None
@@ -78,17 +61,18 @@ class _Task(ForecastTask):
             self.on_sent()
 
 
-class _Run(TaskRun):
-    """Rounds in which a seat without a task stays silent, as a node without rows to train on does."""
+@dataclass(frozen=True, slots=True, eq=False, kw_only=True)
+class _Trainer:
+    """A member that can train: its `panels` as far as it sees them, their `fits`, and its `attack`."""
 
-    def __init__(self, config: FederationConfig, tasks: Sequence[_Task]) -> None:
-        super().__init__(config, [*tasks, *[_Task([])] * (FEWEST_MEMBERS - len(tasks))])
-        self._speaking = len(tasks)
+    name: str
+    panels: Sequence[Panel]
+    fits: Sequence[_Fit]
+    attack: UpdateMaker | None
 
-    def reveals(self, given: RoundInput) -> tuple[ScoreVector, ...]:
-        held = frozenset(opening.index for opening in given.evidence.openings)
-        seats = (index for index in self.config.committee if index < self._speaking)
-        return tuple(ScoreVector(self.round, i, self.scores(i, given, held), self.salt(i)) for i in seats)
+    def task(self, on_progress: Callable[[str], None]) -> _ReportingTask:
+        on_sent = partial(on_progress, f"{self.name} sends its update")
+        return _ReportingTask(self.fits, self.attack or honest_update, on_sent)
 
 
 def play(
@@ -122,61 +106,110 @@ def play(
         InvalidValueError: no panel has enough rows for any forecast, or too few members for a chain.
         ConfigurationError: the workspace is not empty.
     """
-    if workspace is not None and workspace.exists() and any(workspace.iterdir()):
-        raise ConfigurationError(f"{workspace} is not empty; choose another directory")
+    if workspace is not None:
+        require_empty(workspace)
     families = families or {}
     keys: Sequence[object] = range(len(panels)) if owners is None else owners
-    secure, everything = privacy != OPEN and rounds > 0, (set(range(len(panels))), ())
-    exact, said = _exact(panels, keys, families, ahead) if rounds and not secure else everything
+    everybody = [panel.name for panel in panels] if owners is None else [*dict.fromkeys(owners)]
+    is_secure = privacy != OPEN and rounds > 0
+    exact = set(range(len(panels)))
+    on_exact: tuple[str, ...] = ()
+    if rounds and not is_secure:
+        exact, on_exact = _exact(panels, keys, families, ahead)
     named = [
         (panel, own_family(basis).name if index in exact else families.get(panel.name, AUTO))
         for index, panel in enumerate(panels)
     ]
-    fits, notes = _who_trains(named, basis, ahead, steps, on_progress, executor)
-    notes += said
-    places = {key: place for place, key in enumerate(dict.fromkeys(keys))}
-    held: dict[int, list[int]] = {}
-    for index in sorted(fits, key=lambda index: places[keys[index]]):
-        held.setdefault(places[keys[index]], []).append(index)
-    everybody = [panel.name for panel in panels] if owners is None else [*dict.fromkeys(owners)]
-    names = tuple(everybody[place] for place in held)
-    tasks = [
-        _Task(
-            [fits[index] for index in own],
-            attacks.get(place, honest_update),
-            partial(on_progress, f"{everybody[place]} sends its update"),
+    fits, on_fits = _who_trains(named, basis, ahead, steps=steps, on_progress=on_progress, executor=executor)
+    held = _by_member(keys, fits)
+    trainers = [
+        _Trainer(
+            name=everybody[place],
+            panels=[panels[index].head(len(panels[index]) - ahead) for index in series],
+            fits=[fits[index] for index in series],
+            attack=attacks.get(place),
         )
-        for place, own in held.items()
+        for place, series in held.items()
     ]
-    config = configuration(NAME, basis, max(len(held), FEWEST_MEMBERS))
-    possible = len(places) >= FEWEST_MEMBERS and len(held) >= config.min_updates
-    if workspace is not None and not possible:
+    names = tuple(trainer.name for trainer in trainers)
+    others = [name for place, name in enumerate(everybody) if place not in held]
+    config = configuration(NAME, basis, max(len(trainers), FEWEST_MEMBERS))
+    seated = [*names, *others][: max(len(trainers), FEWEST_MEMBERS)]
+    is_possible = len(everybody) >= FEWEST_MEMBERS and len(trainers) >= config.min_updates
+    if workspace is not None and not is_possible:
         raise InvalidValueError(
-            f"only {len(held)} of {len(places)} members have enough rows for a model of their own; a "
+            f"only {len(trainers)} of {len(everybody)} members have enough rows for a model of their own; a "
             f"federation on a ledger needs {config.min_updates} of at least {FEWEST_MEMBERS}"
         )
-    seated = [*names, *(name for place, name in enumerate(everybody) if place not in held)]
-    empty = FEWEST_MEMBERS - len(tasks)
+    tasks = [trainer.task(on_progress) for trainer in trainers]
+    run: TaskRun | SumRun
     with one_thread():
-        if secure and possible:
-            seen = [[panels[i].head(len(panels[i]) - ahead) for i in own] for own in held.values()]
-            config = secure_configuration(config, basis, [panel for own in seen for panel in own], rounds)
-            hostile = {index: attacks[place] for index, place in enumerate(held) if place in attacks}
-            members = sum_tasks([*seen, *[()] * empty], hostile)
-            decided = _by_sums(workspace, config, seated, members, on_progress)
-        elif workspace is None:
-            decided = _in_memory(_Run(config, tasks), rounds * possible, on_progress)
+        if is_secure and is_possible:
+            run = _sum_run(config, basis, trainers, batches=rounds)
+            until = ALL_BATCHES
         else:
-            decided = _on_ledger(
-                workspace, config, seated, [*tasks, *[_Task([])] * empty], rounds, on_progress
-            )
-    trained_on = tuple(panels[index] for index in fits)
-    sat_out = tuple(one for one in decided.sat_out if one.index < len(names))  # the others are silent seats
-    notes += tuple(absences(names, sat_out, (one for task in tasks for one in task.left_out)))
+            run = _open_run(config, tasks)
+            until = Until(rounds=rounds if is_possible else 0)
+        check = partial(_require_a_sum, config, seated)
+        record = play_task(
+            run, until, announcing(on_progress), workspace=workspace, names=seated, check_rehearsal=check
+        )
+    sat_out = tuple(one for one in record.sat_out if one.index < len(names))  # the others are silent seats
+    left_out = (one for task in tasks for one in task.left_out)
+    notes = (*on_fits, *on_exact, *absences(names, sat_out, left_out))
     return Played(
-        *(names, trained_on, ahead, basis, decided.model, decided.decided, decided.given_up),
-        *(families, notes if rounds else (), sat_out, decided.models, decided.payload_sizes),
+        names=names,
+        panels=tuple(panels[index] for index in fits),
+        ahead=ahead,
+        basis=basis,
+        model=record.model,
+        decided=record.decided,
+        given_up=_given_up(record, on_chain=workspace is not None, is_secure=is_secure),
+        families=families,
+        notes=notes if rounds else (),
+        sat_out=sat_out,
+        models=record.models,
+        payload_sizes=record.payload_sizes,
     )
+
+
+def _by_member(keys: Sequence[object], series: Iterable[int]) -> dict[int, list[int]]:
+    """Return the positions of these series by their member's, in the order in which `keys` first has them."""
+    places = {key: place for place, key in enumerate(dict.fromkeys(keys))}
+    held: dict[int, list[int]] = {}
+    for index in sorted(series, key=lambda index: places[keys[index]]):
+        held.setdefault(places[keys[index]], []).append(index)
+    return held
+
+
+def _open_run(config: FederationConfig, tasks: Sequence[_ReportingTask]) -> TaskRun:
+    """Return the run of these members; the seats that they do not fill stay silent."""
+    silent = range(len(tasks), FEWEST_MEMBERS)
+    return TaskRun(config, [*tasks, *(_ReportingTask([]) for _ in silent)], silent=silent)
+
+
+def _sum_run(config: FederationConfig, basis: Basis, trainers: Sequence[_Trainer], *, batches: int) -> SumRun:
+    """Return the run of these members with secure sums; the seats that they do not fill have no batch."""
+    panels = [trainer.panels for trainer in trainers]
+    secure = secure_configuration(config, basis, [panel for held in panels for panel in held], batches)
+    attacks = {index: one.attack for index, one in enumerate(trainers) if one.attack is not None}
+    panels += [()] * (FEWEST_MEMBERS - len(trainers))
+    return SumRun(secure, sum_tasks(panels, attacks))
+
+
+def _require_a_sum(config: FederationConfig, names: Sequence[str], rehearsal: PlayedRounds) -> None:
+    if not rehearsal.decided:
+        first = rehearsal.sat_out[0]
+        why = f"{names[first.index]!r} has none: {first.why}"
+        raise InvalidValueError(f"a secure sum needs {config.min_updates} members with a batch, and {why}")
+
+
+def _given_up(record: PlayedRounds, *, on_chain: bool, is_secure: bool) -> tuple[str, ...]:
+    if on_chain:
+        return tuple(f"round {number} was not certified" for number in record.aborted)
+    if is_secure:  # a sum for which too few have a batch is no round: nodes would not have opened it
+        return ()
+    return tuple(record.aborted.values())
 
 
 def _exact(
@@ -187,12 +220,16 @@ def _exact(
     for index, (key, panel) in enumerate(zip(keys, panels, strict=True)):
         if families.get(panel.name, AUTO) == AUTO:
             members.setdefault(key, []).append(index)
-    exact, notes = set[int](), list[str]()
-    for key, own in members.items():
-        if (selected := selected_for_update([len(panels[index]) - ahead for index in own])) < len(own):
-            exact.update(own[selected:])
-            notes.append(f"{key}: {unselected(selected, len(own))}")
-    return exact, tuple(note + "; likewise other members" * (len(notes) > 1) for note in notes[:1])
+    exact: set[int] = set()
+    notes: list[str] = []
+    for key, series in members.items():
+        selected = selected_for_update([len(panels[index]) - ahead for index in series])
+        if selected < len(series):
+            exact.update(series[selected:])
+            notes.append(f"{key}: {unselected(selected, len(series))}")
+    if len(notes) > 1:
+        return exact, (f"{notes[0]}; likewise other members",)
+    return exact, tuple(notes)
 
 
 def steps_of(series: int, members: int, rounds: int) -> int:
@@ -200,78 +237,11 @@ def steps_of(series: int, members: int, rounds: int) -> int:
     return series + rounds * (members + 1)
 
 
-def _in_memory(run: TaskRun, rounds: int, on_progress: Callable[[str], None]) -> _Decided:
-    decided, given_up = list[Manifest](), list[str]()
-    for number in range(1, rounds + 1):
-        outcome = run.play()
-        if isinstance(outcome, RoundAbortedError):
-            given_up.append(str(outcome))
-        else:
-            decided.append(outcome.manifest())
-        on_progress(f"round {number} is over")
-    made = tuple(run.models[1:]), tuple(run.payload_sizes)
-    return _Decided(run.models[-1], tuple(decided), tuple(given_up), tuple(run.sat_out), *made)
-
-
-def _by_sums(
-    workspace: Path | None,
-    config: FederationConfig,
-    names: Sequence[str],
-    tasks: Sequence[SumTask],
-    on_progress: Callable[[str], None],
-) -> _Decided:
-    """Open all sums in memory, which tells how many there are, and then on a chain if there is one."""
-    run, decided = SumRun(config, tasks), list[Manifest]()
-    for outcome in all_sums(run):
-        decided.append(outcome.manifest())
-        on_progress(f"round {run.round} is over")
-    if workspace is None:
-        return _Decided(run.models[-1], tuple(decided), (), tuple(run.sat_out), tuple(run.models[1:]))
-    if not decided:
-        why = f"{names[run.sat_out[0].index]!r} has none: {run.sat_out[0].why}"
-        raise InvalidValueError(f"a secure sum needs {config.min_updates} members with a batch, and {why}")
-    found = _on_ledger(workspace, config, names, tasks, len(decided), on_progress)
-    return replace(found, sat_out=tuple(run.sat_out))
-
-
-def _on_ledger(
-    workspace: Path,
-    config: FederationConfig,
-    names: Sequence[str],
-    tasks: Sequence[_Task | SumTask],
-    rounds: int,
-    on_progress: Callable[[str], None],
-) -> _Decided:
-    """Run the rounds on a chain; members without series fill its seats, and stay silent."""
-    from ledgerfed.ledger.keys import demo_key
-    from ledgerfed.node import Progress
-    from ledgerfed.runtime.chain.devnet import own_chain
-    from ledgerfed.simulation.federation import TaskMember, simulated_tasks
-
-    steps: list[Progress] = []
-    members = [
-        TaskMember(names[place], task, demo_key(0, place), silent=isinstance(task, _Task) and not task.fits)
-        for place, task in enumerate(tasks)
-    ]
-    with (
-        own_chain(workspace, clock=lambda: int(time())) as url,
-        simulated_tasks(workspace, url, config, members, steps.append) as federation,
-    ):
-        for number in range(1, rounds + 1):
-            federation.run(number)
-            on_progress(f"round {number} is over")
-        first = federation.agents[0]
-        model, decided = first.base_model(), first.manifests()
-    certified = {manifest.round for manifest in decided}
-    missing = (number for number in range(1, rounds + 1) if number not in certified)
-    sat_out = tuple(SatOut(one.round, one.index, one.detail) for one in steps if one.step == "sit out")
-    return _Decided(model, decided, tuple(f"round {number} was not certified" for number in missing), sat_out)
-
-
 def _who_trains(
     named: Sequence[tuple[Panel, str]],
     basis: Basis,
     ahead: int,
+    *,
     steps: int,
     on_progress: Callable[[str], None],
     executor: Executor | None,
@@ -281,7 +251,9 @@ def _who_trains(
     Raises:
         InvalidValueError: none has enough for any forecast.
     """
-    able, notes, panels = dict[int, _Fit](), list[str](), [panel for panel, _ in named]
+    able: dict[int, _Fit] = {}
+    notes: list[str] = []
+    panels = [panel for panel, _ in named]
     work = partial(_fit, basis=basis, ahead=ahead, steps=steps)
     for index, (fit, note) in enumerate(each(work, named, executor)):
         if fit is not None:
@@ -302,7 +274,8 @@ def _known_values(panel: Panel, ahead: int) -> int:
 
 def _fit(named: tuple[Panel, str], basis: Basis, ahead: int, steps: int) -> tuple[_Fit | None, str]:
     """Return a series' rows and the model that makes its update, if it has one, and a note or nothing."""
-    (panel, family), least = named, SAMPLES_PER_COLUMN * basis.width
+    panel, family = named
+    least = SAMPLES_PER_COLUMN * basis.width
     try:
         prepared = prepare(panel, windows(panel, basis, ahead), basis)
         if (rows := int(prepared.train.rows.sum())) >= least:  # gate V5 refuses an update of fewer rows

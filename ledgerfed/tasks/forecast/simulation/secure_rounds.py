@@ -1,4 +1,4 @@
-"""Trains a federation with secure sums on the given panels, in memory or on a chain.
+"""The terms and the members of a simulated forecast federation with secure sums.
 
 Rules:
 - the terms are those that a founder gets by default, for the rows of the median series;
@@ -8,26 +8,28 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from typing import Final
 
 import numpy as np
 
-from ledgerfed.errors import InvalidValueError, RoundAbortedError
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.training.sums import ForecastSums
 from ledgerfed.forecasting.training.update import UpdateMaker
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.series import Panel
-from ledgerfed.simulation.sum_run import SumRun
+from ledgerfed.simulation.loop import Until
 from ledgerfed.tasks.forecast.defaults import forecast_privacy
 from ledgerfed.tasks.forecast.simulation.attacks import FreeRider, SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
 from ledgerfed.training.spent import Span
 from ledgerfed.training.sum_task import Summand, SumStart, SumTask
+
+ALL_BATCHES: Final = Until(spent=True, aborted=True)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -66,18 +68,12 @@ def sum_tasks(members: Sequence[Sequence[Panel]], attacks: Mapping[int, UpdateMa
     return tasks
 
 
-def all_sums(run: SumRun) -> Iterator[Outcome]:
-    """Yield the outcome of each sum; if there is none, the run's `sat_out` says why members have no batch."""
-    while not run.round or run.is_due():
-        outcome = run.play()
-        if isinstance(outcome, RoundAbortedError):
-            return
-        yield outcome
-
-
 def of_sums(played: Played, *, hostile: bool) -> str:
     """Return a note on the sums that were opened."""
     sizes = sorted({len(manifest.sums.roster) for manifest in played.decided if manifest.sums})
-    members, count = " to ".join(map(str, dict.fromkeys(sizes[:1] + sizes[-1:]))), len(played.decided)
+    members = " to ".join(map(str, dict.fromkeys(sizes[:1] + sizes[-1:])))
+    count = len(played.decided)
     note = f"updates are hidden; {count} secure sum{'s' * (count != 1)} of {members} members made the model"
-    return note + ". A hostile member is limited by the bounds, and is neither refused nor named" * hostile
+    if hostile:
+        note += ". A hostile member is limited by the bounds, and is neither refused nor named"
+    return note

@@ -30,9 +30,9 @@ from ledgerfed.measures.gain import Gain
 from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.membership.defaults import fewest_updates
 from ledgerfed.membership.settings import FEWEST_MEMBERS
-from ledgerfed.neural.schedule import Schedule
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.released import keep_released
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import Frequency
 from ledgerfed.simulation.progress import progress_bar
@@ -52,9 +52,9 @@ from ledgerfed.tasks.forecast.simulation.gains import (
     worth_joining,
 )
 from ledgerfed.tasks.forecast.simulation.members import UNGROUPED, Grouping
+from ledgerfed.tasks.forecast.simulation.played import PlayClient
 from ledgerfed.tasks.forecast.simulation.rounds import Played, play, steps_of
 from ledgerfed.tasks.forecast.simulation.secure_rounds import of_sums
-from ledgerfed.tasks.transformer.simulation.forecast import PlayedNetwork, play_transformer
 
 if TYPE_CHECKING:
     from matplotlib.figure import Figure
@@ -65,7 +65,7 @@ class Simulation:
 
     Every table is of the kind that was given, pandas for instance. `notes` say what of the table was used,
     and `member_of` whose each series is. `executor` may be replaced, by None for instance when it has closed.
-    `privacy` is "open" or "secure-sum". With a `schedule`, the members train the Transformer.
+    `privacy` is "open" or "secure-sum". With `play_client`, the members train that client's model.
     """
 
     def __init__(
@@ -85,10 +85,13 @@ class Simulation:
         executor: Executor | None = None,
         families: Mapping[str, str] | None = None,
         privacy: str = OPEN,
-        schedule: Schedule | None = None,
+        play_client: PlayClient | None = None,
     ) -> None:
-        self.privacy, self._schedule = privacy, schedule
-        self._timing, self._grouping, self.executor = timing, grouping, executor
+        self.privacy = privacy
+        self.executor = executor
+        self._play_client = play_client
+        self._timing = timing
+        self._grouping = grouping
         self._of_members = grouping.of_members(frames)
         self._modalities = modalities or Modalities()
         self._logarithm = suits_logarithm(table.panels)
@@ -97,7 +100,8 @@ class Simulation:
         self.members = tuple(dict.fromkeys(self.member_of.values()))
         self._families = {s: (families or {}).get(member, AUTO) for s, member in self.member_of.items()}
         self.notes = (*condensed(table.notes), *grouping.notes(frames, self.member_of))
-        self.notes += (in_logarithms(frames.names.target),) * self._logarithm
+        if self._logarithm:
+            self.notes += (in_logarithms(frames.names.target),)
         self._rows, self._table, self._frames, self._names = rows, table, frames, frames.names
         self._attacks, self._rounds, self._keep_unusual = attacks, rounds, keep_unusual
         self._earlier: dict[int, Played] = {}
@@ -330,11 +334,21 @@ class Simulation:
         cutoffs = [steps + stride * number for number in reversed(range(count))]
         levels, warn = checked_levels(level or ()), partial(warnings.warn, stacklevel=4)
         played = self._without(max(cutoffs[0], self.tested_rows))
-        given = panels, played.basis, played.shared, cutoffs, steps, levels, self._names, warn
         with progress_bar(len(panels) * count) as tell:
-            return self._frames.made(
-                windows(*given, family=self._families, executor=self.executor, on_progress=tell)
+            columns = windows(
+                panels,
+                played.basis,
+                played.shared,
+                cutoffs=cutoffs,
+                h=steps,
+                levels=levels,
+                names=self._names,
+                warn=warn,
+                family=self._families,
+                executor=self.executor,
+                on_progress=tell,
             )
+        return self._frames.made(columns)
 
     @property
     def refused(self) -> Any:
@@ -351,10 +365,6 @@ class Simulation:
             InvalidValueError: the federation trained no Transformer.
             StoreError: the file cannot be written.
         """
-        if not isinstance(self._played, PlayedNetwork):
-            raise InvalidValueError(
-                'only a network has weights to save; give client="transformer" to simulate'
-            )
         self._played.save(Path(path))
 
     def plot(self, path: str | Path | None = None, level: float = 80, members: int = 8) -> Figure:
@@ -377,9 +387,19 @@ class Simulation:
     def _forecast(
         self, panels: Sequence[Panel], steps: int, levels: Iterable[float], after: np.datetime64 | None
     ) -> Forecasts:
-        given = panels, self._played.basis, self._played.shared, steps, levels, after, added_models()
         with progress_bar(len(panels)) as tell:
-            return forecast_all(*given, family=self._families, executor=self.executor, on_progress=tell)
+            return forecast_all(
+                panels,
+                self._played.basis,
+                self._played.shared,
+                steps=steps,
+                levels=levels,
+                after=after,
+                added=added_models(),
+                family=self._families,
+                executor=self.executor,
+                on_progress=tell,
+            )
 
     @cached_property
     def _tested(self) -> Backtest:
@@ -426,7 +446,10 @@ class Simulation:
         with progress_bar(None) as tell:
             tell(f"reading {len(series):,} series")
             table = read_series(
-                *(rows, steps, self._names, known),
+                rows,
+                horizon=steps,
+                names=self._names,
+                known=known,
                 keep_unusual=self._keep_unusual,
                 ignore=frames.others(rows) - {*known, *self._table.past, *self._table.with_levels},
                 timing=self._grouping.by_series(self._timing, frames, series),
@@ -443,22 +466,29 @@ class Simulation:
         """Train without the last `ahead` rows, empty future rows included."""
         table = self._table
         basis = chosen_basis(table, ahead, self._modalities.encodings, logarithm=self._logarithm)
-        given, owners = (table.panels, basis, ahead, self._attacks, self._rounds), [*self.member_of.values()]
-        if self._schedule is not None:
+        owners = [*self.member_of.values()]
+        if self._play_client is not None:
             with progress_bar(self._rounds) as tell:
-                return play_transformer(
-                    *given,
-                    tell,
+                return self._play_client(
+                    table.panels,
+                    basis,
+                    ahead,
+                    attacks=self._attacks,
+                    rounds=self._rounds,
+                    on_progress=tell,
                     steps=self.h,
                     owners=owners,
                     families=self._families,
-                    schedule=self._schedule,
                 )
         with progress_bar(steps_of(len(owners), len(self.members), self._rounds)) as tell:
             return play(
-                *given,
-                tell,
-                workspace,
+                table.panels,
+                basis,
+                ahead,
+                attacks=self._attacks,
+                rounds=self._rounds,
+                on_progress=tell,
+                workspace=workspace,
                 owners=owners,
                 executor=self.executor,
                 families=self._families,
@@ -470,3 +500,6 @@ class Simulation:
 def _warn(notes: Iterable[str]) -> None:
     for note in notes:
         warnings.warn(note, stacklevel=3)
+
+
+keep_released(__name__)

@@ -8,13 +8,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS
-from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.network.links import DEGREE, FULL, Links
+from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.neural.client_calls import Array
 from ledgerfed.neural.clients import Client, ClientLearner, found, to_arrays
 from ledgerfed.neural.distillation import DistillingLearner, found_distillation
@@ -30,20 +29,14 @@ from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.simulation.absences import absences
+from ledgerfed.simulation.loop import Until, announcing, play_task
 from ledgerfed.simulation.progress import progress_bar
-from ledgerfed.tasks.network.defaults import network_config
-from ledgerfed.tasks.network.simulation.rounds import (
-    NetworkRound,
-    NetworkRounds,
-    NetworkRun,
-    play_in_memory,
-    play_on_ledger,
-)
+from ledgerfed.simulation.record import PlayedRound, PlayedRounds
+from ledgerfed.tasks.network.simulation.round_options import RoundOptions
+from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 
 if TYPE_CHECKING:
     import pandas as pd
-
-NAME: Final = "simulation"
 
 
 def simulate_network(
@@ -83,37 +76,37 @@ def simulate_network(
         InvalidValueError: an argument cannot be used.
         FitError: the founder's client fails at the start, or no round is certified.
     """
-    named, links = _named(clients), Links(topology, degree)
-    plan = NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps})
+    named = _named(clients)
+    chosen = RoundOptions.chosen(
+        rule=rule, top_k=top_k, bits=bits, gossip_steps=gossip_steps, topology=topology, degree=degree
+    )
     if type(rounds) is not int or rounds < 1:
         raise InvalidValueError(f"rounds is a whole number from 1 on, got {rounds!r}")
     if timeout is not None and not (isinstance(timeout, int | float) and timeout > 0):
         raise InvalidValueError(f"timeout is a number of seconds above 0, got {timeout!r}")
-    if workspace is not None and plan.gossip_steps:
+    if workspace is not None and chosen.plan.gossip_steps:
         raise InvalidValueError(
             "the nodes of a workspace train one after the other, and cannot gossip; leave out workspace or "
             "gossip_steps, or run real nodes"
         )
     basis, genesis, learners = _founded(named, public, config, timeout)
-    agreed = plan.applied(network_config(NAME, basis, len(named)))
+    run = NetworkRun(chosen.configuration(basis, len(named)), [*learners.values()], genesis, chosen.links)
+    directory = None if workspace is None else Path(workspace)
     with progress_bar(rounds) if on_progress is None else nullcontext(on_progress) as tell:
+        announce = announcing(tell, rounds)
 
-        def watch(played: NetworkRound, model: GlobalModel, read: ReadShard) -> None:
-            tell(f"round {played.number} of {rounds} is over")
-            if on_round is not None and isinstance(played.result, Manifest):
+        def watch(played: PlayedRound, model: GlobalModel, read: ReadShard) -> None:
+            announce(played, model, read)
+            if on_round is not None and not played.is_aborted:
                 on_round(played.number, to_arrays(basis.tensors, read_model(basis, model, read)))
 
-        if workspace is None:
-            played = play_in_memory(NetworkRun(agreed, [*learners.values()], genesis, links), rounds, watch)
-        else:
-            played = play_on_ledger(Path(workspace), agreed, learners, genesis, rounds, watch)
+        played = play_task(run, Until(rounds=rounds), watch, workspace=directory, names=[*named])
     notes = tuple(_notes([*named], played))
-    if not any(isinstance(one.result, Manifest) for one in played.rounds):
+    if not played.decided:
         raise FitError(f"no round was certified; {notes[0]}")
     for note in notes:
         warnings.warn(note, stacklevel=2)
-    certified = [one.result for one in played.rounds if isinstance(one.result, Manifest)]
-    notes += lighter_updates(certified, lambda index: repr([*named][index]))
+    notes += lighter_updates(played.decided, lambda index: repr([*named][index]))
     return NetworkSimulation(basis, learners, played, notes)
 
 
@@ -126,7 +119,7 @@ class NetworkSimulation:
 
     basis: NetworkBasis
     _learners: Mapping[str, Learner]
-    _played: NetworkRounds
+    _played: PlayedRounds
     notes: tuple[str, ...]
 
     def __repr__(self) -> str:
@@ -147,7 +140,7 @@ class NetworkSimulation:
 
     def manifests(self) -> tuple[Manifest, ...]:
         """Return the manifests of the certified rounds, oldest first."""
-        return tuple(one.result for one in self._played.rounds if isinstance(one.result, Manifest))
+        return self._played.decided
 
     def parameters(self, member: object = None) -> list[Array]:
         """Return the last certified model as a client takes it."""
@@ -242,7 +235,7 @@ def _founded(
     return basis, shards, {**students}
 
 
-def _notes(names: Sequence[str], played: NetworkRounds) -> Iterator[str]:
+def _notes(names: Sequence[str], played: PlayedRounds) -> Iterator[str]:
     """Yield who sent no update or no scores, who was refused, and which rounds were aborted."""
     yield from absences(names, played.sat_out, ())
     rounds: dict[tuple[str, str], list[str]] = {}

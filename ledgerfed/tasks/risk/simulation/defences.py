@@ -23,9 +23,10 @@ from ledgerfed.risk.masking import masked
 from ledgerfed.risk.shared_model import in_floats
 from ledgerfed.risk.units import Design, modality_of_columns
 from ledgerfed.series.arrays import Floats
+from ledgerfed.simulation.loop import NAME
 from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.simulation.federation import RiskFederation
-from ledgerfed.tasks.risk.simulation.rounds import NAME, Given
+from ledgerfed.tasks.risk.simulation.rounds import Given
 
 NEARLY_SEPARATED: Final = 0.98
 """From this AUROC on its own cases, a model's columns are tried for complete separation."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -33,8 +33,9 @@ from ledgerfed.risk.task import MOST_ROUNDS, RiskTask
 from ledgerfed.risk.totals import in_units
 from ledgerfed.risk.units import Design
 from ledgerfed.series.arrays import Floats
+from ledgerfed.simulation.loop import NAME
 from ledgerfed.tasks.risk.defaults import risk_configuration
-from ledgerfed.tasks.risk.simulation.rounds import NAME, RiskRounds, play_risk
+from ledgerfed.tasks.risk.simulation.rounds import RiskRounds, play_risk
 from ledgerfed.tasks.risk.simulation.shortage import require_senders
 from ledgerfed.tasks.risk.simulation.sums import play_sums
 from ledgerfed.training.sum_task import SumTask
@@ -122,15 +123,13 @@ class RiskFederation:
     def predictor(self, member: str | None) -> Predictor:
         """Return what a member predicts with; for None, the global model."""
         if member not in self._predictors:
-            shared = self.basis, self.rounds.model, self.rounds.fit
+            shared = partial(Predictor.of, self.basis, self.rounds.model, self.rounds.fit)
             if member is None:
-                self._predictors[member] = Predictor.of(*shared)
+                self._predictors[member] = shared()
             else:
                 privacy = self.secure.privacy if self.secure else None
                 weight = own_weight(self.rounds.decided[::-1], [*self.cohorts].index(member), privacy)
-                self._predictors[member] = Predictor.of(
-                    *shared, self.cohorts[member], weight, self._local(member)
-                )
+                self._predictors[member] = shared(self.cohorts[member], weight, self._local(member))
         return self._predictors[member]
 
     def risks(self, member: str, design: Design, since_entry: Floats | None = None) -> Floats:

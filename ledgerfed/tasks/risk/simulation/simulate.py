@@ -107,9 +107,20 @@ def simulate_risk(
     Raises:
         InvalidValueError: the input cannot be used, or too few members have events enough.
     """
-    chosen = outcome, horizon or "", every or "", ridge, site_intercepts, nonlinear, min_events, min_units
     encoders = with_own_columns(encoders or {}, own_columns(modalities, predictors, ignore, categories))
-    options, shown = RiskOptions(*chosen, encoders, units or {}), Progress(on_progress, cache)
+    options = RiskOptions(
+        outcome=outcome,
+        horizon=horizon or "",
+        every=every or "",
+        ridge=ridge,
+        site_intercepts=site_intercepts,
+        nonlinear=nonlinear,
+        min_events=min_events,
+        min_units=min_units,
+        encoders=encoders,
+        units=units or {},
+    )
+    shown = Progress(on_progress, cache)
     hidden = Hidden.chosen(privacy, epsilon, delta)
     if not isinstance(publish_units, bool | None):
         raise InvalidValueError(f"publish_units is true or false, got {publish_units!r}")
@@ -143,7 +154,9 @@ def simulate_risk(
     hostile, home = _attacks(attacks or {}, cohorts), Path(workspace) if workspace else None
     secure = hidden.configuration(basis, cohorts) if hidden else None
     with shown.steps() as tell:
-        federation = RiskFederation.train(basis, cohorts, hostile, tell, home, secure)
+        federation = RiskFederation.train(
+            basis, cohorts, attacks=hostile, on_progress=tell, workspace=home, secure=secure
+        )
     done, names = defences_of(federation), [*cohorts]
     changes = notes_on(done, lambda node: repr(names[node]))
     of_rounds = (*federation.rounds.notes, *_sat_out(federation))
@@ -156,9 +169,8 @@ def simulate_risk(
         *of_rounds,
         *map(str, changes),
     )
-    return RiskSimulation(
-        federation, Sites(federation.basis, cohorts, data, member_col, shown, settings), hostile, notes, done
-    )
+    sites = Sites(federation.basis, cohorts, data, member_col=member_col, progress=shown, settings=settings)
+    return RiskSimulation(federation, sites, hostile, notes=notes, _done=done)
 
 
 @dataclass(frozen=True, eq=False, repr=False)

@@ -94,7 +94,8 @@ class Sites:
             encodings=basis.encodings,
         )
         encoded = self._features(tables, found.cases, found.members, modalities or ())
-        warn((*found.notes, *doubts(basis, tables, encoded), *(self._seen(found) if data.has_ids else ())))
+        seen = self._seen(found) if data.has_ids else ()
+        warn((*found.notes, *doubts(basis, tables, encoded), *seen))
         return tables, found, encoded
 
     @property

@@ -1,27 +1,29 @@
-"""Runs a risk federation's secure sums until every batch is in, in memory or on a chain."""
+"""A risk federation's secure sums, which go on until every batch is in, and what each member gave to them."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 from ledgerfed.consensus.newton.sums import KEPT, batches_in, plan_of, usual_size
 from ledgerfed.consensus.newton.totals import totals_are_due
-from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
+from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.membership.secure_settings import SecureSettings, require_mode
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.noise import noise_terms
+from ledgerfed.simulation.loop import NAME, Until, announcing, play_task
+from ledgerfed.simulation.record import PlayedRound, PlayedRounds
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.tasks.risk.defaults import risk_configuration, risk_privacy
 from ledgerfed.tasks.risk.noise_defaults import with_noise
-from ledgerfed.tasks.risk.simulation.rounds import NAME, Given, RiskRounds, on_ledger
+from ledgerfed.tasks.risk.simulation.rounds import Given, RiskRounds, last_fit, uncertified
 from ledgerfed.tasks.risk.sum_defaults import with_risk_sums
 from ledgerfed.training.sum_task import SumTask
 
@@ -67,53 +69,62 @@ def play_sums(
         FitError: no sum gives a model.
         ConfigurationError: the workspace is not empty.
     """
-    # Nodes wait for ever for a batch that too few have, so a run in memory first counts the sums.
-    found = _in_memory(config, tasks, on_progress if workspace is None else lambda _: None)
-    if workspace is None:
-        return found
-    with on_ledger(workspace, config, tasks) as federation:
-        for number in range(1, len(found.decided) + 1):
-            federation.run(number)
-            on_progress(f"round {number} is over")
-        decided, model = tuple(federation.agents[0].manifests()), federation.agents[0].base_model()
-    if len(decided) < len(found.decided) or decided[-1].fit is None:
-        raise FitError(f"the nodes certified {len(decided)} of {len(found.decided)} sums in {workspace}")
-    return RiskRounds(model, decided[-1].fit, decided, found.notes, found.sat_out, given=found.given)
-
-
-def _in_memory(
-    config: FederationConfig, tasks: Mapping[str, SumTask], on_progress: Callable[[str], None]
-) -> RiskRounds:
-    run, decided, notes = SumRun(config, [*tasks.values()]), list[Manifest](), list[str]()
-    given: dict[int, list[Given]] = {}
-    while not (run.last and run.last.fit and run.last.fit.converged):
-        outcome = run.play()
-        on_progress(f"round {run.round} is over")
-        if isinstance(outcome, RoundAbortedError):
-            notes.append(f"round {run.round} was not certified: {outcome}")
-            break
-        decided.append(outcome.manifest())
-        given = _with_sum(given, run)
-    if run.last is None or run.last.fit is None:
-        first = run.sat_out[-1]
-        raise FitError(f"{notes[0]}; {[*tasks][first.index]!r} sat out: {first.why}")
+    run = _CountingRun(config, [*tasks.values()])
+    require_fit = partial(_require_fit, [*tasks])
+    record = play_task(
+        run,
+        Until(converged=True, aborted=True),
+        announcing(on_progress),
+        workspace=workspace,
+        names=[*tasks],
+        check_rehearsal=require_fit,
+    )
+    in_memory = record.rehearsal or record
+    require_fit(in_memory)
+    fit = last_fit(record)
+    certified, expected = len(record.decided), len(in_memory.decided)
+    if fit is None or certified < expected:
+        raise FitError(f"the nodes certified {certified} of {expected} sums in {workspace}")
     # a small member that has given all its batches lacks nothing
-    trained = {index for one in decided if one.fit and one.sums for index in one.sums.roster}
-    sat_out = tuple(one for one in run.sat_out if one.index not in trained)
-    models = tuple(run.models[1:])
+    trained = {index for one in in_memory.decided if one.fit and one.sums for index in one.sums.roster}
     return RiskRounds(
-        run.models[-1], run.last.fit, tuple(decided), tuple(notes), sat_out, models, given=given
+        model=record.model,
+        fit=fit,
+        decided=record.decided,
+        notes=uncertified(in_memory),
+        sat_out=tuple(one for one in record.sat_out if one.index not in trained),
+        models=record.models,
+        given=run.given,
     )
 
 
-def _with_sum(given: Mapping[int, list[Given]], run: SumRun) -> dict[int, list[Given]]:
-    """Return what the members have given, with the newest sum of a run."""
-    before = run.sums[-1][0]
-    for_units = totals_are_due(before)
-    plan = None if for_units or before.privacy.noise else plan_of(before)
-    kept = KEPT / ONE if plan and batches_in(before) == 1 else 1.0
-    found = {index: [replace(one, kept=one.kept * kept) for one in own] for index, own in given.items()}
-    for index, summand in run.summands.items():
-        weight = plan.weight_of(summand.values, 1) / ONE if plan else None
-        found.setdefault(index, []).append(Given(summand.cases, weight, for_units=for_units))
-    return found
+def _require_fit(names: Sequence[str], record: PlayedRounds) -> None:
+    if last_fit(record) is None:
+        absent = record.sat_out[-1]
+        raise FitError(f"{uncertified(record)[0]}; {names[absent.index]!r} sat out: {absent.why}")
+
+
+class _CountingRun(SumRun):
+    """Secure sums that note what each member has `given`, by index."""
+
+    def __init__(self, config: FederationConfig, tasks: Sequence[SumTask]) -> None:
+        super().__init__(config, tasks)
+        self.given: dict[int, list[Given]] = {}
+
+    def next_round(self) -> PlayedRound:
+        played = super().next_round()
+        if not played.is_aborted:
+            self._count_newest_sum()
+        return played
+
+    def _count_newest_sum(self) -> None:
+        before = self.sums[-1][0]
+        for_units = totals_are_due(before)
+        is_weighted = not for_units and not before.privacy.noise
+        plan = plan_of(before) if is_weighted else None
+        if plan and batches_in(before) == 1:
+            for index, batches in self.given.items():
+                self.given[index] = [replace(one, kept=one.kept * (KEPT / ONE)) for one in batches]
+        for index, summand in self.summands.items():
+            weight = plan.weight_of(summand.values, 1) / ONE if plan else None
+            self.given.setdefault(index, []).append(Given(summand.cases, weight, for_units=for_units))

@@ -12,7 +12,7 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.errors import FitError, InvalidValueError, RoundAbortedError
+from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.network import Shared, linear_part
 from ledgerfed.forecasting.training.update import UpdateMaker
@@ -25,18 +25,16 @@ from ledgerfed.neural.forecast_plan import ForecastPlan, plan_for
 from ledgerfed.neural.forecast_windows import Windows, trainable
 from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
 from ledgerfed.neural.schedule import Schedule
-from ledgerfed.neural.task import NetworkTask
 from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.series import Panel
 from ledgerfed.simulation.absences import absences
-from ledgerfed.simulation.dry_run import TaskRun
-from ledgerfed.simulation.shards import MemoryShards
+from ledgerfed.simulation.loop import Until, announcing, play_task
 from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
-from ledgerfed.tasks.forecast.simulation.rounds import NAME
-from ledgerfed.tasks.network.defaults import network_config
+from ledgerfed.tasks.network.simulation.round_options import USUAL_ROUNDS, RoundOptions
+from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 
 ROUNDS: Final = 20
 
@@ -75,9 +73,11 @@ def play_transformer(
     owners: Sequence[str],
     families: Mapping[str, str],
     schedule: Schedule,
+    round_options: RoundOptions = USUAL_ROUNDS,
 ) -> PlayedNetwork:
     """Return the Transformer for `steps` rows after so many `rounds`; the arguments are those of `play`.
 
+    `schedule` says how a member trains in a round, and `round_options` what becomes of its update.
     Raises:
         ConfigurationError: PyTorch is not installed.
         InvalidValueError: the network would be too large.
@@ -86,8 +86,9 @@ def play_transformer(
 
     seen: dict[str, list[Panel]] = {member: [] for member in owners}
     for member, panel in zip(owners, panels, strict=True):
-        seen[member] += [panel.head(len(panel) - ahead)] if len(panel) > ahead else []
-    counts = [int((~np.isnan(panel.target)).sum()) for own in seen.values() for panel in own]
+        if len(panel) > ahead:
+            seen[member].append(panel.head(len(panel) - ahead))
+    counts = [int((~np.isnan(panel.target)).sum()) for held in seen.values() for panel in held]
     plan = plan_for(basis, steps, int(np.median(counts or [0])))
     able, notes = _who_trains(plan, seen)
 
@@ -101,27 +102,28 @@ def play_transformer(
         if member in able
     ]
     learners += [_Absent()] * (FEWEST_MEMBERS - len(able))
-    config, store = network_config(NAME, network, len(learners)), MemoryShards(shards)
-    run = TaskRun(config, [NetworkTask(config, learner, store) for learner in learners], store)
-    outcomes = []
-    for number in range(1, 1 + rounds * (len(able) >= fewest_updates(FEWEST_MEMBERS))):
-        outcomes.append(run.play())
-        on_progress(f"round {number} is over")
-    names, sat_out = tuple(able), tuple(one for one in run.sat_out if one.index < len(able))
+    run = NetworkRun(
+        round_options.configuration(network, len(learners)), learners, shards, round_options.links
+    )
+    is_possible = len(able) >= fewest_updates(FEWEST_MEMBERS)
+    record = play_task(run, Until(rounds=rounds if is_possible else 0), announcing(on_progress))
+    names = tuple(able)
+    sat_out = tuple(one for one in record.sat_out if one.index < len(able))  # the others are empty seats
+    notes += absences(names, sat_out, ())
     return PlayedNetwork(
-        names,
-        tuple(panel for member, panel in zip(owners, panels, strict=True) if member in able),
-        ahead,
-        basis,
-        run.models[-1],
-        tuple(outcome.manifest() for outcome in outcomes if not isinstance(outcome, RoundAbortedError)),
-        tuple(str(outcome) for outcome in outcomes if isinstance(outcome, RoundAbortedError)),
-        families,
-        (*notes, *absences(names, sat_out, ())) if rounds else (),
-        sat_out,
+        names=names,
+        panels=tuple(panel for member, panel in zip(owners, panels, strict=True) if member in able),
+        ahead=ahead,
+        basis=basis,
+        model=record.model,
+        decided=record.decided,
+        given_up=tuple(record.aborted.values()),
+        families=families,
+        notes=tuple(notes) if rounds else (),
+        sat_out=sat_out,
         plan=plan,
         network=network,
-        read=store.get,
+        read=record.shards.get,
     )
 
 

@@ -11,20 +11,20 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 import pandas as pd
 
-from ledgerfed.errors import InvalidValueError, RoundAbortedError
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.limits import checked_count
 from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.modalities.read import Data
+from ledgerfed.network.links import DEGREE, FULL
 from ledgerfed.neural.clients import ClientLearner, found
 from ledgerfed.neural.export import write_safetensors
 from ledgerfed.neural.learner import Learner, Vector
 from ledgerfed.neural.risk_ensemble import TRANSFORMER, Ensemble, comparison
 from ledgerfed.neural.risk_inputs import Examples, RiskNetwork, selected
-from ledgerfed.neural.task import NetworkTask
 from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.network_basis import NetworkBasis, Training
 from ledgerfed.protocol.score import ONE
 from ledgerfed.risk.checks import leaks, without
 from ledgerfed.risk.cohort import Cohort
@@ -35,10 +35,9 @@ from ledgerfed.risk.options import RiskOptions
 from ledgerfed.risk.predict import doubts, require_round, traced
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.absences import absences
-from ledgerfed.simulation.dry_run import TaskRun
-from ledgerfed.simulation.shards import MemoryShards
-from ledgerfed.tasks.forecast.simulation.rounds import NAME
-from ledgerfed.tasks.network.defaults import network_config
+from ledgerfed.simulation.loop import Until, announcing, play_task
+from ledgerfed.tasks.network.simulation.round_options import RoundOptions
+from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 from ledgerfed.tasks.risk.simulation.sites import (
     Progress,
     Sites,
@@ -64,6 +63,11 @@ def simulate_risk_transformer(
     *,
     rounds: int = ROUNDS,
     rule: str | None = None,
+    top_k: float | None = None,
+    bits: int | None = None,
+    gossip_steps: int | None = None,
+    topology: str = FULL,
+    degree: int = DEGREE,
     options: Mapping[str, Any] | None = None,
     outcome: str = "y",
     id_col: str = "unique_id",
@@ -77,8 +81,9 @@ def simulate_risk_transformer(
 ) -> RiskTransformerSimulation:
     """Train the Transformer among the members that `member_col` names, with the rounds that real nodes run.
 
-    `rule` names the aggregation rule, and `options` has `steps`, `batch_size` or `learning_rate`. The other
-    arguments are those of `simulate_risk`; docs/transformer.md explains the method.
+    `rule`, `top_k`, `bits`, `gossip_steps`, `topology` and `degree` are those of `simulate_network`.
+    `options` has `steps`, `batch_size` or `learning_rate`. The other arguments are those of `simulate_risk`;
+    docs/transformer.md explains the method.
     Raises:
         ConfigurationError: PyTorch is not installed.
         InvalidValueError: the input cannot be used, or no round is certified.
@@ -86,14 +91,19 @@ def simulate_risk_transformer(
     from ledgerfed.neural.risk_client import SCHEDULE, RiskClient
 
     checked_count("rounds", rounds)
-    schedule, shown = SCHEDULE.chosen(options or {}), Progress(on_progress, cache)
+    round_options = RoundOptions.chosen(
+        rule=rule, top_k=top_k, bits=bits, gossip_steps=gossip_steps, topology=topology, degree=degree
+    )
+    schedule = SCHEDULE.chosen(options or {})
+    shown = Progress(on_progress, cache)
     chosen = RiskOptions(outcome, horizon or "", every or "", encoders=encoders or {}, units=units or {})
     data = RiskData(outcomes, modalities, id_col, time_col)
     with shown.work() as work:
         read = survey(data, chosen, work, member_col, from_entry=False)
         members = members_of(read.outcomes, member_col)
         linear, left_out = basis_of(read, sorted(members.values(), key=lambda cases: -cases.sum()))
-        read, network = as_pinned(read, linear), RiskNetwork.of(linear)
+        read = as_pinned(read, linear)
+        network = RiskNetwork.of(linear)
         waveforms = network.waveforms(read.tables, read.outcomes.cases, work)
     cohorts = {name: member_cohort(linear, read, name, cases) for name, cases in members.items()}
     examples = {
@@ -109,34 +119,40 @@ def simulate_risk_transformer(
 
     clients = {name: client(own, seed) for seed, (name, own) in enumerate(examples.items())}
     with shown.steps() as tell:
-        played = _play(network, clients, rounds, rule, tell)
+        played = _play(network, clients, rounds=rounds, options=round_options, tell=tell)
     warn(played.notes)
     notes = (*doubtful, *notes_of(read.encoded), *left_out, *played.notes)
     notes += lighter_updates(played.decided, lambda index: repr([*played.learners][index]))
-    return RiskTransformerSimulation(
-        network, examples, Sites(linear, cohorts, data, member_col, shown), played, notes
-    )
+    sites = Sites(linear, cohorts, data, member_col=member_col, progress=shown)
+    return RiskTransformerSimulation(network, examples, sites, played, notes=notes)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Played:
+class _TrainedNetwork:
     """The members' `learners`, their `run`, the manifests of its certified rounds, and notes on the rest."""
 
     basis: NetworkBasis
     learners: Mapping[str, Learner]
-    run: TaskRun
+    run: NetworkRun
     decided: tuple[Manifest, ...]
     notes: tuple[str, ...]
 
-    def vector(self, position: int | None = None) -> Vector:
-        """Return the weights of one of the run's models, by default of the last that was `decided`."""
-        models = self.run.models
-        certified = (model for model in models if model.hash() == self.decided[-1].model)
-        return read_model(
-            self.basis, next(certified) if position is None else models[position], self.run.store.get
-        )
+    def vector(self) -> Vector:
+        """Return the weights of the last model that was `decided`."""
+        model = next(model for model in self.run.models if model.hash() == self.decided[-1].model)
+        return read_model(self.basis, model, self.run.shard)
 
-    def until(self, number: int) -> _Played:
+    def alone(self, member: str, tell: Callable[[str], None]) -> Vector:
+        """Return the weights that a member reaches by itself, in as many steps as in the federation."""
+        vector = read_model(self.basis, self.run.models[0], self.run.shard)
+        training = self.run.config.training or Training()
+        for number in range(1, self.run.round + 1):
+            for _ in range(training.gossip_steps + 1):
+                vector = self.learners[member].train(vector, number).vector
+            tell(f"{member} alone: round {number} is over")
+        return vector
+
+    def until(self, number: int) -> _TrainedNetwork:
         """Return the rounds up to this one; NotFoundError: it was not certified."""
         require_round(number, [one.round for one in self.decided])
         return replace(self, decided=tuple(one for one in self.decided if one.round <= number))
@@ -145,25 +161,21 @@ class _Played:
 def _play(
     network: RiskNetwork,
     clients: Mapping[str, RiskClient],
+    *,
     rounds: int,
-    rule: str | None,
+    options: RoundOptions,
     tell: Callable[[str], None],
-) -> _Played:
+) -> _TrainedNetwork:
     basis, shards = found(next(iter(clients.values())), builtin=network.text())
-    config, store = network_config(NAME, basis, len(clients), rule=rule), MemoryShards(shards)
+    config = options.configuration(basis, len(clients))
     learners = {name: ClientLearner(client, basis) for name, client in clients.items()}
-    run = TaskRun(config, [NetworkTask(config, learner, store) for learner in learners.values()], store)
-    decided, aborted = [], []
-    for number in range(1, rounds + 1):
-        if isinstance(outcome := run.play(), RoundAbortedError):
-            aborted.append(f"round {number}: {outcome}")
-        else:
-            decided.append(outcome.manifest())
-        tell(f"round {number} of {rounds} is over")
-    notes = (*absences([*clients], run.sat_out, ()), *aborted)
-    if not decided:
+    run = NetworkRun(config, [*learners.values()], shards, options.links, keep_models=True)
+    record = play_task(run, Until(rounds=rounds), announcing(tell, rounds))
+    aborted = (f"round {number}: {why}" for number, why in record.aborted.items())
+    notes = (*absences([*clients], record.sat_out, ()), *aborted)
+    if not record.decided:
         raise InvalidValueError(f"no round was certified; {notes[0]}")
-    return _Played(basis, learners, run, tuple(decided), notes)
+    return _TrainedNetwork(basis=basis, learners=learners, run=run, decided=record.decided, notes=notes)
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -173,7 +185,7 @@ class RiskTransformerSimulation:
     network: RiskNetwork
     _examples: Mapping[str, Examples]
     _sites: Sites
-    _played: _Played
+    _played: _TrainedNetwork
     notes: tuple[str, ...]
     _ensembles: dict[str | None, Ensemble] = field(default_factory=dict)
 
@@ -237,11 +249,13 @@ class RiskTransformerSimulation:
         """
         tables = []
         for name, test in self._tests(outcomes, modalities).items():
-            ensemble, inputs = self._ensemble(name), (test.cohort.design, test.waveforms)
+            ensemble = self._ensemble(name)
+            design = test.cohort.design
             held = ensemble.held_out_risks() if outcomes is None else None
-            risks = ensemble.risks(*inputs) if held is None else held[1]
+            risks = ensemble.risks(design, test.waveforms) if held is None else held[1]
             if alone:
-                risks[ALONE] = Ensemble(self.network, self._alone(name)).risks(*inputs)[TRANSFORMER]
+                by_itself = Ensemble(self.network, self._alone(name))
+                risks[ALONE] = by_itself.risks(design, test.waveforms)[TRANSFORMER]
             tables.append(comparison(test.cohort, risks).assign(member=name))
         if not tables:
             raise InvalidValueError("no member has a case to be measured on; give outcomes of other units")
@@ -254,7 +268,9 @@ class RiskTransformerSimulation:
         rows = []
         for name in self.members:
             ensemble = self._ensemble(name)
-            cases, events = (len(held.cohort), held.cohort.events) if (held := ensemble.held) else (0, 0)
+            held = ensemble.held
+            cases = len(held.cohort) if held else 0
+            events = held.cohort.events if held else 0
             rows.append((name, ensemble.weight, cases, events, "unit" if ensemble.by_unit else "time"))
         return pd.DataFrame(rows, columns=["member", "weight", "cases", "events", "split"])
 
@@ -269,10 +285,9 @@ class RiskTransformerSimulation:
 
     def save(self, path: str | os.PathLike[str]) -> None:
         """Write the last certified weights as safetensors."""
-        played, number = self._played, self._played.decided[-1].round
-        write_safetensors(
-            Path(path), played.basis, played.run.models[-1], played.run.store.get, round_number=number
-        )
+        played = self._played
+        number = played.decided[-1].round
+        write_safetensors(Path(path), played.basis, played.run.model(), played.run.shard, round_number=number)
 
     def _ensemble(self, member: str | None) -> Ensemble:
         if member not in self._ensembles:
@@ -281,12 +296,8 @@ class RiskTransformerSimulation:
         return self._ensembles[member]
 
     def _alone(self, member: str) -> Vector:
-        vector = self._played.vector(0)
         with self._sites.progress.steps() as tell:
-            for number in range(1, self._played.run.round + 1):
-                vector = self._played.learners[member].train(vector, number).vector
-                tell(f"{member} alone: round {number} is over")
-        return vector
+            return self._played.alone(member, tell)
 
     def _tests(self, outcomes: Data | None, modalities: Mapping[str, Data] | None) -> dict[str, Examples]:
         if outcomes is None:

@@ -1,0 +1,63 @@
+"""The record of a simulation's rounds, which is the same for every task, in memory and on a chain."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.simulation.shards import MemoryShards
+from ledgerfed.training.task import SatOut
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class PlayedRound:
+    """A round's manifest, or why it was aborted.
+
+    Where updates name shards, `sent` are the bytes of each update with its shards, by index.
+    """
+
+    number: int
+    result: Manifest | str
+    sent: Mapping[int, int]
+
+    @property
+    def is_aborted(self) -> bool:
+        """Whether the round ended without a certificate."""
+        return isinstance(self.result, str)
+
+    @property
+    def has_converged(self) -> bool:
+        """Whether the round certified the end of an iterative fit."""
+        if isinstance(self.result, str) or self.result.fit is None:
+            return False
+        return self.result.fit.converged
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class PlayedRounds:
+    """What rounds leave: the last certified `model` with its `shards`, and who sent no update or no scores.
+
+    Rounds in memory also leave the `models` of all certified rounds and, if updates are open, each round's
+    `payload_sizes` in bytes, by index. Secure sums on a chain have their `rehearsal` in memory.
+    """
+
+    rounds: tuple[PlayedRound, ...]
+    model: GlobalModel
+    shards: MemoryShards
+    sat_out: tuple[SatOut, ...]
+    unscored: tuple[SatOut, ...] = ()
+    models: tuple[GlobalModel, ...] = ()
+    payload_sizes: tuple[Mapping[int, int], ...] = ()
+    rehearsal: PlayedRounds | None = None
+
+    @property
+    def decided(self) -> tuple[Manifest, ...]:
+        """The manifests of the certified rounds, oldest first."""
+        return tuple(one.result for one in self.rounds if not isinstance(one.result, str))
+
+    @property
+    def aborted(self) -> dict[int, str]:
+        """Why each of the other rounds was aborted, by its number."""
+        return {one.number: one.result for one in self.rounds if isinstance(one.result, str)}

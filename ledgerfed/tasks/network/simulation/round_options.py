@@ -1,0 +1,44 @@
+"""How the rounds of a simulated network federation go, as its caller chose."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+from ledgerfed.membership.vector_plan import NetworkPlan
+from ledgerfed.network.links import Links
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.simulation.loop import NAME
+from ledgerfed.tasks.network.defaults import network_config
+
+
+@dataclass(frozen=True, slots=True)
+class RoundOptions:
+    """The `plan` that the members agree on, and the `links` along which they gossip."""
+
+    plan: NetworkPlan
+    links: Links
+
+    @classmethod
+    def chosen(
+        cls,
+        *,
+        rule: str | None,
+        top_k: float | None,
+        bits: int | None,
+        gossip_steps: int | None,
+        topology: str,
+        degree: int,
+    ) -> RoundOptions:
+        """Return what these arguments of `simulate_network` ask for; InvalidValueError: one is wrong."""
+        links = Links(topology, degree)
+        plan = NetworkPlan.written({"rule": rule, "top_k": top_k, "bits": bits, "gossip_steps": gossip_steps})
+        return cls(plan, links)
+
+    def configuration(self, basis: NetworkBasis, members: int) -> FederationConfig:
+        """Return a founder's default configuration with the plan; InvalidValueError: they do not fit."""
+        return self.plan.applied(network_config(NAME, basis, members))
+
+
+USUAL_ROUNDS: Final = RoundOptions(NetworkPlan(), Links())
