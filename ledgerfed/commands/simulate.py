@@ -157,7 +157,8 @@ def simulate(
     series = frames.known
     of_members = grouping.of_members(frames)
     families = families_of(family, [*dict.fromkeys(grouping.owners(frames, series).values())], of_members)
-    ignored, timing_of_each = _ignored(ignore, frames, df, X_df), grouping.by_series(timing, frames, series)
+    ignored = _ignored(ignore, frames, df, X_df)
+    timing_of_each = grouping.by_series(timing, frames, series)
     with progress_bar(None) as tell:
         tell(f"reading {len(series):,} series")
         table = read_series(rows, h, names, keep_unusual=keep_unusual, ignore=ignored, timing=timing_of_each)
@@ -169,7 +170,8 @@ def simulate(
         if hostile or ledger:
             raise InvalidValueError(f"{few}; {grouping.rule(frames)}")
         alone = f"each {'series ' * grouping.groups}was forecast alone"
-        rounds, table = 0, replace(table, notes=(*table.notes, f"{few}: {alone}"))
+        rounds = 0
+        table = replace(table, notes=(*table.notes, f"{few}: {alone}"))
     attacks = attacks_of(hostile or {}, members, of_members)
     workspace = Path(directory or WORKSPACE) if ledger else None
     tables = read_tables({} if modalities is None else modalities, names)

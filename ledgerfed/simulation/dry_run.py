@@ -107,7 +107,9 @@ class TaskRun(MemoryRun):
 
     def start(self, index: int, history: tuple[PastUpdate, ...], base: GlobalModel) -> RoundStart:
         """Return what a member knows when this round opens."""
-        return RoundStart(self.config, self.round, index, base, history, self.last)
+        return RoundStart(
+            config=self.config, round=self.round, index=index, base=base, history=history, last=self.last
+        )
 
     def evidence(self, made: Sequence[Commitment]) -> RoundEvidence:
         """Return the evidence of the round before anybody has scored."""

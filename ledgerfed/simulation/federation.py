@@ -27,9 +27,9 @@ from ledgerfed.network import InProcessTransport, Peer
 from ledgerfed.node import NodeAgent, Ports, Progress, run_rounds
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.kept_shards import KeptShards
-from ledgerfed.node.secure.sums import NodeSums
+from ledgerfed.node.privacy import summing
 from ledgerfed.node.service import documents_of
-from ledgerfed.node.task import EveryRound, NodeTask
+from ledgerfed.node.task import EveryRound, NodeTask, Summands
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.protocol.update import Exchange
@@ -70,7 +70,7 @@ class TaskMember:
     def node_task(self, node: NodeContext) -> NodeTask:
         """Return the task as a node runs it; it is a `SumTask` where updates are hidden."""
         if node.chain.config.privacy is not None:
-            return NodeSums(node, cast("SumTask", self.task))
+            return summing(lambda _: Summands(cast("SumTask", self.task)))(node)
         if self.silent:
             return _Silent(node.chain, cast("Task", self.task))
         return EveryRound(node.chain, cast("Task", self.task))
@@ -134,25 +134,6 @@ def simulated_tasks(
         ConfigurationError: the workspace belongs to another configuration.
         ChainUnreachableError: no chain at the URL, or not the one of the workspace.
     """
-
-    def agent(index: int, ports: Ports, deployed_in: int) -> NodeAgent:
-        return NodeAgent.for_task(config, index, ports, members[index].node_task, deployed_in, on_progress)
-
-    named = [(member.name, member.signer) for member in members]
-    with simulated_agents(directory, url, config, named, agent, transport) as federation:
-        yield federation
-
-
-@contextmanager
-def simulated_agents(
-    directory: Path,
-    url: str,
-    config: FederationConfig,
-    members: Sequence[tuple[str, Signer]],
-    agent: Callable[[int, Ports, int], NodeAgent],
-    transport: InProcessTransport | None,
-) -> Iterator[SimulatedFederation]:
-    """Yield the federation of members with these names and keys; `agent` gets the block of the deployment."""
     directory.mkdir(parents=True, exist_ok=True)
     path = directory / FOUNDED
     messages = transport or InProcessTransport()
@@ -163,7 +144,7 @@ def simulated_agents(
         )
     remember_chain(directory, url)
 
-    def ports(index: int) -> Ports:
+    def agent(index: int, member: SimulatedMember) -> NodeAgent:
         place = file.federation
         apart = directory / "nodes" / str(index)
         is_at_top = index == 0 and not apart.exists()
@@ -171,26 +152,29 @@ def simulated_agents(
         ledger = LedgerGateway.connect(
             url, place.contract, store.outbox, chain_id=place.chain_id, mine_on_demand=True
         )
-        return Ports(members[index][1], ledger, messages, store.journal, store.blobs, shares=store.shares)
+        ports = Ports(member.signer, ledger, messages, store.journal, store.blobs, shares=store.shares)
+        return NodeAgent(
+            config, index, ports, task=member.node_task, deployed_in=file.deployed_in, on_progress=on_progress
+        )
 
     with ExitStack() as stack:
-        agents = (agent(index, ports(index), file.deployed_in) for index in range(len(members)))
+        agents = [agent(index, member) for index, member in enumerate(members)]
         yield SimulatedFederation(file, tuple(agents))
 
 
 def _deploy(
-    path: Path, url: str, config: FederationConfig, members: Sequence[tuple[str, Signer]]
+    path: Path, url: str, config: FederationConfig, members: Sequence[SimulatedMember]
 ) -> FederationFile:
-    addresses = tuple(signer.address for _, signer in members)
+    addresses = tuple(member.signer.address for member in members)
     grant(JsonRpc(url), addresses)
     model = config.genesis_model().hash()
     reputations = (config.genesis_reputation,) * len(members)
     root = reputation_tree(reputations, config.depth).root
-    made = deploy(url, members[0][1], config, addresses, model, root)
+    made = deploy(url, members[0].signer, config=config, members=addresses, model=model, reputations=root)
     place = made.federation
     block = made.transaction.block_number
     ledger = LedgerGateway.connect(url, place.contract, chain_id=place.chain_id)
-    peers = tuple(Peer(signer.address, name=name) for name, signer in members)
+    peers = tuple(Peer(member.signer.address, name=member.name) for member in members)
     file = FederationFile(place, block, ledger.transcript(block), config, peers)
     write_federation_file(path, file)
     return file

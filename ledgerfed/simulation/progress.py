@@ -36,7 +36,8 @@ def progress_bar(total: int | None) -> Iterator[Callable[[str], None]]:
 
 
 def _lines(total: int) -> Callable[[str], None]:
-    steps, last = count(1), monotonic()
+    steps = count(1)
+    last = monotonic()
 
     def tell(what: str) -> None:
         nonlocal last

@@ -30,7 +30,8 @@ class SignFlip:
 
     def hidden(self, start: SumStart, honest: tuple[int, ...]) -> tuple[int, ...]:
         """Return the honest Hessian with the opposite gradient, as long as its bound allows."""
-        size, radius = start.blocks[0].size, start.blocks[0].radius
+        size = start.blocks[0].size
+        radius = start.blocks[0].radius
         length = isqrt(sum(x * x for x in honest[:size])) + 1
         return (*((-1 if x > 0 else 1) * (abs(x) * radius // length) for x in honest[:size]), *honest[size:])
 
@@ -67,7 +68,8 @@ class FreeRider:
 
     def _disguised_base(self, context: TrainingContext, rng: np.random.Generator) -> Update:
         honest = honest_update(context)
-        theta, shape = model_to_theta(context.base), dequantise(honest)
+        theta = model_to_theta(context.base)
+        shape = dequantise(honest)
         z = shape.R @ theta + self.noise * rng.standard_normal(theta.size)
         return as_honest(honest, replace(shape, z=z))
 

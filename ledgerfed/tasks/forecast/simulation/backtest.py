@@ -94,7 +94,15 @@ def backtested(
 ) -> Backtest:
     """Return the errors of each series on the newest `rows`, which the rounds were `played` without."""
     added = added_models()
-    test = _Test(played.basis, played.shared, played.ahead, h, rows, newest(panels), added)
+    test = _Test(
+        basis=played.basis,
+        model=played.shared,
+        ahead=played.ahead,
+        h=h,
+        rows=rows,
+        last=newest(panels),
+        added=added,
+    )
     asked = [(panel, played.family_of(panel.name)) for panel in panels]
     losses: dict[str, Losses] = {}
     failed: dict[str, str] = {}
@@ -159,7 +167,8 @@ class _Test:
 
 def _from_every_row(member: Forecaster, times: Times | Integers, h: int, rows: int) -> Losses:
     """Return the losses of a member's models on the `rows` after those that they were trained on."""
-    lag, tested = member.prepared.whole.basis.frequency.season, slice(member.trained, member.trained + rows)
+    lag = member.prepared.whole.basis.frequency.season
+    tested = slice(member.trained, member.trained + rows)
     together, alone = map(member.in_unit, member.standard_paths(h))
     naive = _last_season(member.values, lag if lag < member.trained else 1, h)
     unseen = np.arange(len(times[tested])) >= np.arange(h)[:, None]
@@ -192,7 +201,8 @@ def forecasts_at(
     Each member's own model is fitted again at each cutoff; the shared `model` stays the same. Series that
     begin later are left out. `family`, `executor` and `on_progress` are those of `forecast_all`.
     """
-    last, added = newest(panels), added_models()
+    last = newest(panels)
+    added = added_models()
     for cutoff in cutoffs:
         earlier, after = _before(panels, last, cutoff)
         yield forecast_all(
@@ -238,7 +248,15 @@ def windows(
     found: list[tuple[Panel, Forecast]] = []
     by_name = {panel.name: panel for panel in panels}
     for forecasts in forecasts_at(
-        panels, basis, model, cutoffs, h, levels, family=family, executor=executor, on_progress=on_progress
+        panels,
+        basis,
+        model=model,
+        cutoffs=cutoffs,
+        h=h,
+        levels=levels,
+        family=family,
+        executor=executor,
+        on_progress=on_progress,
     ):
         found += [(by_name[forecast.series], forecast) for forecast in forecasts.found]
         for note in forecasts.notes:

@@ -72,10 +72,8 @@ def known_rows(panel: Panel, after: np.datetime64, h: int) -> Rows:
     columns = [m.values for m in align(panel).modalities if m.name in (KNOWN, CALENDAR)]
     channels = np.pad(np.nan_to_num(np.hstack([np.empty((len(panel), 0)), *columns])), (beyond, (0, 0)))
     target = np.pad(panel.target, beyond, constant_values=np.nan)
-    values, times = (
-        _without_gaps(target[first:known], panel.frequency.season),
-        panel.grid(range(first, known + h)),
-    )
+    values = _without_gaps(target[first:known], panel.frequency.season)
+    times = panel.grid(range(first, known + h))
     return Rows(values, times, channels[first : known + h], panel.period, panel.rule)
 
 
@@ -143,7 +141,8 @@ def by_best_own(asked: tuple[Rows, str | None], h: int) -> tuple[str, Floats]:
 
     Where the model cannot be fitted, the last season stands in.
     """
-    (rows, name), models = asked, own_models()
+    rows, name = asked
+    models = own_models()
     name = name or choose(models, rows, h)
     found = models[name](rows, h)
     return name, found if np.isfinite(found).all() else models[AGAIN](rows, h)
@@ -209,7 +208,8 @@ def _of_statsforecast(made: Callable[[Rows], Any]) -> Model:
 def _columns(rows: Rows, steps: int) -> dict[str, Floats]:
     """Return the columns that are known ahead as statsforecast's arguments; only AutoARIMA uses them."""
     now = len(rows.values)
-    seen, ahead = rows.known[max(0, now - MOST_ROWS) : now], rows.known[now : now + steps]
+    seen = rows.known[max(0, now - MOST_ROWS) : now]
+    ahead = rows.known[now : now + steps]
     moving = np.ptp(seen, axis=0) > 0
     return {"X": seen[:, moving], "X_future": ahead[:, moving]} if moving.any() else {}
 

@@ -97,7 +97,9 @@ def against_rivals(
         asked = [(rows, best.get(name)) for name, rows in known.items() if baselines]
         own = each(partial(by_best_own, h=steps), asked, executor)
         for forecast, chosen in zip(forecasts.found, own if baselines else [None] * len(known), strict=True):
-            name, rows, ahead = forecast.series, known[forecast.series], places_of[forecast.series]
+            name = forecast.series
+            rows = known[forecast.series]
+            ahead = places_of[forecast.series]
             best[name] = chosen[0] if chosen else ""
             ways = {
                 NAIVE: forecast.naive,
@@ -138,8 +140,10 @@ def verdict(found: Sequence[Worth]) -> str:
     """Return in one sentence whether joining pays."""
     name, times = Counter(worth.own for worth in found).most_common(1)[0]
     own = f"your own {name}" if times == len(found) else "the best of your own models"
-    gain, by_others = gain_of(found), gain_of(found, to=ALONE)
-    beside_own, beside_alone = _beside(gain, own), _beside(by_others, "ledgerfed without the others")
+    gain = gain_of(found)
+    by_others = gain_of(found, to=ALONE)
+    beside_own = _beside(gain, own)
+    beside_alone = _beside(by_others, "ledgerfed without the others")
     if _matters(gain) < 0 or _matters(by_others) < 0:
         advice = "do not join"
     elif _matters(gain) > 0:

@@ -28,7 +28,9 @@ class DryRun(TaskRun):
         locals_: Sequence[LocalModel],
         makers: Mapping[int, UpdateMaker],
     ) -> None:
-        self.series, self.locals_, self.makers = series, locals_, makers
+        self.series = series
+        self.locals_ = locals_
+        self.makers = makers
         self._members = [ForecastTask([fit]) for fit in zip(series, locals_, strict=True)]
         super().__init__(config, self._members)
 

@@ -163,7 +163,8 @@ class Frames:
 
     def _keyed(self, table: nw.DataFrame[Any]) -> nw.DataFrame[Any]:
         """Return a frame with the column of the series' names."""
-        series, keys = self.names.series, self.names.keys or (self.names.series,)
+        series = self.names.series
+        keys = self.names.keys or (self.names.series,)
         if series in table.columns:
             return table
         lacking = [key for key in keys if key not in table.columns]

@@ -47,7 +47,8 @@ def worth_joining(
     found: Backtest, owners: Mapping[str, str], tested: int, frequency: Frequency
 ) -> Iterator[str]:
     """Yield sentences on the gain from joining in the newest `tested` rows, and on who was not compared."""
-    losses, gain = _by_member(found, owners), average_gain(found, owners)
+    losses = _by_member(found, owners)
+    gain = average_gain(found, owners)
     if gain is None:
         yield "no series could be tested" if found.failed else "too few rows to say whether joining helps"
     else:

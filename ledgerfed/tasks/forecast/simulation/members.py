@@ -140,7 +140,8 @@ def grouped(
     if n_members is not None:
         raise InvalidValueError("give member_col (--member-col) or n_members (--members), not both")
     given = _listed(id_col)
-    table, column = _opened(df, {*given, member_col}), str(member_col)
+    table = _opened(df, {*given, member_col})
+    column = str(member_col)
     _require_members(table, column)
     keys = [key for key in given if key != Columns().series or key in table.columns]
     keys = keys if column in keys else [column, *keys]

@@ -13,10 +13,13 @@ from ledgerfed.forecasting.training.local import Reading, prepare
 from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.network import InProcessTransport
-from ledgerfed.node import NodeAgent, Ports, Progress
+from ledgerfed.node import Progress
+from ledgerfed.node.context import NodeContext
+from ledgerfed.node.task import NodeTask
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.series import Panel, Split
-from ledgerfed.simulation.federation import SimulatedFederation, simulated_agents
+from ledgerfed.simulation.federation import SimulatedFederation, simulated_tasks
+from ledgerfed.tasks.forecast.learner import forecast_task
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -30,6 +33,31 @@ class Member:
     attack: str | None = None
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class _ForecastNode:
+    """A member whose rows are cut into `windows` and never change, so that it takes part in every round."""
+
+    member: Member
+    basis: Basis
+    windows: Callable[[Panel], Split]
+
+    @property
+    def name(self) -> str:
+        return self.member.panel.name
+
+    @property
+    def signer(self) -> Signer:
+        return self.member.signer
+
+    def node_task(self, node: NodeContext) -> NodeTask:
+        member = self.member
+        rows = Reading((prepare(member.panel, self.windows(member.panel), self.basis),))
+        make_task = forecast_task(
+            lambda: rows, family=named_family(member.family), news_rows=0, make_update=member.make_update
+        )
+        return make_task(node)
+
+
 @contextmanager
 def simulated_nodes(
     directory: Path,
@@ -41,23 +69,9 @@ def simulated_nodes(
     on_progress: Callable[[Progress], None] = lambda _: None,
     transport: InProcessTransport | None = None,
 ) -> Iterator[SimulatedFederation]:
-    """Yield the federation of a workspace; it is deployed on the development chain at `url` the first time.
-
-    The first node's store is at the top of the directory, as in a member's, the others' are under `nodes`,
-    where the first release put all.
-    `windows` returns those of a member's panel, `on_progress` is called with everything the nodes do, and
-    `transport` carries the messages, by default without faults.
-    Raises:
-        ConfigurationError: the workspace belongs to another configuration.
-        ChainUnreachableError: no chain at the URL, or not the one of the workspace.
-    """
-
-    def agent(index: int, ports: Ports, deployed_in: int) -> NodeAgent:
-        member = members[index]
-        rows = Reading((prepare(member.panel, windows(member.panel), basis),))
-        own = named_family(member.family), deployed_in, member.make_update, on_progress
-        return NodeAgent(config, index, ports, lambda: rows, *own, news_rows=0)
-
-    named = [(member.panel.name, member.signer) for member in members]
-    with simulated_agents(directory, url, config, named, agent, transport) as federation:
+    """Yield the federation of a workspace, as `simulated_tasks` does; `windows` returns those of a panel."""
+    nodes = [_ForecastNode(member, basis, windows) for member in members]
+    with simulated_tasks(
+        directory, url, config, nodes, on_progress=on_progress, transport=transport
+    ) as federation:
         yield federation

@@ -77,7 +77,8 @@ def _draw_series(chart: Axes, panel: Panel, forecast: Forecast, *, together: boo
     def with_gaps(values: Floats) -> Floats:
         return np.concatenate([values, np.full(len(forecast.closed), np.nan)])[order]
 
-    now, mean = max(0, int(panel.rows_at(forecast.times[:1])[0])), with_gaps(forecast.mean)
+    now = max(0, int(panel.rows_at(forecast.times[:1])[0]))
+    mean = with_gaps(forecast.mean)
     past = slice(max(0, min(now, len(panel)) - max(6 * len(forecast.mean), 30)), now)
     _line(chart, _places(panel, panel.times[past]), panel.target[past], "so far", color="0.45", linewidth=1)
     single = _isolated(mean)
@@ -128,7 +129,8 @@ def draw_worth(found: Sequence[Worth], title: str) -> Figure:
     """Return a chart with a line for each series: its errors relative to its best own model's."""
     ordered = sorted(found, key=Worth.ratio, reverse=True)
     figure = Figure(figsize=(9, 0.3 * min(len(ordered), _MOST_NAMED) + 1.6), layout="constrained")
-    chart, rows = figure.subplots(), np.arange(len(ordered))
+    chart = figure.subplots()
+    rows = np.arange(len(ordered))
     for way, colour, mark in ((POOLED, "0.6", "s"), (ALONE, "C1", "D"), (TOGETHER, "C0", "o")):
         percent = [100 * (worth.ratio(way) - 1) for worth in ordered]
         chart.plot(percent, rows, mark, color=colour, label=way, markersize=7 if way == TOGETHER else 5)

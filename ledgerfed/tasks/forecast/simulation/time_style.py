@@ -62,7 +62,9 @@ class TimeStyle:
         """Return a column of the times of these `series`, which are given as `Forecast.dated` gives them."""
         import pandas as pd
 
-        native, kind, first = self.example.to_native(), self.example.dtype, self.example[:1].to_list()[0]
+        native = self.example.to_native()
+        kind = self.example.dtype
+        first = self.example[:1].to_list()[0]
         if self.read.counted or self.read.unix:
             numbers = list(cells) if self.read.counted else self._unix(cells, float(first))
             if not kind.is_numeric():
@@ -86,7 +88,8 @@ class TimeStyle:
     def _typed(self, name: str, cells: Sequence[Any], backend: Any) -> nw.Series[Any]:
         import pandas as pd
 
-        native, kind = self.example.to_native(), self.example.dtype
+        native = self.example.to_native()
+        kind = self.example.dtype
         times = self._walls(cells) if self.read.tz is None else self._instants(cells)
         if isinstance(native, pd.Series):
             own = times if self.read.tz is None else times.tz_convert(self.read.tz)

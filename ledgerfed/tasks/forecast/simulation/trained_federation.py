@@ -102,15 +102,21 @@ class Simulation:
         self.notes = (*condensed(table.notes), *grouping.notes(frames, self.member_of))
         if self._logarithm:
             self.notes += (in_logarithms(frames.names.target),)
-        self._rows, self._table, self._frames, self._names = rows, table, frames, frames.names
-        self._attacks, self._rounds, self._keep_unusual = attacks, rounds, keep_unusual
+        self._rows = rows
+        self._table = table
+        self._frames = frames
+        self._names = frames.names
+        self._attacks = attacks
+        self._rounds = rounds
+        self._keep_unusual = keep_unusual
         self._earlier: dict[int, Played] = {}
         self._played = self._play(h, workspace)
         self.notes += tuple(usage(table, self._played.basis, self._modalities.encodings))
         self.notes += condensed(self._played.notes)
         self.notes += lighter_updates(self._played.decided, self._played.names.__getitem__)
         if self._rounds and not self._played.together:
-            self._rounds, able = 0, len(self._played.names)
+            self._rounds = 0
+            able = len(self._played.names)
             few = f"a round needs {fewest_updates(FEWEST_MEMBERS)} members that can train, and {able} can"
             if self._played.sat_out:
                 few = "too few members have a batch for a secure sum"
@@ -153,7 +159,8 @@ class Simulation:
 
     def with_keys(self, columns: Mapping[str, Sequence[Any]]) -> dict[str, list[Any]]:
         """Return table columns in which that of the series' names is split into the user's key columns."""
-        keys, series = self._names.keys, self._names.series
+        keys = self._names.keys
+        series = self._names.series
         if not keys or series not in columns:
             return {name: list(cells) for name, cells in columns.items()}
         parts = {name: self._frames.parts(name) for name in set(columns[series])}
@@ -287,15 +294,16 @@ class Simulation:
             InvalidValueError: too few rows are left to train on.
         """
         cutoffs = places(self.tested_rows, self.h)
-        played, panels = self._without(cutoffs[0]), self._table.panels
+        played = self._without(cutoffs[0])
+        panels = self._table.panels
         with progress_bar(len(panels) * len(cutoffs)) as tell:
             return against_rivals(
                 panels,
                 played.basis,
-                played.shared,
-                cutoffs,
-                self.h,
-                tell,
+                model=played.shared,
+                cutoffs=cutoffs,
+                h=self.h,
+                on_progress=tell,
                 baselines=baselines,
                 family=self._families,
                 executor=self.executor,
@@ -325,14 +333,16 @@ class Simulation:
         Raises:
             InvalidValueError: too few rows are left to train on.
         """
-        panels, steps = self._table.panels, checked_horizon(self.h if h is None else h)
+        panels = self._table.panels
+        steps = checked_horizon(self.h if h is None else h)
         stride = steps if step_size is None else checked_count("step_size", step_size)
         fitting = 1 + max(0, self.tested_rows - steps) // stride
         count = fitting if n_windows is None else checked_count("n_windows", n_windows)
         what = f"{len(panels):,} series, {steps:,} rows ahead in {count:,} windows, make {{}} forecasts"
         require_at_most(what, len(panels) * steps * count, MOST_FORECASTS, "ask for fewer windows")
         cutoffs = [steps + stride * number for number in reversed(range(count))]
-        levels, warn = checked_levels(level or ()), partial(warnings.warn, stacklevel=4)
+        levels = checked_levels(level or ())
+        warn = partial(warnings.warn, stacklevel=4)
         played = self._without(max(cutoffs[0], self.tested_rows))
         with progress_bar(len(panels) * count) as tell:
             columns = windows(
@@ -353,7 +363,8 @@ class Simulation:
     @property
     def refused(self) -> Any:
         """The refused members, with round and reason in words; a frame of the kind that was given."""
-        names, found = (self._of_members.names.series, "round", "reason"), refusals(self._played)
+        names = (self._of_members.names.series, "round", "reason")
+        found = refusals(self._played)
         return self._of_members.made(
             {name: [row[place] for row in found] for place, name in enumerate(names)}
         )
@@ -404,7 +415,8 @@ class Simulation:
     @cached_property
     def _tested(self) -> Backtest:
         """The errors by series and model; none where too few rows are left to train on."""
-        panels, rows = self._table.panels, self.tested_rows
+        panels = self._table.panels
+        rows = self.tested_rows
         try:
             played = self._without(rows)
         except InvalidValueError:
@@ -412,7 +424,7 @@ class Simulation:
         if self.trained_together and not played.together:
             return Backtest(self.h)
         with progress_bar(len(panels)) as tell:
-            return backtested(panels, played, self.h, rows, self.executor, tell)
+            return backtested(panels, played, h=self.h, rows=rows, executor=self.executor, on_progress=tell)
 
     @property
     def tested_rows(self) -> int:
@@ -438,7 +450,8 @@ class Simulation:
             )
         if df is None and X_df is None and not newer and steps <= self.h:
             return self._table
-        frames, known = self._frames, self._table.known
+        frames = self._frames
+        known = self._table.known
         rows = frames.joined(self._rows, df, X_df)
         asked = set() if df is None else {str(name) for name in frames.series(df)}
         series = [*{*frames.known, *asked}]

@@ -83,7 +83,8 @@ class NetworkRun(TaskRun):
 
     def sent(self, history: tuple[PastUpdate, ...]) -> Mapping[int, Update | VectorUpdate]:
         """Return the round's updates by index; a member whose client fails in any step sits the round out."""
-        basis, training = self.config.network, self.config.training
+        basis = self.config.network
+        training = self.config.training
         if basis is None or training is None or not training.gossip_steps:
             return super().sent(history)
         starts = [self.start(index, history, self.models[-1]) for index in range(len(self.members))]

@@ -146,7 +146,8 @@ class NetworkSimulation:
         """Return the last certified model as a client takes it."""
         if (own := self._student(member)) is not None:
             return own.parameters
-        model, read = self._played.model, self._played.shards.get
+        model = self._played.model
+        read = self._played.shards.get
         return to_arrays(self.basis.tensors, read_model(self.basis, model, read))
 
     def save(self, path: str | os.PathLike[str], member: object = None) -> None:
@@ -154,7 +155,8 @@ class NetworkSimulation:
         if (own := self._student(member)) is not None:
             own.save(Path(path))
             return
-        model, number = self._played.model, self.manifests()[-1].round
+        model = self._played.model
+        number = self.manifests()[-1].round
         write_safetensors(Path(path), self.basis, model, self._played.shards.get, round_number=number)
 
     def evaluate(self) -> pd.DataFrame:
@@ -221,7 +223,8 @@ def _founded(
     timeout: float | None,
 ) -> tuple[NetworkBasis, list[bytes], dict[str, Learner]]:
     """Return the basis that the first client gives, the genesis model's shards, and everybody's learner."""
-    founder, turns = next(iter(clients.values())), Turns(timeout)
+    founder = next(iter(clients.values()))
+    turns = Turns(timeout)
     if public is None:
         basis, shards = turns.run("get_parameters", lambda: found(founder, config=config))
         return (
@@ -249,7 +252,8 @@ def _notes(names: Sequence[str], played: PlayedRounds) -> Iterator[str]:
             continue
         for verdict in done.result.verdicts:
             if verdict.reason not in (Reason.ADMITTED, Reason.ABSENT):
-                who, why = f"{names[verdict.index]!r} was refused in", f"it {verdict.reason.words}"
+                who = f"{names[verdict.index]!r} was refused in"
+                why = f"it {verdict.reason.words}"
                 rounds.setdefault((who, why), []).append(str(done.number))
     for (who, why), numbers in rounds.items():
         yield f"{who} round {', '.join(numbers)}: {why}"

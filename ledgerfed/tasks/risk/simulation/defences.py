@@ -34,43 +34,71 @@ NEARLY_SEPARATED: Final = 0.98
 
 def defences_of(federation: RiskFederation) -> Defences:
     """Return what was done to the federation's last model."""
-    basis, rounds, cohorts = federation.basis, federation.rounds, [*federation.cohorts.values()]
-    config, last = federation.secure or risk_configuration(NAME, basis, len(cohorts)), rounds.decided[-1]
-    fitted = [task.cohort or own for own, task in zip(cohorts, federation.tasks.values(), strict=True)]
+    basis = federation.basis
+    rounds = federation.rounds
+    cohorts = [*federation.cohorts.values()]
+    config = federation.secure or risk_configuration(NAME, basis, len(cohorts))
+    last = rounds.decided[-1]
+    fitted = [task.cohort or cohort for cohort, task in zip(cohorts, federation.tasks.values(), strict=True)]
     if federation.secure is None:
         said = zip(published_cases(config, last), cohorts, fitted, strict=True)
-        members = tuple(_in_round(*member, basis) for member in said)
+        members = tuple(_in_round(cases, whole, used, basis) for cases, whole, used in said)
     else:
-        members = tuple(_in_sums(node, own, rounds.given.get(node, ())) for node, own in enumerate(cohorts))
+        members = tuple(
+            _in_sums(node, cohort, rounds.given.get(node, ())) for node, cohort in enumerate(cohorts)
+        )
     counts = [(cohorts[m.node], fitted[m.node]) for m in members if m.counted != 0]
     facts = _facts(basis, counts, in_floats(rounds.model).theta, is_masked=federation.secure is None)
-    return Defences(config, basis, last, rounds.model, rounds.fit, members, facts)
+    return Defences(
+        config=config,
+        basis=basis,
+        manifest=last,
+        model=rounds.model,
+        fit=rounds.fit,
+        members=members,
+        columns=facts,
+    )
 
 
-def _in_round(said: MemberCases, own: Cohort, fitted: Cohort, basis: RiskBasis) -> MemberCases:
+def _in_round(said: MemberCases, cohort: Cohort, fitted: Cohort, basis: RiskBasis) -> MemberCases:
     reasons = said.reasons
-    if why.SENT_NOTHING in reasons and shortage(own, basis):
+    if why.SENT_NOTHING in reasons and shortage(cohort, basis):
         reasons = (why.TOO_FEW_EVENTS,)
-    elif said.sent and len(fitted) < len(own):
+    elif said.sent and len(fitted) < len(cohort):
         reasons += (why.RARE_VALUES,)
-    return replace(said, cases=len(own), events=own.events, reasons=reasons)
+    return replace(said, cases=len(cohort), events=cohort.events, reasons=reasons)
 
 
-def _in_sums(node: int, own: Cohort, given: Sequence[Given]) -> MemberCases:
+def _in_sums(node: int, cohort: Cohort, given: Sequence[Given]) -> MemberCases:
     batches = [one for one in given if not one.for_units]
     if not batches:
-        return MemberCases(node, len(own), own.events, 0, 0.0, (why.SENT_NOTHING,))
+        return MemberCases(
+            node=node,
+            cases=len(cohort),
+            events=cohort.events,
+            sent=0,
+            counted=0.0,
+            reasons=(why.SENT_NOTHING,),
+        )
     if any(one.weight is None for one in batches):
-        return MemberCases(node, len(own), own.events)
-    sent, for_units = sum(one.cases for one in batches), len(batches) < len(given)
+        return MemberCases(node, len(cohort), cohort.events)
+    sent = sum(one.cases for one in batches)
+    for_units = len(batches) < len(given)
     reasons = {
         why.BOUNDS: sum(one.weight or 0 for one in batches) < 0.995 * sent,
         why.FIRST_BATCH: any(one.kept < 1 for one in batches),
         why.FOR_UNITS: for_units,
-        why.UNSENT: sent < len(own) and not for_units,
+        why.UNSENT: sent < len(cohort) and not for_units,
     }
     counted = sum((one.weight or 0) * one.kept for one in batches)
-    return MemberCases(node, len(own), own.events, sent, counted, tuple(filter(reasons.get, reasons)))
+    return MemberCases(
+        node=node,
+        cases=len(cohort),
+        events=cohort.events,
+        sent=sent,
+        counted=counted,
+        reasons=tuple(filter(reasons.get, reasons)),
+    )
 
 
 def _facts(
@@ -83,11 +111,13 @@ def _facts(
     marks = np.array([*map(read_mark, column_marks(design, rows, basis, 1))])
     sides = marks[:, 1:]
     if hidden.any():  # masking can hide a separation, and make one
-        true = _pooled(basis, [own.design for own, _ in members], [own for own, _ in members])
-        unmasked = np.array([*map(read_mark, column_marks(*true, basis, 1))])[:, 1:]
+        true_design, true_rows = _pooled(
+            basis, [cohort.design for cohort, _ in members], [cohort for cohort, _ in members]
+        )
+        unmasked = np.array([*map(read_mark, column_marks(true_design, true_rows, basis, 1))])[:, 1:]
         sides = np.where(np.isin(unmasked, (EVENTS, NON_EVENTS)).any(1, keepdims=True), unmasked, sides)
     has = design.present[:, modality_of_columns(basis)].T
-    usual = (x[own] for x, own in zip(design.X.T, has, strict=True))
+    usual = (x[present] for x, present in zip(design.X.T, has, strict=True))
     shown = np.array([(x != np.median(x)).sum() if len(x) else 0 for x in usual], np.float64)
     with_ones = np.c_[design.X, np.ones(len(design.X))]
     return ColumnFacts(
@@ -107,10 +137,10 @@ def _hidden(
     basis: RiskBasis, members: Sequence[tuple[Cohort, Cohort]], sent: Sequence[Design]
 ) -> Iterator[Floats]:
     """Yield for each member how many values [p] are recoded, or were left out with their cases for it."""
-    for (own, fitted), design in zip(members, sent, strict=True):
+    for (cohort, fitted), design in zip(members, sent, strict=True):
         recoded = (design.X != fitted.design.X).sum(0)
-        if len(fitted) < len(own):
-            recoded = np.maximum(recoded, (masked(own.design, basis).X != own.design.X).sum(0))
+        if len(fitted) < len(cohort):
+            recoded = np.maximum(recoded, (masked(cohort.design, basis).X != cohort.design.X).sum(0))
         yield recoded
 
 
@@ -119,7 +149,8 @@ def _pooled(
 ) -> tuple[Design, RiskRows]:
     design = Design(np.vstack([one.X for one in designs]), np.vstack([one.present for one in designs]))
     rows = [cohort.rows(basis) for cohort in cohorts]
-    events, at_risk = np.vstack([one.events for one in rows]), np.vstack([one.at_risk for one in rows])
+    events = np.vstack([one.events for one in rows])
+    at_risk = np.vstack([one.at_risk for one in rows])
     return design, RiskRows(design.X, events, at_risk)
 
 
@@ -131,6 +162,7 @@ def _separating(rows: RiskRows, theta: Floats) -> tuple[int, ...]:
     if auroc(y, rows.log_odds(theta)[:, 0]) < NEARLY_SEPARATED:
         return ()
     slopes = RiskRows.of(rows.X, y, np.ones(len(y)), 1).fit(1e-6)[:-1]
-    scores, sizes = rows.X @ slopes, np.abs(slopes) * rows.X.std(0)
+    scores = rows.X @ slopes
+    sizes = np.abs(slopes) * rows.X.std(0)
     is_separated = scores[y == 1].min() > scores[y == 0].max()
     return tuple(np.flatnonzero(sizes > sizes.max() / 10).tolist()) if is_separated else ()

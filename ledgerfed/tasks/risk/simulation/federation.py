@@ -117,7 +117,8 @@ class RiskFederation:
         models = {model.hash(): model for model in (*rounds.models, rounds.model)}
         kept = {m.round: (models[m.model], m.fit) for m in rounds.decided if m.fit and m.model in models}
         require_round(number, kept)
-        (model, fit), decided = kept[number], tuple(m for m in rounds.decided if m.round <= number)
+        model, fit = kept[number]
+        decided = tuple(m for m in rounds.decided if m.round <= number)
         return replace(self, rounds=replace(rounds, model=model, fit=fit, decided=decided), _predictors={})
 
     def predictor(self, member: str | None) -> Predictor:
@@ -134,7 +135,9 @@ class RiskFederation:
 
     def risks(self, member: str, design: Design, since_entry: Floats | None = None) -> Floats:
         """Return the risks [MODELS, n] that a member would give these cases."""
-        pooled, cases, parts = self._pooled, len(design.X), self.basis.parts
+        pooled = self._pooled
+        cases = len(design.X)
+        parts = self.basis.parts
         terms = intercept_terms(self.basis, since_entry, cases)
 
         def linear(X: Floats, theta: Floats) -> Floats:
@@ -150,24 +153,30 @@ class RiskFederation:
         )
 
     def _local(self, member: str) -> LocalFit:
-        cohort, task = self.cohorts[member], self.tasks[member]
+        cohort = self.cohorts[member]
+        task = self.tasks[member]
         is_same = task.cohort is cohort and not shortage(cohort, self.basis)
         return task.local if is_same else fit_alone(cohort, self.basis)
 
     @cached_property
     def _pooled(self) -> SharedModel:
         """The same model on everybody's true rows in one place, without limits, weights or rounding."""
-        basis, ridge, effect = self.basis, first_ridge(self.basis), self.rounds.fit.design_effect / ONE
-        model, theta = SharedModel(np.zeros(basis.width), np.eye(basis.width)), None
+        basis = self.basis
+        ridge = first_ridge(self.basis)
+        effect = self.rounds.fit.design_effect / ONE
+        model = SharedModel(np.zeros(basis.width), np.eye(basis.width))
+        theta = None
         for done in range(MOST_ROUNDS):
             rows = (c.rows(basis, completed(c.design, basis, model.precision)) for c in self.cohorts.values())
             steps = [
                 newton_step(own, basis, theta, units=1) for own in rows
             ]  # one unit: no intercept of its own
-            ridge, whole = choose_ridge(steps, basis, ridge, effect, done), total(steps)
+            ridge = choose_ridge(steps, basis, ridge, effect, done)
+            whole = total(steps)
             precision = whole.information + penalty_matrix(basis, ridge)
             theta = solved(precision, whole.moment)
-            move, model = theta - model.theta, SharedModel(theta, precision)
+            move = theta - model.theta
+            model = SharedModel(theta, precision)
             if move @ precision @ move < SETTLED * basis.width:
                 break
         return model

@@ -34,8 +34,8 @@ def require_senders(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> None:
 
 def for_fold(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> RiskBasis:
     """Return the basis for `cohorts` without a fold; if too few may send then, its limits shrink too."""
-    least = (max(1, limit * (FOLDS - 1) // FOLDS) for limit in (basis.min_events, basis.min_units))
-    return next((one for one in _laxer(basis, *least) if _are_enough(one, cohorts)), basis)
+    events, units = (max(1, limit * (FOLDS - 1) // FOLDS) for limit in (basis.min_events, basis.min_units))
+    return next((one for one in _laxer(basis, events, units) if _are_enough(one, cohorts)), basis)
 
 
 def _laxer(basis: RiskBasis, events: int, units: int) -> Iterator[RiskBasis]:

@@ -151,13 +151,15 @@ def simulate_risk(
         *_about(cohorts),
     ]
     warn(doubtful)
-    hostile, home = _attacks(attacks or {}, cohorts), Path(workspace) if workspace else None
+    hostile = _attacks(attacks or {}, cohorts)
+    home = Path(workspace) if workspace else None
     secure = hidden.configuration(basis, cohorts) if hidden else None
     with shown.steps() as tell:
         federation = RiskFederation.train(
             basis, cohorts, attacks=hostile, on_progress=tell, workspace=home, secure=secure
         )
-    done, names = defences_of(federation), [*cohorts]
+    done = defences_of(federation)
+    names = [*cohorts]
     changes = notes_on(done, lambda node: repr(names[node]))
     of_rounds = (*federation.rounds.notes, *_sat_out(federation))
     warn((*of_rounds, *(line for line in changes if isinstance(line, Grave))))
@@ -263,7 +265,8 @@ class RiskSimulation:
     @one_thread()
     def held_out(self, outcomes: Data | None = None, modalities: Mapping[str, Data] | None = None) -> HeldOut:
         """Return the risks that `compare` measures."""
-        federation, basis = self._federation, self.basis
+        federation = self._federation
+        basis = self.basis
         if outcomes is None:
             return self._cross_validated
         _, found, encoded = self._sites.tested(outcomes, modalities)

@@ -86,10 +86,10 @@ class Sites:
         found = labelled(
             data,
             tables,
-            basis.outcome,
-            basis.horizon,
-            basis.every,
-            member_col,
+            outcome=basis.outcome,
+            horizon=basis.horizon,
+            every=basis.every,
+            member_col=member_col,
             from_entry=bool(basis.knots),
             encodings=basis.encodings,
         )
@@ -122,7 +122,9 @@ class Sites:
             for m, modality in enumerate(self.basis.modalities)
         }
         have = {modality: {*members} - names for modality, names in lacking.items()}
-        return without_lacking(encodings, tables, encoded, cases.units, members, have)
+        return without_lacking(
+            encodings, tables, encoded=encoded, units=cases.units, members=members, have=have
+        )
 
     def _tables(self, modalities: Mapping[str, Data]) -> Tables:
         return read_tables(modalities, **self._columns, member_col=self.member_col)
@@ -136,16 +138,15 @@ class Sites:
         cases, given = as_asked(
             self.basis, settings.cases(self.basis, cases), self._given(modalities, settings), roles
         )
-        tables, members = self._tables(given), None
+        tables = self._tables(given)
+        members = None
         if cases is None:
             found, frame = latest_cases(tables.values(), **self._columns)
         else:
             found, members, frame = read_cases(cases, member_col=self.member_col, **self._columns)
-        log, columns = (
-            OwnLog.of(self.basis, self.data, has_same_ids=modalities is None),
-            (self.data.id_col, self.data.time_col),
-        )
-        found, assumed = with_entry(self.basis, found, cases, tables, log, columns)
+        log = OwnLog.of(self.basis, self.data, has_same_ids=modalities is None)
+        columns = (self.data.id_col, self.data.time_col)
+        found, assumed = with_entry(self.basis, found, given=cases, tables=tables, log=log, columns=columns)
         warn(assumed)
         return tables, found, self._features(tables, found, members, modalities or ()), members, frame
 

@@ -130,7 +130,8 @@ def play_transformer(
 def _who_trains(
     plan: ForecastPlan, members: Mapping[str, Sequence[Panel]]
 ) -> tuple[dict[str, Windows], list[str]]:
-    able, notes = {}, []
+    able = {}
+    notes = []
     for member, panels in members.items():
         try:
             able[member] = trainable(plan, panels)

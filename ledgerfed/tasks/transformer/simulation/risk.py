@@ -215,13 +215,16 @@ class RiskTransformerSimulation:
         """
         if round is not None:
             return replace(self, _played=self._played.until(round), _ensembles={}).predict(cases, modalities)
-        sites, parts = self._sites, []
+        sites = self._sites
+        parts = []
         tables, asked, encoded, members, frame = sites.encoded(cases, modalities)
         warn(doubts(sites.basis, tables, encoded))
         with sites.progress.work() as work:
             waveforms = self.network.waveforms(tables, asked, work)
         for member, chosen in sites.by_member(members, len(frame)):
-            ensemble, own, count = self._ensemble(member), encoded_of(encoded, chosen), int(chosen.sum())
+            ensemble = self._ensemble(member)
+            own = encoded_of(encoded, chosen)
+            count = int(chosen.sum())
             design = design_of(sites.basis, without(own, ensemble.left_out), count)
             columns = ensemble.columns(design, selected(waveforms, chosen))
             checked = checked_values(sites.basis, own, count, ensemble.left_out)
@@ -291,7 +294,8 @@ class RiskTransformerSimulation:
 
     def _ensemble(self, member: str | None) -> Ensemble:
         if member not in self._ensembles:
-            vector, own = self._played.vector(), self._examples.get(member or "")
+            vector = self._played.vector()
+            own = self._examples.get(member or "")
             self._ensembles[member] = Ensemble.of(own, vector) if own else Ensemble(self.network, vector)
         return self._ensembles[member]
 
