@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from time import time
 
+from ledgerfed.consensus import scheme_of
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.node.reporting import Progress
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel
-from ledgerfed.protocol.update import Exchange
 from ledgerfed.runtime.chain.devnet import own_chain
 from ledgerfed.simulation.federation import SimulatedFederation, SimulatedMember, simulated_tasks
 from ledgerfed.simulation.record import PlayedRound, PlayedRounds
@@ -61,7 +61,7 @@ class ChainRun:
 
     def _sent(self, manifest: Manifest) -> dict[int, int]:
         config = self.federation.file.config
-        if config.exchange is not Exchange.VECTOR:
+        if not scheme_of(config).has_shards:
             return {}
         fetch = self.federation.fetch
         evidence = RoundEvidence.from_bytes(fetch(manifest.evidence))

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol, cast
 
+from ledgerfed.consensus import scheme_of
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.deployment import deploy
 from ledgerfed.ledger.funding import grant
@@ -32,7 +33,6 @@ from ledgerfed.node.service import documents_of
 from ledgerfed.node.task import EveryRound, NodeTask, Summands
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.reputation import reputation_tree
-from ledgerfed.protocol.update import Exchange
 from ledgerfed.released import keep_released
 from ledgerfed.store import open_store
 from ledgerfed.store.chain_place import remember_chain
@@ -70,7 +70,8 @@ class TaskMember:
     def node_task(self, node: NodeContext) -> NodeTask:
         """Return the task as a node runs it; it is a `SumTask` where updates are hidden."""
         if node.chain.config.privacy is not None:
-            return summing(lambda _: Summands(cast("SumTask", self.task)))(node)
+            make_task = summing(lambda _: Summands(task=cast("SumTask", self.task)))
+            return make_task(node)
         if self.silent:
             return _Silent(node.chain, cast("Task", self.task))
         return EveryRound(node.chain, cast("Task", self.task))
@@ -106,7 +107,7 @@ class SimulatedFederation:
         for manifest in self.agents[0].manifests()[-1:]:
             for digest in documents_of(self.file.config, manifest, self.fetch):
                 self.fetch(digest)
-        if self.file.config.exchange is Exchange.VECTOR:
+        if scheme_of(self.file.config).has_shards:
             node = self.agents[0].node
             for done in node.chain.view.certified:
                 KeptShards(node.chain, node.fetcher, node.ports.blobs).has_round(done)
