@@ -4,13 +4,14 @@ from importlib import import_module
 
 import pytest
 from support.daily_series import daily
-from support.networks import tiny_clients, tiny_federation
+from support.networks import tiny_federation
 
 import ledgerfed as lf
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.neural.schedule import Schedule
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.tasks.forecast.defaults import configuration
+from ledgerfed.tasks.network.simulation.rounds import NetworkRun
 from ledgerfed.tasks.transformer.simulation import forecast
 
 pytestmark = pytest.mark.filterwarnings("ignore:ledgerfed.simulation:FutureWarning")
@@ -18,6 +19,11 @@ pytestmark = pytest.mark.filterwarnings("ignore:ledgerfed.simulation:FutureWarni
 
 def released(name):
     return import_module(f"ledgerfed.simulation.{name}")
+
+
+def model_after(rounds):
+    run = NetworkRun(*tiny_federation())
+    return [run.play() for _ in range(rounds)][-1].model
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +34,7 @@ def federation():
 def test_a_networks_rounds_in_memory():
     old, seen = released("network_run"), []
     played = old.play_in_memory(old.NetworkRun(*tiny_federation()), 2, lambda one, *_: seen.append(one))
-    assert played.model.hash().hex() == lf.simulate_network(tiny_clients(), 2).model_hash[2:]
+    assert played.model == model_after(2)
     assert isinstance(played, old.NetworkRounds)
     assert [one.number for one in seen if isinstance(one, old.NetworkRound)] == [1, 2]
 
@@ -39,7 +45,7 @@ def test_a_networks_rounds_on_a_ledger(tmp_path):
     config, learners, shards = tiny_federation()
     named = dict(zip("abcd", learners, strict=True))
     played = released("network_run").play_on_ledger(tmp_path, config, named, shards, 1, lambda *_: None)
-    assert played.model.hash().hex() == lf.simulate_network(tiny_clients(), 1).model_hash[2:]
+    assert played.model == model_after(1)
 
 
 def test_nodes_on_a_ledger_need_an_empty_workspace(tmp_path):

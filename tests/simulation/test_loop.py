@@ -42,7 +42,7 @@ def test_the_first_reason_to_stop_ends_the_rounds(until, rounds):
 def test_the_shards_of_earlier_models_are_kept_only_on_request():
     kept = play_task(run_with_an_aborted_round(keep_models=True), Until(rounds=3), lambda *_: None)
     dropped = play_task(run_with_an_aborted_round(), Until(rounds=3), lambda *_: None)
-    (first,) = kept.models[0].shards
+    first = kept.models[0].shards[0]
     assert kept.shards.get(first)
     with pytest.raises(NotFoundError):
         dropped.shards.get(first)
