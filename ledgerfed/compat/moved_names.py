@@ -111,6 +111,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
         "tasks.network.simulation.nodes": "NetworkMember",
     },
     "tables.member": {"tables.source": "Source"},
+    "tables.public_holidays": {"tables.countries": "require_country"},
     "tasks.forecast.refresh": {"tasks.forecast.refresh": "Renewing=ForecastRecord"},
     "tasks.forecast.sums": {"tasks.forecast.sums": "forecast_sums=NodeForecastSums"},
     "tasks.forecast.table_extent": {"tasks.forecast.table_extent": "Seen=TableHistory"},

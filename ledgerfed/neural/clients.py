@@ -115,6 +115,13 @@ def found(
         FitError: the client fails, or no federation can train its model.
     """
     named = CheckedClient(client, MAX_VALUES).named_arrays(round_config(config or {}, 0))
+    return basis_of(named, builtin=builtin, shard_size=shard_size)
+
+
+def basis_of(
+    named: Mapping[str, Array], *, builtin: str | None = None, shard_size: int = SHARD_SIZE
+) -> tuple[NetworkBasis, list[bytes]]:
+    """Return the basis and the shards of a model that begins with these arrays; raises as `found`."""
     try:
         tensors = tuple(Tensor(name, array.shape, array.dtype.name) for name, array in named.items())
         require_tensors(tensors)

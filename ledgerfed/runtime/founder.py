@@ -50,10 +50,11 @@ def run_founder(
     founder = read_founder(decided)
     tell, pause = control.tell, control.pause
     public = founder.public_rpc if public_rpc is None else public_url("--public-rpc", public_rpc)
-    require_table_spared(home, founder.source.place, *founder.places.values())
+    task = task_named(founder.task_name)
+    require_table_spared(home, founder.source.place, *founder.places.values(), task=task)
     _require_same_kind(home, founder)
     founder = replace(founder, source=replace(founder.source, keep_unusual=keep_unusual))
-    founder = task_named(founder.task_name).found(home, founder, tell)
+    founder = task.found(home, founder, tell)
     decisions = founder.decisions
     if decisions.privacy is not None or founder.client is not None:
         _tell_terms(home, decisions, tell)

@@ -1,4 +1,4 @@
-"""A country's public holidays as a future covariate, from the `holidays` package."""
+"""A country's public holidays as a future covariate."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from typing import Final
 
 import numpy as np
 
-from ledgerfed.errors import InvalidValueError
 from ledgerfed.exchange.basis import ANY, ChannelTerm
 from ledgerfed.limits import MOST_HORIZON
-from ledgerfed.series.arrays import Times
+from ledgerfed.released import keep_released
 from ledgerfed.series.frequency import DAY, WEEK, Frequency, Rule
 from ledgerfed.series.panel import Modality, Panel
+from ledgerfed.tables.countries import holidays_in
 from ledgerfed.tables.period_bounds import Periods
 
 CALENDAR: Final = "calendar"
@@ -24,11 +24,6 @@ PUBLIC_HOLIDAY: Final = ChannelTerm(CALENDAR, ("public holiday",), 0, ANY)
 def has_holidays(frequency: Frequency) -> bool:
     """Return whether holidays tell rows apart: nearly every month has one, and counted rows have no date."""
     return frequency.rule is not Rule.STEPS and frequency.period <= WEEK
-
-
-def require_country(country: str) -> None:
-    """Raise InvalidValueError unless the package knows this country, or region such as `DE-BY`."""
-    _days(country, 2000, 2000)
 
 
 def with_public_holidays(panel: Panel, country: str | None) -> Panel:
@@ -48,20 +43,9 @@ def _calendar(frequency: Frequency, first: np.datetime64, length: int, country: 
     starts = first + span * np.arange((length + 2 * MOST_HORIZON) * frequency.period // (span * DAY) + 2)
     earliest = starts - (span - 1) * Periods.dated(frequency, first).closing
     years = (int(day.astype("datetime64[Y]").astype(int)) + 1970 for day in (earliest[0], starts[-1] + span))
-    days = _days(country, *years) if country else starts[:0]
+    days = holidays_in(country, *years) if country else starts[:0]
     marks = np.searchsorted(days, earliest + span) > np.searchsorted(days, earliest)
     return Modality(CALENDAR, PUBLIC_HOLIDAY.channels, starts, marks[:, None].astype(float), known_ahead=True)
 
 
-@lru_cache(maxsize=64)
-def _days(country: str, first_year: int, last_year: int) -> Times:
-    import holidays
-
-    nation, _, region = str(country).strip().upper().partition("-")
-    try:
-        found = holidays.country_holidays(nation, region or None, range(first_year, last_year + 1))
-    except NotImplementedError as error:
-        raise InvalidValueError(
-            f"no public holidays are known for {country!r}; give an ISO 3166 code such as DE or DE-BY"
-        ) from error
-    return np.array(sorted(found), "datetime64[D]")
+keep_released(__name__)

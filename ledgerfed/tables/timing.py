@@ -14,7 +14,7 @@ import numpy as np
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.series.frequency import DAY, HOUR, WEEK, Frequency, Rule
 from ledgerfed.series.zones import Zone
-from ledgerfed.tables.public_holidays import require_country
+from ledgerfed.tables.countries import require_country
 
 if TYPE_CHECKING:
     import pandas as pd

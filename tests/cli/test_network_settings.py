@@ -10,6 +10,7 @@ import pytest
 from support.networks import tiny_federation
 from support.node_processes import called, write_tables
 
+from ledgerfed.compat.python.founding import require_suitable
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.door_note import DoorNote
 from ledgerfed.membership.epochs import resized
@@ -22,7 +23,6 @@ from ledgerfed.protocol.score import ONE
 from ledgerfed.runtime.storage.directory import Startup, remember, remembered
 from ledgerfed.runtime.storage.member_record import MemberData
 from ledgerfed.tables.source import Source
-from ledgerfed.tasks.network.own_learners import require_suitable
 from ledgerfed.tasks.network.settings import NetworkDecisions
 
 FILE = Path("federation.toml")

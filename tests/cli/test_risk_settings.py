@@ -10,8 +10,8 @@ from support.node_processes import called
 from support.risk_files import tables, write_site
 
 from ledgerfed.membership.settings_file import read_founder
+from ledgerfed.membership.task import settings_class
 from ledgerfed.runtime.progress import CallbackReporter
-from ledgerfed.tasks.network.settings import decisions_class
 from ledgerfed.tasks.risk.founding import settled_basis
 from ledgerfed.tasks.risk.settings import RiskDecisions
 
@@ -69,7 +69,7 @@ def test_units_given_by_hand_are_the_ones_that_partners_get_and_no_file_is_named
     basis = basis_now()
     assert {(column.centre, column.scale) for column in basis.columns} == {("50", "20")}
     sent = RiskDecisions("wards", "y", 4, basis).document()
-    assert decisions_class(sent).from_document(sent).basis == basis
+    assert settings_class(sent).from_document(sent).basis == basis
     assert ".csv" not in str(sent)
 
 

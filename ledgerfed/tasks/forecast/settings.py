@@ -17,8 +17,9 @@ from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.hashing import require_range
 from ledgerfed.released import keep_positions
 from ledgerfed.series.frequency import YEAR, Frequency, Rule
+from ledgerfed.tables.countries import require_country
 from ledgerfed.tables.dataframe import KNOWN
-from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY, has_holidays, require_country
+from ledgerfed.tables.public_holidays import PUBLIC_HOLIDAY, has_holidays
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.defaults import configuration, forecast_privacy
 

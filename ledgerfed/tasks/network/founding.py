@@ -7,7 +7,7 @@ founding that was interrupted keeps its own: its contract may be paid for.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -20,7 +20,8 @@ from ledgerfed.ledger.deployment import KEPT
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.vector_plan import NetworkPlan
-from ledgerfed.neural.clients import ClientLearner, found
+from ledgerfed.neural.client_calls import Array
+from ledgerfed.neural.clients import ClientLearner, basis_of, found
 from ledgerfed.neural.distillation import found_distillation
 from ledgerfed.neural.public_set import read_public
 from ledgerfed.neural.vectors import read_model
@@ -42,6 +43,12 @@ class Genesis:
     basis: NetworkBasis
     shards: tuple[bytes, ...]
     seconds: float = 0.0
+
+    @classmethod
+    def of(cls, arrays: Mapping[str, Array]) -> Genesis:
+        """Return the genesis of a vector that is these named arrays, one after the other."""
+        basis, shards = basis_of(arrays)
+        return cls(basis, tuple(shards))
 
 
 def client_genesis(

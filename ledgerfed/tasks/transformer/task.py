@@ -29,7 +29,6 @@ from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.runtime.storage.member_record import MemberData, continued
 from ledgerfed.runtime.task import Recorder, Seat, Site
-from ledgerfed.tasks.any_risk import open_any_risk
 from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files
 from ledgerfed.tasks.forecast.founding import with_encodings
 from ledgerfed.tasks.forecast.member import open_node
@@ -42,10 +41,12 @@ from ledgerfed.tasks.network.settings import NetworkDecisions
 from ledgerfed.tasks.network.task import NetworkTraining
 from ledgerfed.tasks.products import inputs_of, is_risk, product_of
 from ledgerfed.tasks.risk.founding import about_units
+from ledgerfed.tasks.risk.member import require_risk_node
 from ledgerfed.tasks.risk.settings import RiskPlan
 from ledgerfed.tasks.risk.task import refuse_family
 from ledgerfed.tasks.transformer.founding import file_lines, read_file, transformer_founder, used_places
 from ledgerfed.tasks.transformer.inputs import inputs_for
+from ledgerfed.tasks.transformer.risk_member import TransformerRiskMember
 
 NEEDS_TORCH: Final = "the built-in Transformer needs PyTorch; install ledgerfed with the extra `torch`"
 
@@ -122,7 +123,7 @@ class TransformerTraining(NetworkTraining):
             site,
             source=settings.source_of(site.source.resolved()),
             modalities=resolved_places(site.modalities),
-            options=settings.startup_options(),
+            options={"family": "auto", **site.options, **settings.startup_options()},
         )
 
     def check_again(self, site: Site, config: FederationConfig) -> None:
@@ -145,7 +146,10 @@ class TransformerTraining(NetworkTraining):
         return *super().describe_files(names), *describe_forecasts(names)
 
     def open(self, home: Path) -> object:
-        return open_any_risk(home) if is_risk(home) else open_node(home)
+        if not is_risk(home):
+            return open_node(home)
+        require_risk_node(home)
+        return TransformerRiskMember(home)
 
 
 def transformer_worker(home: Path, client: OwnClient, builtin: str, data: MemberData) -> WorkerClient:
