@@ -90,7 +90,11 @@ def _default(value: object) -> str:
 def _decisions() -> str:
     forecast = Founder(DECISIONS, "north", Source("north.csv", DECISIONS.target), "localhost", 9100)
     risk = Founder(
-        *(RiskDecisions("wards", "y", 4), "north", Source("outcomes.csv"), "localhost", 9100),
+        RiskDecisions(name="wards", target="y", members=4),
+        member="north",
+        source=Source("outcomes.csv"),
+        host="localhost",
+        port=9100,
         modalities={"labs": ModalitySettings("labs.csv")},
     )
     labs = Encoding("labs", "window", {"statistics": ["last", "mean"], "variables": ["lactate", "urea"]})

@@ -68,7 +68,7 @@ def test_units_given_by_hand_are_the_ones_that_partners_get_and_no_file_is_named
     FILE.write_text(BY_HAND + "units = {age = [50, 20]}\n")
     basis = basis_now()
     assert {(column.centre, column.scale) for column in basis.columns} == {("50", "20")}
-    sent = RiskDecisions("wards", "y", 4, basis).document()
+    sent = RiskDecisions(name="wards", target="y", members=4, basis=basis).document()
     assert settings_class(sent).from_document(sent).basis == basis
     assert ".csv" not in str(sent)
 

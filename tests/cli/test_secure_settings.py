@@ -191,7 +191,7 @@ def test_a_partner_refuses_a_federation_that_hides_less_than_it_was_told(lie: st
     real = replace(secure, privacy=SecureSettings(holders=4) if lie == "fewer holders" else None)
     told = real if lie == "open terms" else secure
     welcome = join_client.Welcome("member", told, "http://127.0.0.1:1", file_of(real))
-    monkeypatch.setattr(join_client, "ask", lambda *_: welcome)
+    monkeypatch.setattr(join_client, "ask", lambda *_, **__: welcome)
     events: list[lf.NodeEvent] = []
     with pytest.raises(ConfigurationError, match=r"sends nothing|Nothing was sent"):
         lf.join(

@@ -6,6 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from node.conftest import configuration
+from support.founding_settings import DECISIONS
 
 from ledgerfed.membership.consent import UNKNOWN, Consent, TermsFile
 from ledgerfed.membership.secure_defaults import with_privacy
@@ -13,7 +14,6 @@ from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.protocol.noise import Noise
 from ledgerfed.protocol.privacy import SecureSum
 from ledgerfed.replay.epochs import Epoch
-from ledgerfed.tasks.forecast.settings import Decisions
 
 SEVEN = tuple(range(7))
 CONFIG = with_privacy(configuration(depth=4, committee=SEVEN, min_updates=6), SecureSum())
@@ -119,7 +119,7 @@ def test_a_member_that_cannot_learn_its_first_terms_is_asked():
 
 
 def test_a_newcomer_is_told_the_min_series_in_force():
-    founded = Decisions("wards", "pulse", "", 86_400, (), (), 200, 7, 86_400, 4, min_series=5)
+    founded = replace(DECISIONS, members=4, min_series=5)
     lowered = replace(founded.configuration(4, 1.0), min_series=2)
     assert founded.in_force(lowered, 4).configuration(4, 1.0) == lowered
 

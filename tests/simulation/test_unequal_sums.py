@@ -74,7 +74,9 @@ def founded(machines, members=7, **settings):
     """Return the terms of a founder with so many machines, as its node makes them."""
     basis = risk_basis()
     basis = replace(basis, columns=(replace(basis.columns[0], coarse=True), *basis.columns[1:]))
-    decisions = RiskDecisions("plants", "failed", members, basis, privacy=SecureSettings(**settings))
+    decisions = RiskDecisions(
+        name="plants", target="failed", members=members, basis=basis, privacy=SecureSettings(**settings)
+    )
     config = decisions.sized(50 * machines, machines, 10 * machines).configuration(members, 1.0)
     return config.privacy.min_cases, config.min_updates, config.privacy.shared_units
 

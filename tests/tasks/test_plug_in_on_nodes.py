@@ -84,7 +84,8 @@ def test_a_plug_in_is_founded_joined_run_and_audited(nodes, installed, monkeypat
     assert "runs the task 'means'" in refusal("forecast --dir west")
     assert json.loads(done("status --dir west --json"))["task"] == "means"
 
-    monkeypatch.setattr(task, "_registered", task.cache(tuple))  # an auditor has no plug-in
+    monkeypatch.setattr(task, "entry_points", lambda **_: ())  # an auditor needs no task
+    task._registered.cache_clear()
     done("audit export --dir north -o bundle.zip")
     said = done("audit verify bundle.zip")
     assert "VERIFIED" in said

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator
-from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -13,7 +12,8 @@ from released.lister.names import MISSING, exported, find
 
 from ledgerfed.errors import LedgerFedError
 
-PACKAGES = ("ledgerfed", "ledgerfed_api", "chain_devnet")
+PUBLIC = ("ledgerfed", "ledgerfed.tasks.interface")
+"""The modules whose names docs/python.md lists."""
 
 
 def import_facts(paths: Iterable[str]) -> Facts:
@@ -22,17 +22,15 @@ def import_facts(paths: Iterable[str]) -> Facts:
 
 
 def all_paths() -> Iterator[str]:
-    """Yield every public module, and each public name that it defines or lists in `__all__`."""
-    for package in PACKAGES:
-        root = Path(import_module(package).__path__[0])
-        for file in root.rglob("*.py"):
-            parts = [part for part in file.relative_to(root).with_suffix("").parts if part != "__init__"]
-            if not any(part.startswith("_") for part in parts):
-                module = ".".join([package, *parts])
-                listed = () if _lacks_torch(module) else getattr(find(module), "__all__", ())
-                names = {*_defined(ast.parse(file.read_bytes())), *listed}
-                yield module
-                yield from (f"{module}:{name}" for name in names if name[0] != "_")
+    """Yield the documented modules and their names; the snapshots of earlier releases keep their own."""
+    for module in PUBLIC:
+        yield module
+        yield from (f"{module}:{name}" for name in public_names(module))
+
+
+def public_names(module: str) -> list[str]:
+    """Return what a documented module offers."""
+    return dir(find(module)) if module == "ledgerfed" else list(find(module).__all__)
 
 
 def home_paths() -> Iterator[str]:
