@@ -183,7 +183,9 @@ MOVED: Final = {
     "runtime.handovers": "runtime.members.handovers",
     "runtime.indexing": "runtime.storage.indexing",
     "runtime.init": "commands.init compat.python.founding",
-    "runtime.init_options": "runtime.proposal commands.init_options tasks.risk.founding",
+    "runtime.init_options": (
+        "runtime.proposal commands.init_options tasks.risk.founding compat.python.founding"
+    ),
     "runtime.inputs": "runtime.storage.inputs",
     "runtime.inviting": "runtime.members.inviting",
     "runtime.kept_models": "tasks.forecast.kept_models",

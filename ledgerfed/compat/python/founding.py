@@ -45,6 +45,7 @@ from ledgerfed.tasks.transformer.task import TransformerTraining, transformer_wo
 
 AnyDecisions = Decisions | RiskDecisions | NetworkDecisions
 decisions_class = settings_class
+Wanted = InitOptions
 
 
 def task_of(config: FederationConfig) -> str:
