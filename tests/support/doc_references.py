@@ -118,7 +118,7 @@ class Repository:
         self.records = {int(m[1]) for page in self.pages if (m := re.match(r"docs/adr/(\d+)-", page))}
         self.targets = set(" ".join(re.findall(r"^([a-z][\w -]*):", self.text("Makefile"), re.M)).split())
         studies = self._released("evaluate_studies", "MOVED") | self._released("evaluate_studies", "REPLACED")
-        self.moved = self._released("modules", "MOVED") | {f"evaluation.{name}" for name in studies}
+        self.moved = self._released("moved_modules", "MOVED") | {f"evaluation.{name}" for name in studies}
         self.packages = {name.partition(".")[0] for name in self.moved} | {
             name.removeprefix(base).removesuffix("/__init__.py")
             for name in self.files
