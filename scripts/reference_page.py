@@ -18,8 +18,9 @@ from support.founding_settings import DECISIONS
 from typer.main import get_command
 
 from ledgerfed.cli.app import EPILOG, app
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import ModalitySettings
-from ledgerfed.membership.settings_file import Founder, write_founder
+from ledgerfed.membership.settings_file import write_founder
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.risk.settings import RiskDecisions

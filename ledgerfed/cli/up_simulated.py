@@ -26,8 +26,9 @@ from ledgerfed.cli.process import until_told
 from ledgerfed.cli.progress import PLAIN
 from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.files import require_spared, write_whole
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitees import GuestBook, invited
-from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
+from ledgerfed.membership.settings_file import read_founder, write_founder
 from ledgerfed.membership.table_options import valid_source
 from ledgerfed.protocol.task import BUILT_IN
 from ledgerfed.runtime.members.inviting import founders_url

@@ -58,7 +58,7 @@ def write_task_settings(
         options=options,
         tell=tell,
     )
-    return write_proposal(task, request)
+    return write_proposal(task.propose, request)
 
 
 def _implied_task(wanted: InitOptions, source: Source, options: Mapping[str, Any]) -> str:

@@ -1,22 +1,26 @@
-"""The parts of `federation.toml` that a task reads and writes; `settings_file` does the rest."""
+"""A founder's `federation.toml` as values, and the parts of it that a task reads and writes."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.modality_tables import ModalitySettings, spelled
+from ledgerfed.membership.modality_tables import (
+    ModalitySettings,
+    Places,
+    spelled,
+)
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.secure_settings import AUTO, SecureSettings, mode_of
+from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.table_options import OPTIONS
+from ledgerfed.network import Links
 from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.task import task_in_settings
 from ledgerfed.tables.source import Source
-
-if TYPE_CHECKING:
-    from ledgerfed.membership.settings import Settings
 
 NO_TABLE: Final = Source("")
 """The source of a member whose own code reads its data."""
@@ -71,7 +75,7 @@ class FounderFile:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Chosen:
-    """What a task has read from a founder's file; the fields are those of `settings_file.Founder`."""
+    """What a task has read from a founder's file; the fields are those of `Founder`."""
 
     decisions: Settings
     source: Source
@@ -110,3 +114,65 @@ def privacy_lines(privacy: SecureSettings | None, template: str = MIN_CASES) -> 
     values = {name: spelled(value or AUTO) for name, value in asdict(privacy).items()}
     decimals = {name: text for name in ("epsilon", "delta") if (text := getattr(privacy, name))}
     return mode + (_SECURE + template).format_map(values | decimals)
+
+
+@dataclass(frozen=True, slots=True)
+class Founder:
+    """The founder's `federation.toml`: the decisions, the founder's member name, its data source, its
+    address, the addresses of further nodes to connect to (`peers`), and the model family of its node.
+
+    `public_rpc` and `public_anchor_chain` are what partners are told (`ledger.endpoint.for_partners`).
+    `modalities` are the `[modalities.NAME]` tables. `private` is None where the file leaves it to the
+    directory (`runtime.storage.closing`). `plan` is what the founder writes for its task and sends to nobody.
+    `client` names its own code and options. `inputs` are the settings of another task, whose files it reads.
+    """
+
+    decisions: Settings
+    member: str
+    source: Source
+    host: str
+    port: int
+    peers: tuple[str, ...] = ()
+    family: str = AUTO
+    public_rpc: str | None = None
+    public_anchor_chain: str | None = None
+    modalities: Mapping[str, ModalitySettings] = field(default_factory=dict)
+    plan: Any = None
+    private: bool | None = None
+    client: OwnClient | None = None
+    inputs: Settings | None = None
+
+    @property
+    def task(self) -> str:
+        """The setting `task`."""
+        return str(task_in_settings(dict(self.decisions.CONSTANTS)))
+
+    @property
+    def task_name(self) -> str:
+        """The name under which the founder's task is registered."""
+        return self.decisions.task_name(self.inputs)
+
+    @property
+    def product(self) -> str:
+        """What members get: the task of the `inputs`, or else `task`."""
+        return self.task if self.inputs is None else self.inputs.task_name()
+
+    @property
+    def places(self) -> Places:
+        """The founder's own file of each modality that has one."""
+        return {name: one.data for name, one in self.modalities.items() if one.data}
+
+    @property
+    def links(self) -> Links:
+        """Which nodes the founder's node connects to."""
+        return Links(self.decisions.topology, self.decisions.degree, self.peers)
+
+    @property
+    def url(self) -> str:
+        """The URL where partners ask to join, unless the directory is private."""
+        return f"http://{self.at(0)}"
+
+    def at(self, further: int) -> str:
+        """Return this machine's address as HOST:PORT, with the port number raised by `further`."""
+        host = f"[{self.host}]" if ":" in self.host else self.host
+        return f"{host}:{self.port + further}"

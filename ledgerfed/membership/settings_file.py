@@ -11,36 +11,30 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, shown_url
 from ledgerfed.files import read_toml, write_whole
 from ledgerfed.ledger.endpoint import is_endpoint
-from ledgerfed.membership.founder_file import FAMILY, FounderFile, setting_lines, spelled_values
+from ledgerfed.membership.founder_file import FAMILY, Founder, FounderFile, setting_lines, spelled_values
 from ledgerfed.membership.modality_tables import (
-    ModalitySettings,
-    Places,
     file_text,
     modality_text,
     read_modalities,
     spelled,
 )
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.secure_settings import SETTINGS, SecureSettings
+from ledgerfed.membership.secure_settings import AUTO, SETTINGS, SecureSettings
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.table_options import OPTIONS, valid_source
 from ledgerfed.membership.task import TaskSettings, load_task
-from ledgerfed.network import Links
 from ledgerfed.network.links import contact
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.task import task_in_settings
 from ledgerfed.released import keep_released
-from ledgerfed.tables.source import Source
 
-_AUTO: Final = "auto"
 _PUBLIC: Final = ("public_rpc", "public_anchor_chain")
 _OF_EVERY_TASK: Final = ("task", "own", "modalities", "private", *SETTINGS, *field_names(OwnClient))
 _LATER: Final = "; correct the unknown keys, or upgrade ledgerfed if a later release wrote them"
@@ -65,68 +59,6 @@ member = {member}  # its name among the members
 address = {address}  # where partners reach this machine; the next two ports are used too
 peers = {peers}  # addresses of other members that this node dials besides, such as "south.example:9100"
 """
-
-
-@dataclass(frozen=True, slots=True)
-class Founder:
-    """The founder's `federation.toml`: the decisions, the founder's member name, its data source, its
-    address, the addresses of further nodes to connect to (`peers`), and the model family of its node.
-
-    `public_rpc` and `public_anchor_chain` are what partners are told (`ledger.endpoint.for_partners`).
-    `modalities` are the `[modalities.NAME]` tables. `private` is None where the file leaves it to the
-    directory (`runtime.storage.closing`). `plan` is what the founder writes for its task and sends to nobody.
-    `client` names its own code and options. `inputs` are the settings of another task, whose files it reads.
-    """
-
-    decisions: Settings
-    member: str
-    source: Source
-    host: str
-    port: int
-    peers: tuple[str, ...] = ()
-    family: str = _AUTO
-    public_rpc: str | None = None
-    public_anchor_chain: str | None = None
-    modalities: Mapping[str, ModalitySettings] = field(default_factory=dict)
-    plan: Any = None
-    private: bool | None = None
-    client: OwnClient | None = None
-    inputs: Settings | None = None
-
-    @property
-    def task(self) -> str:
-        """The setting `task`."""
-        return str(task_in_settings(dict(self.decisions.CONSTANTS)))
-
-    @property
-    def task_name(self) -> str:
-        """The name under which the founder's task is registered."""
-        return self.decisions.task_name(self.inputs)
-
-    @property
-    def product(self) -> str:
-        """What members get: the task of the `inputs`, or else `task`."""
-        return self.task if self.inputs is None else self.inputs.task_name()
-
-    @property
-    def places(self) -> Places:
-        """The founder's own file of each modality that has one."""
-        return {name: one.data for name, one in self.modalities.items() if one.data}
-
-    @property
-    def links(self) -> Links:
-        """Which nodes the founder's node connects to."""
-        return Links(self.decisions.topology, self.decisions.degree, self.peers)
-
-    @property
-    def url(self) -> str:
-        """The URL where partners ask to join, unless the directory is private."""
-        return f"http://{self.at(0)}"
-
-    def at(self, further: int) -> str:
-        """Return this machine's address as HOST:PORT, with the port number raised by `further`."""
-        host = f"[{self.host}]" if ":" in self.host else self.host
-        return f"{host}:{self.port + further}"
 
 
 def require_new(path: Path) -> None:
@@ -205,7 +137,7 @@ def _founder(task: TaskSettings, file: FounderFile) -> Founder:
         host=host,
         port=port,
         peers=_peers(own),
-        family=str(own.get("family", _AUTO)),
+        family=str(own.get("family", AUTO)),
         public_rpc=public_url("public_rpc", own.get("public_rpc")),
         public_anchor_chain=public_url("public_anchor_chain", own.get("public_anchor_chain")),
         modalities=file.modalities,
@@ -221,7 +153,7 @@ def _without_replaced_family(text: str) -> str:
 
     Earlier releases wrote no family, so programs add that line, and TOML allows a key once.
     """
-    default = FAMILY.format(spelled(_AUTO)).rstrip()
+    default = FAMILY.format(spelled(AUTO)).rstrip()
     several = len(re.findall(r"^\s*family\s*=", text, re.MULTILINE)) > 1
     return text.replace(default, f"# {default}", 1) if several else text
 

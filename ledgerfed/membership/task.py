@@ -20,8 +20,8 @@ from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.task import BUILT_IN, task_in_settings
 
 if TYPE_CHECKING:
+    from ledgerfed.membership.founder_file import Founder
     from ledgerfed.membership.settings import Settings
-    from ledgerfed.membership.settings_file import Founder
     from ledgerfed.protocol.configuration import FederationConfig
 
 GROUP: Final = "ledgerfed.tasks"

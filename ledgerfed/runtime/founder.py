@@ -9,10 +9,11 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.ledger.fitness import require_fit
 from ledgerfed.ledger.rpc import JsonRpc, pausing_by
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitees import GuestBook
 from ledgerfed.membership.secure_settings import NEW_FEDERATION, hides_less, mode_of
 from ledgerfed.membership.settings import Settings
-from ledgerfed.membership.settings_file import Founder, public_url, read_founder
+from ledgerfed.membership.settings_file import public_url, read_founder
 from ledgerfed.membership.task import of_another_task
 from ledgerfed.runtime.chain.access import ChainAccess, await_chain, block_seconds_in
 from ledgerfed.runtime.control import Control

@@ -33,8 +33,8 @@ from ledgerfed.membership.federation_file import (
     FederationFile,
     write_federation_file,
 )
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.settings import Settings
-from ledgerfed.membership.settings_file import Founder
 from ledgerfed.network import Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey

@@ -15,9 +15,9 @@ from ledgerfed.network import Links
 from ledgerfed.node.task import TaskMaker
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import Startup, own_signer
 from ledgerfed.runtime.storage.member_record import MemberData
-from ledgerfed.runtime.task import Site
 
 
 @dataclass(frozen=True, slots=True)

@@ -31,6 +31,7 @@ from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.progress import Reporter, tell_privacy
+from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import (
     BLOCK_SECONDS,
     JOINED,
@@ -46,7 +47,7 @@ from ledgerfed.runtime.storage.directory import (
     startup_of,
 )
 from ledgerfed.runtime.storage.inputs import require_table_spared
-from ledgerfed.runtime.task import Site, task_for
+from ledgerfed.runtime.task import task_for
 from ledgerfed.store.privacy import keep_private
 from ledgerfed.tables.source import Source
 

@@ -2,26 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from ledgerfed.files import require_spared
 from ledgerfed.membership.first_names import own_name
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import Places, resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.settings import Settings
-from ledgerfed.membership.settings_file import Founder, require_new, write_founder
+from ledgerfed.membership.settings_file import require_new, write_founder
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import FOUNDER_PORTS, free_ports
 from ledgerfed.tables.read import files_of
 from ledgerfed.tables.source import Source
-
-if TYPE_CHECKING:
-    from ledgerfed.runtime.task import Task
 
 _HOST: Final = "127.0.0.1"
 
@@ -31,7 +29,7 @@ class Request:
     """The arguments of `init`: the `file` to write, for a federation of so many `members`.
 
     `name` is None unless the founder chose one. `source`, `modalities`, `client` and `options` are as in
-    `runtime.task.Site`.
+    `runtime.site.Site`.
     """
 
     file: Path
@@ -86,7 +84,7 @@ class Written:
     choices: tuple[str, ...]
 
 
-def write_proposal(task: Task, request: Request) -> Written:
+def write_proposal(propose: Callable[[Request], Proposal], request: Request) -> Written:
     """Write the settings that a task proposes.
 
     Raises:
@@ -95,7 +93,7 @@ def write_proposal(task: Task, request: Request) -> Written:
     """
     file = request.file
     require_writable(file, request.source, request.modalities)
-    proposal = task.propose(request)
+    proposal = propose(request)
     founder = proposal.founder
     if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
         founder = _with_absolute_paths(founder)

@@ -9,8 +9,9 @@ from ledgerfed.errors import ConfigurationError
 from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership.door_note import read_door_note
 from ledgerfed.membership.federation_file import FOUNDED
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.settings_file import Founder, read_founder
+from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.network.peer import peer_url
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.node import run_node

@@ -10,9 +10,9 @@ Rules:
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
@@ -21,9 +21,8 @@ from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.task import TaskSettings, load_task, task_of_federation
 
 if TYPE_CHECKING:
-    from ledgerfed.membership.modality_tables import Places
+    from ledgerfed.membership.founder_file import Founder
     from ledgerfed.membership.settings import Settings
-    from ledgerfed.membership.settings_file import Founder
     from ledgerfed.node.agent import NodeAgent
     from ledgerfed.node.context import NodeContext
     from ledgerfed.node.reporting import Progress
@@ -32,23 +31,7 @@ if TYPE_CHECKING:
     from ledgerfed.protocol.manifest import Manifest
     from ledgerfed.runtime.progress import Reporter
     from ledgerfed.runtime.proposal import Proposal, Request
-    from ledgerfed.tables.source import Source
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Site:
-    """What one member brings to a task.
-
-    `home` is its node's directory, `source` its table and `modalities` its further files. `client` names its
-    own code, and has its `--option`s. `options` are those that only some tasks take, such as `family`.
-    """
-
-    home: Path
-    source: Source
-    tell: Reporter
-    modalities: Places = field(default_factory=dict)
-    client: OwnClient = field(default_factory=OwnClient)
-    options: Mapping[str, Any] = field(default_factory=dict)
+    from ledgerfed.runtime.site import Site
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -14,9 +14,10 @@ from support.founding_settings import DECISIONS
 from support.node_processes import called
 from support.ports import reserved_port
 
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.join_server import Host, reception
-from ledgerfed.membership.settings_file import Founder, write_founder
+from ledgerfed.membership.settings_file import write_founder
 from ledgerfed.runtime.storage.directory import held, own_signer
 from ledgerfed.tables.source import Source
 

@@ -14,7 +14,8 @@ from support.monthly_tables import monthly
 import ledgerfed as lf
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.exchange import Basis
-from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
+from ledgerfed.membership.founder_file import Founder
+from ledgerfed.membership.settings_file import read_founder, write_founder
 from ledgerfed.network import Links
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.configuration import FederationConfig

@@ -10,8 +10,9 @@ from support.founding_settings import DECISIONS
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.defaults import WINDOWS
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.settings import MOST_FOUNDERS, MOST_MEMBERS, windows
-from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
+from ledgerfed.membership.settings_file import read_founder, write_founder
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.settings import Decisions
 

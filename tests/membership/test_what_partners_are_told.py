@@ -15,11 +15,12 @@ from support.node_processes import called
 
 from ledgerfed.errors import ConfigurationError, NewerVersionError
 from ledgerfed.ledger.keys import demo_key
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitation import Invitation, write_answer, write_question
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.join_client import ask
 from ledgerfed.membership.join_server import Host
-from ledgerfed.membership.settings_file import Founder, read_founder, write_founder
+from ledgerfed.membership.settings_file import read_founder, write_founder
 from ledgerfed.tables.source import Source
 
 pytestmark = pytest.mark.integration

@@ -18,11 +18,12 @@ from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.door_note import DoorNote, read_door_note, write_door_note
 from ledgerfed.membership.door_notices import DoorNotice, Expected, write_notices
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitation import Invitation, node_document, write_question
 from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.join_client import ask
 from ledgerfed.membership.join_server import ASKED, MEMBER, reception
-from ledgerfed.membership.settings_file import Founder, write_founder
+from ledgerfed.membership.settings_file import write_founder
 from ledgerfed.network import Links, Peer
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.federation import Federation

@@ -20,7 +20,8 @@ from ledgerfed.cli.app import run
 from ledgerfed.cli.progress import TerminalReporter
 from ledgerfed.membership.door_note import DoorNote, write_door_note
 from ledgerfed.membership.federation_file import FOUNDED
-from ledgerfed.membership.settings_file import Founder, write_founder
+from ledgerfed.membership.founder_file import Founder
+from ledgerfed.membership.settings_file import write_founder
 from ledgerfed.network import Links, Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey

@@ -16,9 +16,9 @@ from ledgerfed.network import Links
 from ledgerfed.node.task import TaskMaker
 from ledgerfed.runtime.node_setup import NodeSetup, member_data
 from ledgerfed.runtime.progress import CallbackReporter, Reporter
+from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import Startup
 from ledgerfed.runtime.storage.member_record import MemberData
-from ledgerfed.runtime.task import Site
 from ledgerfed.tasks.forecast.learner import forecast_task
 from ledgerfed.tasks.forecast.node import own_table
 

@@ -13,11 +13,10 @@ from ledgerfed.commands.init_options import InitOptions
 from ledgerfed.compat.python.calls import amends
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.membership.founder_file import FounderFile
+from ledgerfed.membership.founder_file import Founder, FounderFile
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.secure_settings import SecureSettings
-from ledgerfed.membership.settings_file import Founder
 from ledgerfed.membership.table_options import valid_source
 from ledgerfed.membership.task import settings_class
 from ledgerfed.neural.worker import WorkerClient
@@ -28,8 +27,9 @@ from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.task import FORECAST, NETWORK, TRANSFORMER
 from ledgerfed.runtime.progress import CallbackReporter, Reporter
 from ledgerfed.runtime.proposal import Request, Written, write_proposal
+from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.member_record import MemberData
-from ledgerfed.runtime.task import Recorder, Seat, Site, task_for, task_named
+from ledgerfed.runtime.task import Recorder, Seat, task_for, task_named
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.forecast.settings import Decisions
 from ledgerfed.tasks.network.founding import Genesis
@@ -71,7 +71,7 @@ def write_settings(
     """Write the settings that a table suggests for forecasts."""
     request = Request(file=file, source=source, name=name, members=members, tell=tell, privacy=privacy)
     request = replace(request, modalities=modalities or {}, options={"family": family})
-    return write_proposal(task_named(FORECAST), request)
+    return write_proposal(task_named(FORECAST).propose, request)
 
 
 def write_network_settings(

@@ -22,7 +22,7 @@ from ledgerfed.errors import ChainAwayError, shown_url
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import own_index
-from ledgerfed.membership.settings_file import Founder
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.network import Links
 from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.runtime.chain.embedded import (

@@ -16,9 +16,9 @@ from typing import Final
 from ledgerfed.errors import shown_url
 from ledgerfed.ledger.endpoint import for_partners
 from ledgerfed.membership.door_note import DoorNote, write_door_note
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitees import GuestBook
 from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, reception, require_silent
-from ledgerfed.membership.settings_file import Founder
 from ledgerfed.network import Peer
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.runtime.control import Control, Pause

@@ -12,9 +12,10 @@ from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.door_note import DoorNote, read_door_note, write_door_note
 from ledgerfed.membership.door_notices import read_notices
 from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitation import Door, Invitation, require_name
 from ledgerfed.membership.invitees import GuestBook, invited
-from ledgerfed.membership.settings_file import Founder, read_founder
+from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.network import Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey

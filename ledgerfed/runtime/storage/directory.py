@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ledgerfed.membership.own_client import OwnClient
     from ledgerfed.membership.settings import Settings
     from ledgerfed.runtime.progress import Reporter
-    from ledgerfed.runtime.task import Site
+    from ledgerfed.runtime.site import Site
     from ledgerfed.tables.source import Source
 
 DEFAULT_NODE: Final = Path("ledgerfed-node")
@@ -94,7 +94,7 @@ class Startup:
     def site(self, home: Path, tell: Reporter) -> Site:
         """Return what the member of this directory brings to its task."""
         from ledgerfed.membership.own_client import OwnClient
-        from ledgerfed.runtime.task import Site
+        from ledgerfed.runtime.site import Site
 
         return Site(
             home=home,

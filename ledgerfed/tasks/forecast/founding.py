@@ -15,7 +15,7 @@ from ledgerfed.exchange.basis import VARIATION
 from ledgerfed.exchange.observed import observed_in
 from ledgerfed.forecasting.training.modalities import read_tables, settle_all
 from ledgerfed.forecasting.training.reading import read_rows
-from ledgerfed.membership.settings_file import Founder
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.runtime.storage.encoding_work import work_in

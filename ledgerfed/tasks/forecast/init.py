@@ -10,8 +10,8 @@ from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.forecasting.training.batches import rows_before
 from ledgerfed.forecasting.training.reading import survey_with
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import ModalitySettings
-from ledgerfed.membership.settings_file import Founder
 from ledgerfed.membership.table_options import valid_source
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.runtime.proposal import Proposal, Request

@@ -10,8 +10,9 @@ from ledgerfed.node.context import NodeContext
 from ledgerfed.node.task import Summands, TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.runtime.node_setup import member_data
+from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.member_record import continued
-from ledgerfed.runtime.task import Recorder, Seat, Site
+from ledgerfed.runtime.task import Recorder, Seat
 from ledgerfed.tasks.forecast.learner import forecast_task
 from ledgerfed.tasks.forecast.local_data import OwnRows
 from ledgerfed.tasks.forecast.own_table import OwnTable

@@ -12,19 +12,19 @@ from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.forecasting.plugins import model_files
 from ledgerfed.forecasting.training.reading import read_rows, usable
-from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines
+from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import Settings
-from ledgerfed.membership.settings_file import Founder
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.task import Summands, TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.runtime.task import Recorder, Seat, Site, Task
+from ledgerfed.runtime.task import Recorder, Seat, Task
 from ledgerfed.tables.profile import require_magnitude
 from ledgerfed.tasks.forecast import init, node
 from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files, set_forecasts_aside

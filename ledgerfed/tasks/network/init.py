@@ -9,9 +9,8 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.membership.founder_file import NO_TABLE
+from ledgerfed.membership.founder_file import NO_TABLE, Founder
 from ledgerfed.membership.secure_settings import promises
-from ledgerfed.membership.settings_file import Founder
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent, Reporter

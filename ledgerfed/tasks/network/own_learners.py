@@ -17,8 +17,8 @@ from ledgerfed.neural.public_set import read_public
 from ledgerfed.neural.worker import WorkerClient
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import CLIENT_LOG
-from ledgerfed.runtime.task import Site
 from ledgerfed.tasks.network.files import OWN_MODEL
 
 

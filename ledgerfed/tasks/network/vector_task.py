@@ -10,17 +10,17 @@ from pathlib import Path
 from typing import ClassVar
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines, setting_lines
+from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines, setting_lines
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.settings import Settings
-from ledgerfed.membership.settings_file import Founder
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.task import TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.task import Recorder, Seat, Site, Task, refuse_options
+from ledgerfed.runtime.site import Site
+from ledgerfed.runtime.task import Recorder, Seat, Task, refuse_options
 from ledgerfed.tasks.network.defaults import network_resized
 from ledgerfed.tasks.network.files import CERTIFIED, OWN_MODEL
 from ledgerfed.tasks.network.founding import Genesis, in_scratch, with_basis

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import write_whole
-from ledgerfed.membership.settings_file import Founder
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.table_options import OF_SERIES, valid_source
 from ledgerfed.modalities.encoder import Work
 from ledgerfed.protocol.privacy import SECURE_SUM

@@ -10,8 +10,8 @@ from tempfile import TemporaryDirectory
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.first_names import name_after
+from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.modality_tables import ModalitySettings
-from ledgerfed.membership.settings_file import Founder
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.one_table import own_columns
 from ledgerfed.runtime.proposal import Proposal, Request

@@ -13,9 +13,10 @@ from ledgerfed.node.task import Summands, TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.runtime.node_setup import member_data
+from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.member_record import continued
 from ledgerfed.runtime.storage.withdrawal_record import read_record
-from ledgerfed.runtime.task import Recorder, Seat, Site
+from ledgerfed.runtime.task import Recorder, Seat
 from ledgerfed.tasks.risk.cohort_files import told_files
 from ledgerfed.tasks.risk.kept_cohort import KeptCohort
 from ledgerfed.tasks.risk.learner import NodeRisk

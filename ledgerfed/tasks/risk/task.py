@@ -8,11 +8,10 @@ from dataclasses import replace
 from pathlib import Path
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines
+from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import Settings
-from ledgerfed.membership.settings_file import Founder
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.task import Summands, TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
@@ -20,9 +19,10 @@ from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.runtime.storage.encoding_work import work_in
-from ledgerfed.runtime.task import Recorder, Seat, Site, Task
+from ledgerfed.runtime.task import Recorder, Seat, Task
 from ledgerfed.tasks.risk import init, node
 from ledgerfed.tasks.risk.cohort_files import own_cohort, told_files
 from ledgerfed.tasks.risk.defaults import fewest_steps

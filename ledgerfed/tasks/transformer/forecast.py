@@ -21,7 +21,7 @@ from ledgerfed.tasks.forecast.refresh import ForecastRecord as Renewing
 from ledgerfed.tasks.forecast.settings import Decisions
 
 if TYPE_CHECKING:
-    from ledgerfed.membership.settings_file import Founder
+    from ledgerfed.membership.founder_file import Founder
     from ledgerfed.neural.forecast_client import ForecastClient
     from ledgerfed.node import Progress
     from ledgerfed.runtime.progress import Reporter

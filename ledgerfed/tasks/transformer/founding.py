@@ -6,9 +6,8 @@ from dataclasses import replace
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.membership.founder_file import FAMILY, Chosen, FounderFile, Lines
+from ledgerfed.membership.founder_file import FAMILY, Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import resolved_places, spelled
-from ledgerfed.membership.settings_file import Founder
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.task import FORECAST, RISK

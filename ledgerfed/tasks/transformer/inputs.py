@@ -15,7 +15,7 @@ from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.runtime.task import Recorder
 
 if TYPE_CHECKING:
-    from ledgerfed.membership.settings_file import Founder
+    from ledgerfed.membership.founder_file import Founder
     from ledgerfed.node import Progress
     from ledgerfed.runtime.progress import Reporter
     from ledgerfed.runtime.storage.member_record import MemberData

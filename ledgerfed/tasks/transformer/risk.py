@@ -19,7 +19,7 @@ from ledgerfed.tasks.risk.founding import proposed
 from ledgerfed.tasks.risk.record import RiskRecord
 
 if TYPE_CHECKING:
-    from ledgerfed.membership.settings_file import Founder
+    from ledgerfed.membership.founder_file import Founder
     from ledgerfed.neural.risk_client import RiskClient
     from ledgerfed.node import Progress
     from ledgerfed.risk.cohort import Cohort

@@ -13,10 +13,9 @@ from typing import Final
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.forecasting.plugins import model_files
-from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines
+from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.own_client import OwnClient
-from ledgerfed.membership.settings_file import Founder
 from ledgerfed.membership.task import of_another_task
 from ledgerfed.neural.worker import WorkerClient
 from ledgerfed.protocol.configuration import FederationConfig
@@ -26,9 +25,10 @@ from ledgerfed.protocol.task import RISK
 from ledgerfed.runtime.node_setup import member_data
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.runtime.storage.member_record import MemberData, continued
-from ledgerfed.runtime.task import Recorder, Seat, Site
+from ledgerfed.runtime.task import Recorder, Seat
 from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files
 from ledgerfed.tasks.forecast.founding import with_encodings
 from ledgerfed.tasks.forecast.member import open_node

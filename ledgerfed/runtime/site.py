@@ -1,0 +1,31 @@
+"""What one member brings to a task."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from ledgerfed.membership.own_client import OwnClient
+
+if TYPE_CHECKING:
+    from ledgerfed.membership.modality_tables import Places
+    from ledgerfed.runtime.progress import Reporter
+    from ledgerfed.tables.source import Source
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Site:
+    """A member's files and options.
+
+    `home` is its node's directory, `source` its table and `modalities` its further files. `client` names its
+    own code, and has its `--option`s. `options` are those that only some tasks take, such as `family`.
+    """
+
+    home: Path
+    source: Source
+    tell: Reporter
+    modalities: Places = field(default_factory=dict)
+    client: OwnClient = field(default_factory=OwnClient)
+    options: Mapping[str, Any] = field(default_factory=dict)
