@@ -50,7 +50,7 @@ SMALL = {
     "docs/adr/0001-first.md": "# First\n",
     "ledgerfed/__init__.py": "",
     "ledgerfed/__init__.pyi": "from ledgerfed.consensus.weights import weigh as weigh\n",
-    "ledgerfed/compat/moved_modules.py": 'MOVED = {"fusion": "", "consensus.standing": "consensus.weights"}\n',
+    "ledgerfed/compat/moved_modules.py": 'MOVED = {"fusion": "", "consensus.standing": "consensus.scores"}\n',
     "ledgerfed/compat/evaluate_studies.py": "MOVED = REPLACED = {}\n",
     "ledgerfed/compat/python/consensus/old.py": "",
     "ledgerfed/consensus/__init__.py": "",

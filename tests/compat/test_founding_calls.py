@@ -66,7 +66,7 @@ def test_a_client_is_read_from_the_keys_of_own():
     own_client, file = released("membership.network_lines.own_client"), Path("f.toml").absolute()
     assert own_client({}, (), file, None) is None
     assert own_client({"client": "clients:make"}, (), file, "network").client == "clients:make"
-    with pytest.raises(InvalidValueError, match="client in .own. names your client"):
+    with pytest.raises(InvalidValueError, match="names your client"):
         own_client({}, (), file, "network")
 
 

@@ -29,4 +29,5 @@ def keep_positions(settings: Any) -> None:
             warn(f"{settings.__name__} with arguments by position", "keywords")
         today(self, **dict(zip(order, args, strict=False)), **named)
 
-    settings.__init__, settings.__match_args__ = initialise, tuple(order)
+    for name, value in (("__init__", initialise), ("__match_args__", tuple(order))):
+        setattr(settings, name, value)
