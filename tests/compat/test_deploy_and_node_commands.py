@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,6 +15,7 @@ from support.ports import reserved_port
 from support.waiting import PATIENCE
 
 from chain_devnet import DevnetServer
+from ledgerfed.compat.node_rows import read_rows
 from ledgerfed.compat.node_start import claimed_directory, own_place
 from ledgerfed.datasets.transit import load_transit
 from ledgerfed.errors import ConfigurationError
@@ -24,7 +26,9 @@ from ledgerfed.membership.federation_file import read_federation_file, write_fed
 from ledgerfed.models import load_family
 from ledgerfed.network import Peer
 from ledgerfed.runtime import node as todays_node
-from ledgerfed.runtime.node_setup import Equipment
+from ledgerfed.runtime.control import Control, Stopped
+from ledgerfed.runtime.node_setup import Equipment, Run
+from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.store.lock import locked
 
 pytestmark = pytest.mark.integration
@@ -90,6 +94,22 @@ def test_a_node_takes_part_without_new_rows_and_its_directory_is_audited(
     assert all("<html" in Path(name).read_text() for name in ("page", "refused.html"))
     Path("link.html").symlink_to("bundle.zip")
     says(called("audit", "verify", "bundle.zip", "--html", "link.html"), 2, "never written over")
+
+
+def test_a_program_runs_a_node_with_the_released_equipment(founded: Members, tmp_path: Path) -> None:
+    file, seen = read_federation_file(founded.file), []
+    reading = read_rows(file, None, (), "Addison", None)
+    member = demo_key(5, 0), lambda: reading, load_family("ar")
+    given = Equipment(founded.file, file, *member, founded.url, file.members[0].url, None, 0)
+    control = Control(CallbackReporter(lambda _: None))
+
+    def duty(running):
+        seen.extend((running.own, running.agent.local_model().family.name))
+        return nullcontext(control.stop.set)
+
+    with pytest.warns(FutureWarning), claimed_directory(tmp_path, given), pytest.raises(Stopped):
+        todays_node.run_node(tmp_path, given, Run(None, 0.1), control, duties=[duty])
+    assert seen == [given, "ar"]
 
 
 def test_what_was_encrypted_stays_encrypted(founded: Members) -> None:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable
 from functools import wraps
 from inspect import Parameter, Signature, signature
+from itertools import takewhile
+from traceback import walk_stack
 from typing import Any, TypeVar
 
 from ledgerfed.compat.notes import warn
@@ -34,7 +37,7 @@ def besides(
         def call(*args: Any, **kwargs: Any) -> Any:
             if not is_old(*args, **kwargs):
                 return today(*args, **kwargs)
-            warn(old, instead)
+            warn(old, instead, stacklevel=1 + _frames_of(call))
             return released(*args, **kwargs)
 
         del vars(call)["__wrapped__"]  # it has two functions behind it, and a signature of its own
@@ -54,6 +57,12 @@ def amends(today: type) -> Callable[[Kind], Kind]:
         return members
 
     return decorate
+
+
+def _frames_of(function: Function) -> int:
+    """Return how many innermost callers run this function's code: `besides` may wrap its own result."""
+    callers = (frame.f_code for frame, _ in walk_stack(sys._getframe(1)))
+    return len(list(takewhile(lambda code: code is function.__code__, callers)))
 
 
 def _takes(parameters: Signature, args: tuple[Any, ...], kwargs: dict[str, Any]) -> bool:

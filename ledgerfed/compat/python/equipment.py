@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Any
 
 from ledgerfed.forecasting.selection import named_family
 from ledgerfed.forecasting.training.local import Reading
@@ -46,16 +47,17 @@ class Equipment:
     def of(cls, home: Path, startup: Startup, tell: Reporter | None = None) -> Equipment:
         """Return what the node of a directory that `up` or `join` has made runs with."""
         setup = NodeSetup.of(home, startup, tell or CallbackReporter(lambda _event: None))
-        return replace(cls.from_setup(setup), client=startup.client)
+        equipment: Equipment = cls.from_setup(setup)
+        return replace(equipment, client=startup.client)
 
     @classmethod
-    def from_setup(cls, setup: NodeSetup) -> Equipment:
-        """Return today's setup in the released form."""
+    def from_setup(cls, setup: NodeSetup) -> Any:
+        """Return today's setup in the released form; one without a site has none, and stays as it is."""
         if isinstance(setup, _GivenSetup):
             return replace(setup.equipment, file=setup.file, rpc=setup.rpc)
         site = setup.site
         if site is None:
-            raise AttributeError("a setup without a site has no released form; use `Running.setup`")
+            return setup
         return cls(
             path=setup.path,
             file=setup.file,
