@@ -86,8 +86,12 @@ class TaskSettings(ABC):
 
 @cache
 def _registered() -> tuple[EntryPoint, ...]:
-    """Return the tasks that the installed packages register; cached, since reading them takes 20 ms."""
-    return tuple(entry_points(group=GROUP))
+    """Return the tasks that the installed packages register; cached, since reading them takes 20 ms.
+
+    A checkout that was updated without pip has an earlier release's entry points, so its own are added.
+    """
+    built_in = (EntryPoint(name, f"ledgerfed.tasks.{name}.task:TASK", GROUP) for name in BUILT_IN)
+    return (*entry_points(group=GROUP), *built_in)
 
 
 def task_names() -> tuple[str, ...]:
@@ -100,8 +104,6 @@ def require_task(task: object) -> str:
     known = task_names()
     if task in known:
         return str(task)
-    if task in BUILT_IN:
-        raise InvalidValueError(f"the task {task!r} is not registered; install ledgerfed again with pip")
     names = ", ".join(f'"{name}"' for name in known)
     raise InvalidValueError(
         f"task is one of {names}, got {task!r:.80}; choose one of these, or install the plug-in that has it"

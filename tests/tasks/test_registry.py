@@ -7,6 +7,7 @@ import pytest
 from support.node_processes import called
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.membership import task
 from ledgerfed.membership.door_note import DoorNote
 from ledgerfed.membership.epochs import resized
 from ledgerfed.membership.secure_settings import require_as_shown
@@ -44,7 +45,10 @@ def package(folder, name, entry, source=""):
     return folder
 
 
-def test_the_built_in_tasks_are_registered():
+def test_the_built_in_tasks_are_registered_also_in_a_checkout_that_was_updated_without_pip(monkeypatch):
+    assert {point.name for point in task.entry_points(group=task.GROUP)} == {*BUILT_IN}
+    monkeypatch.setattr(task, "entry_points", lambda **_: ())
+    monkeypatch.setattr(task, "_registered", task._registered.__wrapped__)
     assert task_names() == tuple(sorted(BUILT_IN))
     assert all(task_named(name).settings for name in BUILT_IN)
 
@@ -55,9 +59,9 @@ def test_an_unknown_task_is_refused_with_the_known_ones():
     Path("federation.toml").write_text('task = "cox"\nname = "x"\n')
     with pytest.raises(ConfigurationError, match=f"task is one of {KNOWN}, got 'cox'"):
         read_founder(Path("federation.toml"))
-    for task in ("cox", None, 3, ["risk"]):
+    for name in ("cox", None, 3, ["risk"]):
         with pytest.raises(InvalidValueError, match=f"task is one of {KNOWN}"):
-            settings_class({"task": task})
+            settings_class({"task": name})
 
 
 def test_a_plug_in_has_its_own_keys_and_options_and_names_itself_in_the_configuration(means):

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
+from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.exchange import Basis
@@ -135,3 +136,7 @@ class Forecasting(Task):
 def _decisions(founder: Founder) -> Decisions:
     assert isinstance(founder.decisions, Decisions)
     return founder.decisions
+
+
+TASK: Final = Forecasting
+"""What the entry point names."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
+from typing import Final
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
@@ -103,3 +104,7 @@ class NetworkTraining(VectorTask):
             with self.learners(changed, config.name, basis):
                 pass
         return changed.client
+
+
+TASK: Final = NetworkTraining
+"""What the entry point names."""

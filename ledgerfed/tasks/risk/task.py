@@ -6,6 +6,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
+from typing import Final
 
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
@@ -131,3 +132,7 @@ def refuse_family(site: Site) -> None:
     """Raise ConfigurationError if a member that predicts risks names a family of forecasting models."""
     if "family" in site.options:
         raise ConfigurationError(f"the federation of {site.home} predicts risks; leave out --family")
+
+
+TASK: Final = RiskPrediction
+"""What the entry point names."""

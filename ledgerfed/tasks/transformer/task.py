@@ -166,3 +166,7 @@ def require_torch(own: OwnClient) -> None:
     """Raise ConfigurationError if the Transformer would run under this interpreter, which lacks PyTorch."""
     if own.python in (None, sys.executable) and find_spec("torch") is None:
         raise ConfigurationError(NEEDS_TORCH)
+
+
+TASK: Final = TransformerTraining
+"""What the entry point names."""
