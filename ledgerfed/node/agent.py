@@ -11,6 +11,7 @@ from contextlib import suppress
 
 from ledgerfed.consensus import scheme_of
 from ledgerfed.errors import (
+    ConfigurationError,
     ConflictError,
     NotFoundError,
     TransactionRevertedError,
@@ -21,7 +22,7 @@ from ledgerfed.membership.federation_file import Validators
 from ledgerfed.node.challenger import Challenger
 from ledgerfed.node.context import NodeContext, Ports
 from ledgerfed.node.messages import Statement
-from ledgerfed.node.privacy import mode_of, unfit_task
+from ledgerfed.node.privacy import ModeSteps, mode_of
 from ledgerfed.node.recovery import Recovery
 from ledgerfed.node.relayer import Relayer
 from ledgerfed.node.reporting import Progress
@@ -66,8 +67,8 @@ class NodeAgent:
     ) -> None:
         self.node = node = NodeContext(config, index, ports, deployed_in, on_progress)
         self.task = task(node)
-        self._mode_steps = mode_of(config).steps(config, self.task)
-        _require_fit_for_scheme(config, self.task)
+        _require_fitting_updates(config, self.task)
+        self._mode_steps = self.task if isinstance(self.task, ModeSteps) else ModeSteps()
         self.witnesses = Witnesses.of(node, named)
         self._recovery = Recovery.of(node, self.witnesses)
         self._news = News.of(node, self.task)
@@ -277,10 +278,19 @@ class NodeAgent:
         node.reporter.sent("abort", node.ports.ledger.abort(node.ports.signer, node.chain.view.round))
 
 
-def _require_fit_for_scheme(config: FederationConfig, task: NodeTask) -> None:
-    makes_shards = task.pacing is not None
-    if makes_shards != scheme_of(config).has_shards:
-        raise unfit_task(config, "have no shards" if makes_shards else "have shards")
+def _require_fitting_updates(config: FederationConfig, task: NodeTask) -> None:
+    are_hidden = mode_of(config).hides_updates
+    have_shards = scheme_of(config).has_shards
+    if isinstance(task, ModeSteps) != are_hidden:
+        updates = "are hidden" if are_hidden else "are open"
+    elif (task.pacing is not None) != have_shards:
+        updates = "have shards" if have_shards else "have no shards"
+    else:
+        return
+    raise ConfigurationError(
+        f"the updates of {config.name!r} {updates}, and this node's task makes others; "
+        "start it with `ledgerfed up` or `ledgerfed join`"
+    )
 
 
 def run_rounds(agents: Sequence[NodeAgent], ledger: LedgerGateway, last_round: int) -> None:

@@ -127,7 +127,8 @@ class Notebook:
 
     def anchorable(self) -> RoundEvidence:
         """Return the score commitments to anchor, with the reveals that the privacy mode adds to them."""
-        return mode_of(self.config).anchorable(self)
+        scores = self.fragment(commitments=_ascending(self.commitments), reveals=_ascending(self.reveals))
+        return mode_of(self.config).anchorable(self.config, scores)
 
     def _is_signed(self, item: Signed) -> bool:
         """Return whether the member that a leaf, score commitment or receipt names has signed it."""

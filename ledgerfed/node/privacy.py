@@ -8,23 +8,17 @@ Rules:
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import cache
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
-from ledgerfed.errors import ConfigurationError
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from ledgerfed.node.context import NodeContext
-    from ledgerfed.node.evidence_pool import Notebook
-    from ledgerfed.node.task import NodeTask, Summands, TaskMaker
-    from ledgerfed.protocol.configuration import FederationConfig
-    from ledgerfed.protocol.evidence import RoundEvidence
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.evidence import RoundEvidence
+from ledgerfed.protocol.opened_sum import OpenedSum
 
 
 class ModeSteps:
-    """The steps that a mode adds to a node's round: none, unless a `NodeTask` that hides updates adds its."""
+    """The steps that hidden updates add to a round; a `NodeTask` that hides its updates subclasses this."""
 
     def before_opening(self) -> None:
         """Do what precedes the member's opening, once other members confirm the seal."""
@@ -41,14 +35,11 @@ class Mode(Protocol):
     reveals_at_once: bool
     """Whether a validator publishes its scores with their commitment, since nobody gains by copying them."""
 
-    def steps(self, config: FederationConfig, task: NodeTask) -> ModeSteps:
-        """Return what the mode adds to a node's rounds; ConfigurationError: its task has another mode."""
+    def anchorable(self, config: FederationConfig, scores: RoundEvidence) -> RoundEvidence:
+        """Return those of the collected score commitments and reveals that a relayer may anchor."""
 
-    def anchorable(self, notebook: Notebook) -> RoundEvidence:
-        """Return the score commitments that a relayer may anchor."""
-
-    def is_complete(self, notebook: Notebook) -> bool:
-        """Return whether a notebook has all that the mode adds to a round's evidence."""
+    def is_complete(self, opened: OpenedSum | None) -> bool:
+        """Return whether a round's evidence may be proposed with this opened sum, or without one."""
 
     def extra_bytes(self, config: FederationConfig) -> int:
         """Return an upper limit for the bytes that the mode adds to a round's evidence."""
@@ -60,17 +51,12 @@ class OpenUpdates:
     hides_updates = False
     reveals_at_once = False
 
-    def steps(self, config: FederationConfig, task: NodeTask) -> ModeSteps:
-        if isinstance(task, ModeSteps):
-            raise unfit_task(config, "are open")
-        return ModeSteps()
+    def anchorable(self, config: FederationConfig, scores: RoundEvidence) -> RoundEvidence:
+        del config
+        return replace(scores, reveals=())
 
-    def anchorable(self, notebook: Notebook) -> RoundEvidence:
-        commitments = tuple(notebook.commitments[index] for index in sorted(notebook.commitments))
-        return notebook.fragment(commitments=commitments)
-
-    def is_complete(self, notebook: Notebook) -> bool:
-        del notebook
+    def is_complete(self, opened: OpenedSum | None) -> bool:
+        del opened
         return True
 
     def extra_bytes(self, config: FederationConfig) -> int:
@@ -83,21 +69,6 @@ def mode_of(config: FederationConfig) -> Mode:
     if config.privacy is None:
         return OpenUpdates()
     return _secure_sum()
-
-
-def summing(summands: Callable[[NodeContext], Summands]) -> TaskMaker:
-    """Return what makes the task of a node that hides these summands in secure sums."""
-    from ledgerfed.node.secure.sums import NodeSums
-
-    return lambda node: NodeSums(node, summands(node))
-
-
-def unfit_task(config: FederationConfig, updates: str) -> ConfigurationError:
-    """Return the error for a task that misfits the federation's updates, which `updates` describes."""
-    return ConfigurationError(
-        f"the updates of {config.name!r} {updates}, and this node's task makes others; "
-        "start it with `ledgerfed up` or `ledgerfed join`"
-    )
 
 
 @cache

@@ -248,7 +248,7 @@ class Relayer:
     def _known_evidence(self) -> RoundEvidence | None:
         """Return the evidence collected here, after requesting missing pieces from the validators."""
         notebook = self._inbox.notebook
-        if not mode_of(self._chain.config).is_complete(notebook):
+        if not mode_of(self._chain.config).is_complete(notebook.opened):
             return None
         due = {item.index for item in notebook.scored or ()} - self._chain.view.discredited
         revealed = notebook.scored is not None and due <= notebook.reveals.keys()

@@ -28,7 +28,8 @@ from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.node import NodeAgent, NodeService, Ports
 from ledgerfed.node.anchoring import Anchoring
 from ledgerfed.node.looks import Looks, hurried_pause
-from ledgerfed.node.privacy import mode_of, summing
+from ledgerfed.node.privacy import mode_of
+from ledgerfed.node.summing import summing
 from ledgerfed.node.task import TaskMaker
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import CONTRACT_1

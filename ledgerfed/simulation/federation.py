@@ -28,8 +28,8 @@ from ledgerfed.network import InProcessTransport, Peer
 from ledgerfed.node import NodeAgent, Ports, Progress, run_rounds
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.kept_shards import KeptShards
-from ledgerfed.node.privacy import summing
 from ledgerfed.node.service import documents_of
+from ledgerfed.node.summing import summing
 from ledgerfed.node.task import EveryRound, NodeTask, Summands
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.reputation import reputation_tree

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from ledgerfed.consensus.secure.roster import roster_of
-from ledgerfed.node.evidence_pool import Notebook
-from ledgerfed.node.privacy import ModeSteps, unfit_task
-from ledgerfed.node.task import NodeTask
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
+from ledgerfed.protocol.opened_sum import OpenedSum
 
 
 class SecureSum:
@@ -16,21 +16,15 @@ class SecureSum:
     hides_updates = True
     reveals_at_once = True
 
-    def steps(self, config: FederationConfig, task: NodeTask) -> ModeSteps:
-        if not isinstance(task, ModeSteps):
-            raise unfit_task(config, "are hidden")
-        return task
+    def anchorable(self, config: FederationConfig, scores: RoundEvidence) -> RoundEvidence:
+        """Return the commitments that have their receipts; there are none until those make a roster."""
+        if not roster_of(config, scores.reveals):
+            return replace(scores, commitments=(), reveals=())
+        revealed = {receipt.index for receipt in scores.reveals}
+        return replace(scores, commitments=tuple(one for one in scores.commitments if one.index in revealed))
 
-    def anchorable(self, notebook: Notebook) -> RoundEvidence:
-        """Return the commitments with their receipts; there are none until the receipts make a roster."""
-        receipts = tuple(notebook.reveals[index] for index in sorted(notebook.reveals))
-        if not roster_of(notebook.config, notebook.reveals.values()):
-            receipts = ()
-        commitments = tuple(notebook.commitments[receipt.index] for receipt in receipts)
-        return notebook.fragment(commitments=commitments, reveals=receipts)
-
-    def is_complete(self, notebook: Notebook) -> bool:
-        return notebook.opened is not None
+    def is_complete(self, opened: OpenedSum | None) -> bool:
+        return opened is not None
 
     def extra_bytes(self, config: FederationConfig) -> int:
         return config.gates.max_payload_bytes * 2 * (config.faults + 1)
