@@ -5,6 +5,9 @@ from __future__ import annotations
 import subprocess
 import sys
 
+import pytest
+
+pytestmark = pytest.mark.integration
 OF_TASKS = ("tasks", "forecasting", "risk", "neural", "models", "exchange", "modalities", "series")
 OF_SECURE_SUMS = ("node.secure", "secagg.hpke")
 
