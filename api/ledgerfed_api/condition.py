@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ledgerfed.runtime.health.concerns import Concern, concerns_in
-from ledgerfed.runtime.health.standing import Standing
+from ledgerfed.runtime.health.standing import LedgerSummary
 from ledgerfed.store.reading import read_round
 from ledgerfed_api.view import Desk, View
 
@@ -22,8 +22,8 @@ def concerns_of(desk: Desk, *, at_home: bool = False) -> tuple[Concern, ...]:
     return concerns_in(desk.settings.workspace, desk.chain(), standing, at_home=at_home)
 
 
-def _standing(view: View) -> Standing | None:
+def _standing(view: View) -> LedgerSummary | None:
     """Return how the index stands; to have no batch for a secure sum is no absence."""
     certified = view.state.certified
     last = read_round(view.connection, view.id, certified[-1].round) if certified else None
-    return Standing.of(view.state, () if last is None or view.is_hidden else view.verdicts(last))
+    return LedgerSummary.of(view.state, () if last is None or view.is_hidden else view.verdicts(last))

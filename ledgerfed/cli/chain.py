@@ -15,7 +15,7 @@ from ledgerfed.cli.output import emit
 from ledgerfed.errors import ConfigurationError
 
 if TYPE_CHECKING:
-    from ledgerfed.runtime.chain.validator_files import Written
+    from ledgerfed.runtime.chain.validator_files import ChainFiles
 
 chain_app = typer.Typer(no_args_is_help=True, help="Set up, test or move the federation's chain.")
 Folder = Annotated[Path, typer.Option("--output", "-o", help="The validator's folder.", file_okay=False)]
@@ -112,7 +112,7 @@ def init(
     emit(about, as_json=as_json, lines=said)
 
 
-def _changes(written: Written, *, is_usual_genesis: bool) -> Iterator[str]:
+def _changes(written: ChainFiles, *, is_usual_genesis: bool) -> Iterator[str]:
     """Yield what became of the files that were there."""
     from ledgerfed.runtime.chain.validator_files import NEW
 

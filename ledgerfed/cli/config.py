@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ledgerfed.ledger.transactions import MinedTransaction
     from ledgerfed.membership.federation_file import FederationFile
     from ledgerfed.protocol.configuration import FederationConfig
-    from ledgerfed.runtime.members.governance import Announcement, Moved
+    from ledgerfed.runtime.members.governance import Announcement, ChangeOutcome
 
 config_app = typer.Typer(no_args_is_help=True, help="Show the rules, or change them between rounds.")
 owner_app = typer.Typer(no_args_is_help=True, help="Hand the ownership of a federation over, or end it.")
@@ -126,7 +126,7 @@ def announce(
     emit(document, as_json=as_json, lines=[said, remedy])
 
 
-def tell_moved(moved: Moved, *, as_json: bool) -> None:
+def tell_moved(moved: ChangeOutcome, *, as_json: bool) -> None:
     """Print what has come of a motion: the owner's transaction, or how the votes stand."""
     from ledgerfed.membership.ballot_box import in_words
 

@@ -36,7 +36,7 @@ from ledgerfed.protocol.versions import CONTRACT_1
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.access import ChainAccess
 from ledgerfed.runtime.control import Announce, Control, Stopped
-from ledgerfed.runtime.health.condition import Condition
+from ledgerfed.runtime.health.state_reporter import StateReporter
 from ledgerfed.runtime.members.door import door_duty
 from ledgerfed.runtime.members.roster import Roster
 from ledgerfed.runtime.node_setup import NodeSetup, Run
@@ -77,7 +77,7 @@ def run_node(
         stack.enter_context(control.running(control.stop))
         stack.enter_context(pausing_by(control.pause))
         access = chain or stack.enter_context(ChainAccess(home, control))
-        condition = stack.enter_context(Condition(home, setup, control))
+        condition = stack.enter_context(StateReporter(home, setup, control))
         if setup.site is not None:  # health must answer while the chain is awaited
             announce = cache(stack.enter_context(control.dashboard(home, setup.rpc)))
             duties = (*duties, partial(_announcing, announce))
@@ -118,7 +118,7 @@ class _NodeProcess:
     run: Run
     control: Control
     chain: ChainAccess
-    condition: Condition
+    condition: StateReporter
     duties: Sequence[Duty]
     task: Task
     make_task: TaskMaker

@@ -22,7 +22,7 @@ from support.waiting import PATIENCE, until
 
 from ledgerfed.network.web_server import web_server
 from ledgerfed.runtime.chain.watch import ChainSight
-from ledgerfed.runtime.health.standing import Standing
+from ledgerfed.runtime.health.standing import LedgerSummary
 from ledgerfed.store import Store, open_store
 
 pytestmark = pytest.mark.slow
@@ -193,7 +193,7 @@ def test_an_open_page_says_that_a_change_waits_and_that_its_server_is_gone(site,
 
 def test_an_open_page_says_what_its_node_notes_of_chain_and_quorum(site, browser):
     def says(words: str, **facts) -> bool:
-        note_peers(site.store.directory, {}, standing=asdict(Standing.of(site.chain.now)), **facts)
+        note_peers(site.store.directory, {}, standing=asdict(LedgerSummary.of(site.chain.now)), **facts)
         return words in text(browser, "body")
 
     browser.get(site.url)

@@ -19,7 +19,7 @@ from ledgerfed.protocol.manifest import Reason
 from ledgerfed.runtime.chain.watch import ChainWatch
 from ledgerfed.runtime.health import concerns
 from ledgerfed.runtime.health.balances import Balances
-from ledgerfed.runtime.health.standing import Standing
+from ledgerfed.runtime.health.standing import LedgerSummary
 from ledgerfed.store.privacy import keep_private
 
 
@@ -101,7 +101,7 @@ def test_a_chain_that_is_away_fails_readiness_health_and_metrics(serve) -> None:
 
 def test_a_missing_quorum_fails_health_and_a_change_that_waits_is_listed(serve) -> None:
     served = serve(hosts="testserver")
-    standing = Standing(3, True, 0, 5, "open", 4, (0, 1, 2, 3), (0, 1, 2, 3), 3, 3, None, announced=True)
+    standing = LedgerSummary(3, True, 0, 5, "open", 4, (0, 1, 2, 3), (0, 1, 2, 3), 3, 3, None, announced=True)
 
     def health(*away: int) -> tuple[int, dict[str, str]]:
         note = {"at": int(time.time()), "url": None, "peers": [], "standing": asdict(standing), "away": away}

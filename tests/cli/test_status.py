@@ -18,7 +18,7 @@ from support.waiting import PATIENCE, until
 
 from chain_devnet import DevnetServer
 from ledgerfed.network.peers_note import FILE
-from ledgerfed.runtime.health.standing import Standing
+from ledgerfed.runtime.health.standing import LedgerSummary
 from ledgerfed.store.chain_place import remember_chain
 from ledgerfed.store.last_backup import note_backup
 from ledgerfed.store.privacy import keep_private
@@ -43,7 +43,7 @@ def test_single_points_of_failure_are_listed_until_they_are_mended(tmp_path: Pat
     home, points = members.home(1), "single_points_of_failure"
     (home / FILE).write_text("{damaged")
     assert kinds(home, points) == {"one-endpoint", "unchecked", "no-backup", "not-private"}
-    standing = Standing(3, True, 0, 5, "open", 4, (0, 1, 2, 3), (0, 1, 2, 3), 3, 3, None, False)
+    standing = LedgerSummary(3, True, 0, 5, "open", 4, (0, 1, 2, 3), (0, 1, 2, 3), 3, 3, None, False)
     peers = [{"index": index, "url": None} for index in (2, 3)]
     note = {"at": int(time.time()), "url": None, "peers": [], "standing": asdict(standing)}
     (home / FILE).write_text(json.dumps(note))

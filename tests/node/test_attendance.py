@@ -20,7 +20,7 @@ from ledgerfed.protocol.versions import CONTRACT_2
 from ledgerfed.replay.words import namer
 from ledgerfed.runtime.health.attendance import Attendance
 from ledgerfed.runtime.health.concerns import concerns
-from ledgerfed.runtime.health.standing import Attends, NodeSight, Standing, Turnout
+from ledgerfed.runtime.health.standing import Attends, LedgerSummary, NodeSight, Turnout
 from ledgerfed.runtime.health.turnout import PATIENCE_SECONDS
 from ledgerfed.training.task import Awaited
 
@@ -45,7 +45,7 @@ class Watch:
             self.now += seconds
             turnouts = {member: part.look() for member, part in self.parts.items()}
         turnout = Turnout.from_note(json.loads(json.dumps(asdict(turnouts[index]))))
-        standing = Standing.of(self.world.agents[index].view, self.parts[index].verdicts())
+        standing = LedgerSummary.of(self.world.agents[index].view, self.parts[index].verdicts())
         node = NodeSight(0, True, None, standing, frozenset(), "", {}, turnout)
         return {one.kind: one for one in concerns(node, None, None, (), NAME, self.now)}
 

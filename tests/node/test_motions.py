@@ -29,8 +29,8 @@ from ledgerfed.node.messages import BALLOT
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.versions import CONTRACT_1, CONTRACT_2, NEWEST_CONTRACT
 from ledgerfed.runtime import repeating
-from ledgerfed.runtime.health.standing import Standing
-from ledgerfed.runtime.health.weak_points import Layout, weak_points
+from ledgerfed.runtime.health.standing import LedgerSummary
+from ledgerfed.runtime.health.weak_points import Dependencies, weak_points
 from ledgerfed.runtime.members import admission, governance, owner
 from ledgerfed.runtime.members.roster import Roster
 from ledgerfed.runtime.node_setup import Run
@@ -379,8 +379,8 @@ def test_a_change_that_the_owner_announced_before_it_renounced_stays_a_point_of_
     signatures = [key(index).sign_digest(ledger.owner_digest(nobody)) for index in range(1, 5)]
     ledger.replace_owner(key(1), nobody, signatures)
     world.agents[1].node.follow()
-    standing = Standing.of(world.agents[1].view)
-    layout = Layout(None, 2, ("alm", "brook"), standing, standing.owner, frozenset(), 0.0, True, 10**12)
+    standing = LedgerSummary.of(world.agents[1].view)
+    layout = Dependencies(None, 2, ("alm", "brook"), standing, standing.owner, frozenset(), 0.0, True, 10**12)
     (found,) = weak_points(layout, str)
     assert (found.kind, found.what.startswith("The former owner has announced")) == ("owner", True)
 

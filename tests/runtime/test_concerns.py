@@ -9,14 +9,16 @@ import pytest
 from ledgerfed.replay.words import namer
 from ledgerfed.runtime.chain.watch import ChainSight
 from ledgerfed.runtime.health.concerns import concerns
-from ledgerfed.runtime.health.standing import NodeSight, Standing
-from ledgerfed.runtime.health.weak_points import Layout, weak_points
+from ledgerfed.runtime.health.standing import LedgerSummary, NodeSight
+from ledgerfed.runtime.health.weak_points import Dependencies, weak_points
 
 NAME = namer(("north", "south", "east", "west", "isle"))
-STANDING = Standing(3, True, 0, 4, "open", 3, (0, 1, 2, 3, 4), (0, 1, 2, 3), 3, 3, "0x" + "11" * 20, False)
+STANDING = LedgerSummary(
+    3, True, 0, 4, "open", 3, (0, 1, 2, 3, 4), (0, 1, 2, 3), 3, 3, "0x" + "11" * 20, False
+)
 CHAIN = ChainSight(looked=99.0, block=7, moved=99.0, patience=20.0, error="", is_away=False)
 NODE = NodeSight(1, True, CHAIN, STANDING, frozenset(), "", {})
-SOUND = Layout(
+SOUND = Dependencies(
     None, 2, ("north", "south"), replace(STANDING, owner=None), None, frozenset(), 60.0, True, 10**11
 )
 

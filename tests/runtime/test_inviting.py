@@ -31,8 +31,8 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.runtime import founder as founders_node
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.members.door import founders_door
-from ledgerfed.runtime.members.doorkeeper import host_of
 from ledgerfed.runtime.members.inviting import pinned_door
+from ledgerfed.runtime.members.node_door import host_of
 from ledgerfed.runtime.progress import CallbackReporter
 from ledgerfed.runtime.storage.directory import Startup, founded, own_signer, remember
 from ledgerfed.store.chain_place import remember_chain

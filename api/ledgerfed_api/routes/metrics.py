@@ -19,7 +19,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.runtime.health.concerns import MEMBERS_SIT_OUT, ROUNDS_ABORT, TITLES, Concern
-from ledgerfed.runtime.health.standing import Standing
+from ledgerfed.runtime.health.standing import LedgerSummary
 from ledgerfed.runtime.health.turnout import failed_rounds
 from ledgerfed.store.chain_log import canonical_block
 from ledgerfed.store.names import read_names
@@ -146,7 +146,7 @@ def _values(view: View, *, is_failing: bool) -> Iterator[tuple[str, str, dict[st
     yield "blocks_behind", "Blocks of the chain that are not read yet", {}, reached.head - reached.number
     yield "rounds", "Rounds so far, with the one under way", {}, count_rounds(view.connection, view.id)[2]
     yield "breaches", "Proven breaches of the protocol", {}, len(view.state.disputes)
-    standing = Standing.of(view.state)
+    standing = LedgerSummary.of(view.state)
     given_up = 0 if standing is None else len(failed_rounds(standing))
     yield "rounds_given_up_in_a_row", "Rounds given up since the last shared model", {}, given_up
     newest = read_rounds(view.connection, view.id, after=None, limit=1, phase=int(Phase.CERTIFIED))

@@ -16,6 +16,7 @@ from operator import attrgetter
 from typing import Any, Final
 
 from ledgerfed.compat.moved_names import NAMES
+from ledgerfed.compat.python.keywords import keep_keywords
 
 __all__ = ["AMENDED", "AMENDED_MODULES", "NAMES", "keep"]
 AMENDED: Final = ("consensus", "exchange", "network", "node", "series")
@@ -41,6 +42,7 @@ def keep(package: str) -> None:
         namespace["__getattr__"] = partial(_find, namespace, homes)
         public = namespace.get("__all__", () if "__path__" in namespace else filter(_is_public, namespace))
         namespace["__all__"] = sorted({*public, *homes})
+    keep_keywords(sys.modules[package])
     if short in AMENDED:
         import_module(f"{__name__}.{short}")
     if short in AMENDED_MODULES:

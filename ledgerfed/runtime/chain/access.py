@@ -25,6 +25,7 @@ from ledgerfed.membership.federation_file import own_index
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.network import Links
 from ledgerfed.network.zenoh_transport import ZenohTransport
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.embedded import (
     ANSWER_SECONDS,
     BLOCK_SECONDS,
@@ -38,10 +39,9 @@ from ledgerfed.runtime.chain.embedded import (
 from ledgerfed.runtime.chain.move import ChainNotes, chain_address, name_of
 from ledgerfed.runtime.chain.replica import BLOCKS, Blocks, ChainCopy, after_move, hand_out
 from ledgerfed.runtime.control import Control, Pause
-from ledgerfed.runtime.node_setup import NodeSetup as Equipment
+from ledgerfed.runtime.node_setup import NodeSetup
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.running import Again, Running
-from ledgerfed.runtime.running import DutyStep as Look
+from ledgerfed.runtime.running import Again, DutyStep, Running
 from ledgerfed.runtime.storage.directory import CHAIN_PORT, NODE_PORT, founded, own_signer, require_founded
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import (
@@ -85,31 +85,40 @@ class ChainAccess:
         from ledgerfed.runtime.chain.hosting import Hosting
         from ledgerfed.runtime.chain.recovery import bring_back, clear_for_founding
 
-        home, control, signer = self._home, self._control, own_signer(self._home)
-        place, file = read_place(home), founded(home)
-        hosting = Hosting(home, founder.at(CHAIN_PORT), 0, file, signer)
+        home, control = self._home, self._control
+        signer = own_signer(home)
+        place = read_place(home)
+        file = founded(home)
+        hosting = Hosting(home, founder.at(CHAIN_PORT), number=0, file=file, signer=signer)
         if place is not None and place.number:
             return place.url or hosting.own_url, place.url or hosting.url
         hosting.require_port("change `address` in the founders' file")
         if file is None:
             clear_for_founding(home)
-        bring_back(home, founder.at(NODE_PORT), founder.links, signer, control.tell, control.pause)
+        bring_back(
+            home,
+            address=founder.at(NODE_PORT),
+            links=founder.links,
+            signer=signer,
+            tell=control.tell,
+            pause=control.pause,
+        )
         hosting.start()
         self._hosting = hosting
         keep(home, ChainPlace(0, signer.address, public or hosting.url, built=True))
         return hosting.own_url, hosting.url
 
     @contextmanager
-    def reached(self, own: Equipment) -> Iterator[str]:
+    def reached(self, setup: NodeSetup) -> Iterator[str]:
         """Yield the chain's endpoints once one of them answers."""
-        self._place = self._embedded(own)
+        self._place = self._embedded(setup)
         if self._place is None:
-            yield own.rpc
+            yield setup.rpc
             return
         if read_place(self._home) is None:
             keep(self._home, self._place)
         try:
-            yield self._await_host(own, self._place)
+            yield self._await_host(setup, self._place)
         except ChainAwayError:  # its host stopped while this node connected, such as for a move
             self._control.pause(LOOK_SECONDS)
             raise Again from None
@@ -117,16 +126,20 @@ class ChainAccess:
             self._close_copy()
 
     @contextmanager
-    def duty(self, running: Running) -> Iterator[Look]:
+    def duty(self, running: Running) -> Iterator[DutyStep]:
         """Keep the copy of the embedded chain up and hand it out, or tend the chain; and follow its moves."""
-        own, agent, place, hosting = running.own, running.agent, self._place, self._hosting
-        remember_chain(self._home, own.rpc)
+        setup, agent = running.setup, running.agent
+        place, hosting = self._place, self._hosting
+        remember_chain(self._home, setup.rpc)
         if place is None:
             yield lambda: None
             return
-        copy = None if hosting is not None else ChainCopy(JsonRpc(own.rpc), self._opened_copy())
-        _hand_out(running.transport, agent.index, self._opened_copy() if hosting is None else hosting, place)
-        self._notes = ChainNotes(self._home, own.signer, running.transport, agent.index, self._control.tell)
+        copy = None if hosting is not None else ChainCopy(JsonRpc(setup.rpc), self._opened_copy())
+        blocks = self._opened_copy() if hosting is None else hosting
+        _hand_out(running.transport, agent.index, blocks, place)
+        self._notes = ChainNotes(
+            self._home, setup.signer, running.transport, index=agent.index, tell=self._control.tell
+        )
 
         def look() -> None:
             if copy is not None:
@@ -149,60 +162,72 @@ class ChainAccess:
         """Raise Again if the chain has moved, or is away and has another URL now."""
         if self._notes is None or self._place is None:
             return
-        before, self._place = self._place, self._notes.look(self._place, away=away)
+        before = self._place
+        self._place = self._notes.look(before, away=away)
         if self._place.number != before.number:
             self._stop_hosting()
             raise Again
         if away and self._place.url != self._url_tried:
             raise Again
 
-    def _embedded(self, own: Equipment) -> ChainPlace | None:
+    def _embedded(self, setup: NodeSetup) -> ChainPlace | None:
         """Return where the embedded chain is; on any other chain None, once it answers."""
-        place = known_place(self._home, own.file, own.rpc)
+        place = known_place(self._home, setup.file, setup.rpc)
         is_founders = (self._home / OWN_CHAIN).exists() and (place is None or not place.number)
         if place is not None and (self._hosting is not None or not is_founders):
             return place
-        await_chain(own.rpc, self._control.tell, pause=self._control.pause)
-        if is_founders or own.file.federation.chain_id != EARLIER_ID or move_at(own.rpc) is None:
+        await_chain(setup.rpc, self._control.tell, pause=self._control.pause)
+        if is_founders or setup.file.federation.chain_id != EARLIER_ID or move_at(setup.rpc) is None:
             return None  # a founder that is given a URL hosts nothing
-        return first_place(own.file, own.rpc)
+        return first_place(setup.file, setup.rpc)
 
-    def _await_host(self, own: Equipment, place: ChainPlace) -> str:
+    def _await_host(self, setup: NodeSetup, place: ChainPlace) -> str:
         """Return the URL of the present host's chain once it answers; that host may be this node.
 
         Meanwhile the node hears the others and hands out its copy: the host may be waiting for just that.
         """
         with ExitStack() as network:
             meeting: _Meeting | None = None
-            while not (place.host == own.signer.address and place.built and self._may_host(place)):
+            while not self._is_host(setup, place):
                 self._retire(place)
-                if url := _answering(place, own):
+                if url := _answering(place, setup):
                     self._place, self._url_tried = place, place.url
                     return url
                 if meeting is None:
-                    self._tell_waiting(own, place)
-                    meeting = _Meeting(self._home, own, self._control, network)
+                    self._tell_waiting(setup, place)
+                    meeting = _Meeting(self._home, setup, self._control, network)
                 place = meeting.step(place, self._opened_copy())
         self._close_copy()
-        return self._serve(own, place)
+        return self._serve(setup, place)
 
-    def _may_host(self, place: ChainPlace) -> bool:
-        return self._hosting is not None or place.number > 0
+    def _is_host(self, setup: NodeSetup, place: ChainPlace) -> bool:
+        """Return whether this node runs the chain, or has made it after a move."""
+        may_host = self._hosting is not None or place.number > 0
+        return may_host and place.built and place.host == setup.signer.address
 
-    def _serve(self, own: Equipment, place: ChainPlace) -> str:
+    def _serve(self, setup: NodeSetup, place: ChainPlace) -> str:
         """Run the chain that a move has brought here, unless it runs; return its URL for this node."""
         if self._hosting is None:
             from ledgerfed.runtime.chain.hosting import Hosting
             from ledgerfed.runtime.chain.recovery import bring_back
 
-            home, tell, ballot = self._home, self._control.tell, read_ballot(self._home)
-            address = chain_address(home, own.url, "" if ballot is None else ballot.listen)
-            hosting = Hosting(home, address, place.number, own.file, own.signer)
-            name = name_of(own.file, place.host)
+            home, tell = self._home, self._control.tell
+            ballot = read_ballot(home)
+            address = chain_address(home, setup.url, "" if ballot is None else ballot.listen)
+            hosting = Hosting(home, address, number=place.number, file=setup.file, signer=setup.signer)
+            name = name_of(setup.file, place.host)
             hosting.require_port(f"name another with `ledgerfed chain move {name} --listen HOST:PORT`")
-            bring_back(home, own.url, own.links or Links(), own.signer, tell, self._control.pause)
+            bring_back(
+                home,
+                address=setup.url,
+                links=setup.links or Links(),
+                signer=setup.signer,
+                tell=tell,
+                pause=self._control.pause,
+            )
             hosting.start()
-            self._hosting, place = hosting, replace(place, url=hosting.url)
+            self._hosting = hosting
+            place = replace(place, url=hosting.url)
             keep(home, place)
             tell("moved", f"this node runs the chain, at {address}", host=name, move=place.number)
         self._place, self._url_tried = place, place.url
@@ -229,14 +254,14 @@ class ChainAccess:
         host = name_of(require_founded(self._home), place.host)
         tell("moved", f"following the chain of {host}", host=host, move=place.number)
 
-    def _tell_waiting(self, own: Equipment, place: ChainPlace) -> None:
+    def _tell_waiting(self, setup: NodeSetup, place: ChainPlace) -> None:
         if place.url or not place.number:
-            where = f"the chain of {name_of(own.file, place.host)} does not answer at"
+            where = f"the chain of {name_of(setup.file, place.host)} does not answer at"
             remedy = "if it is lost, a quorum moves it with `ledgerfed chain move NAME`"
-            said = f"{where} {shown_url(place.url or own.rpc)}. Trying again until it answers; {remedy}"
+            said = f"{where} {shown_url(place.url or setup.rpc)}. Trying again until it answers; {remedy}"
             self._control.tell("waiting", said)
-        elif place.host != own.signer.address:
-            self._control.tell("waiting", f"waiting until {name_of(own.file, place.host)} runs the chain")
+        elif place.host != setup.signer.address:
+            self._control.tell("waiting", f"waiting until {name_of(setup.file, place.host)} runs the chain")
 
     def _opened_copy(self) -> BlockCopy:
         if self._copy is None:
@@ -257,19 +282,28 @@ class ChainAccess:
 class _Meeting:
     """A node among the others while there is no chain; its links last as long as `network`."""
 
-    def __init__(self, home: Path, own: Equipment, control: Control, network: ExitStack) -> None:
-        file, signer = own.file, own.signer
-        self._home, self._own, self._control = home, own, control
+    def __init__(self, home: Path, setup: NodeSetup, control: Control, network: ExitStack) -> None:
+        file, signer = setup.file, setup.signer
+        self._home, self._setup, self._control = home, setup, control
         self._index = own_index([peer.address for peer in file.members], file, signer.address)
-        who = file.federation, self._index, signer, file.members, os.urandom(32), own.url
-        self._transport = network.enter_context(ZenohTransport(*who, bind=own.bind, links=own.links))
-        self._notes = ChainNotes(home, signer, self._transport, self._index, control.tell)
+        transport = ZenohTransport(
+            federation=file.federation,
+            index=self._index,
+            signer=signer,
+            peers=file.members,
+            session=os.urandom(32),
+            url=setup.url,
+            bind=setup.bind,
+            links=setup.links,
+        )
+        self._transport = network.enter_context(transport)
+        self._notes = ChainNotes(home, signer, self._transport, index=self._index, tell=control.tell)
 
     def step(self, place: ChainPlace, copy: BlockCopy) -> ChainPlace:
         """Exchange notes once, or take the chain over if it is this node's; return where it is then."""
         self._transport.require_sound()
         _hand_out(self._transport, self._index, copy, place)
-        if place.host != self._own.signer.address or place.built:
+        if place.host != self._setup.signer.address or place.built:
             self._control.pause(LOOK_SECONDS)
             return self._notes.look(place, away=True)
         from ledgerfed.runtime.chain.recovery import take_over
@@ -279,8 +313,16 @@ class _Meeting:
             if self._notes.look(place, away=True).number != place.number:
                 raise Again
 
-        who = self._own.file, self._index, self._transport
-        take_over(self._home, place.number, copy, *who, self._control.tell, pause)
+        take_over(
+            self._home,
+            number=place.number,
+            copy=copy,
+            file=self._setup.file,
+            index=self._index,
+            network=self._transport,
+            tell=self._control.tell,
+            pause=pause,
+        )
         built = replace(place, built=True)
         keep(self._home, built)
         return built
@@ -328,11 +370,11 @@ def await_chain(
                 return
 
 
-def _answering(place: ChainPlace, own: Equipment) -> str | None:
+def _answering(place: ChainPlace, setup: NodeSetup) -> str | None:
     """Return an endpoint of the present host that answers: the member's own, or the one that was told."""
-    if place.host == own.signer.address and place.number:
+    if place.host == setup.signer.address and place.number:
         return None
-    urls = (place.url, own.rpc) if place.number else (own.rpc, place.url)
+    urls = (place.url, setup.rpc) if place.number else (setup.rpc, place.url)
     if place.number and not place.url:  # the former host may be lost, and keep each call waiting
         return None
     return next((url for url in dict.fromkeys(urls) if url and is_current(url, place)), None)
@@ -341,3 +383,6 @@ def _answering(place: ChainPlace, own: Equipment) -> str | None:
 def _hand_out(transport: ZenohTransport, index: int, blocks: Blocks, place: ChainPlace) -> None:
     for protocol in (BLOCKS, after_move(place.number)):
         transport.serve(index, protocol, partial(hand_out, blocks))
+
+
+keep_released(__name__)

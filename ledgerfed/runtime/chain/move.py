@@ -20,6 +20,7 @@ from ledgerfed.network.in_process import ASIDE
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.quorum import quorum
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.embedded import known_place
 from ledgerfed.runtime.chain.votes import (
     Note,
@@ -47,7 +48,7 @@ VOTED, THERE, WITHDRAWN, NO_SEAT = "voted", "there", "withdrawn", "no seat"
 
 
 @dataclass(frozen=True, slots=True)
-class Cast:
+class HostVote:
     """What came of a member's wish that the member `host` runs the chain.
 
     `state` is "voted", "there" (that member runs it already), "withdrawn" (it does, and the member's vote for
@@ -62,7 +63,7 @@ class Cast:
     listen: str | None = None
 
 
-def vote_for_host(home: Path, name: str, listen: str | None = None) -> Cast:
+def vote_for_host(home: Path, name: str, listen: str | None = None) -> HostVote:
     """Write the member's signed vote that the member `name` runs the embedded chain; its node does the rest.
 
     `listen` is where that member serves it, as HOST:PORT; only it may say so.
@@ -96,13 +97,13 @@ def vote_for_host(home: Path, name: str, listen: str | None = None) -> Cast:
         if host == place.host:
             keep(home, replace(last, after=None))
             state = WITHDRAWN if is_open else THERE
-            return Cast(state, host=name, number=place.number, quorum=needed, listen=address)
+            return HostVote(state, host=name, number=place.number, quorum=needed, listen=address)
         if signer.address not in (host, *file.validators[1]):
-            return Cast(NO_SEAT, host=name, number=place.number + 1, quorum=needed)
+            return HostVote(NO_SEAT, host=name, number=place.number + 1, quorum=needed)
         is_repeated = is_open and last.host == host
         number = last.number if is_repeated else max(place.number, last.number) + 1
         keep(home, _signed(replace(last, number=number, host=host, after=place.number), file, signer))
-        return Cast(VOTED, host=name, number=number, quorum=needed, listen=address)
+        return HostVote(VOTED, host=name, number=number, quorum=needed, listen=address)
 
 
 def chain_address(home: Path, node_url: str | None, listen: str) -> str:
@@ -259,3 +260,6 @@ def _require_free(address: str) -> None:
 def _signed(ballot: Ballot, file: FederationFile, signer: Signer) -> Ballot:
     digest = vote_digest(file.federation, ballot.number, ballot.host)
     return replace(ballot, signature=signer.sign_digest(digest))
+
+
+keep_released(__name__)

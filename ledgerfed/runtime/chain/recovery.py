@@ -31,6 +31,7 @@ from ledgerfed.network import Links
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS, EMBEDDED_ID
 from ledgerfed.runtime.chain.replica import (
     BLOCKS,
@@ -143,23 +144,23 @@ def take_over(
     number: int,
     copy: BlockCopy,
     file: FederationFile,
-    own: int,
+    index: int,
     network: ZenohTransport,
     tell: Reporter,
     pause: Pause,
 ) -> None:
     """Make the chain of the move `number` in its new host's directory, from its `copy` and the members'.
 
-    `own` is the new host's registry index. NotFoundError: the copies end before the founding.
+    `index` is the new host's registry index. NotFoundError: the copies end before the founding.
     """
-    members = _MemberCopies(network, own, file.config, pause)
+    members = _MemberCopies(network, index, file.config, pause)
 
     def on_waiting(missing: int) -> None:
         tell.once("waiting", f"waiting for the copies of {missing} more committee members; start their nodes")
 
     def read(member: int, first: int) -> Part:
-        if member == own:
-            return Part.from_bytes(hand_out(copy, own, question(first)))
+        if member == index:
+            return Part.from_bytes(hand_out(copy, index, question(first)))
         return members.blocks(member, first)
 
     tell("catching up", "asking the members for their copies of the chain")
@@ -168,7 +169,7 @@ def take_over(
     arriving = home / ARRIVING
     shutil.rmtree(arriving, ignore_errors=True)  # of a process that was killed
     ask = _with_progress(read, partial(tell, "catching up"), pause)
-    blocks, rounds = catch_up(arriving, file, {own: read(own, NO_BLOCK), **copies}, ask, until=until)
+    blocks, rounds = catch_up(arriving, file, {index: read(index, NO_BLOCK), **copies}, ask, until=until)
     if blocks < file.deployed_in:
         raise NotFoundError(
             f"the members' copies agree on {blocks:,} blocks, and the federation was founded in block "
@@ -326,3 +327,6 @@ def catch_up(
         sync_directory(chain)
     shutil.rmtree(scratch, ignore_errors=True)
     return gained
+
+
+keep_released(__name__)

@@ -36,6 +36,7 @@ from ledgerfed.ledger.rpc import JsonRpc, RpcError, data
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.quorum import Threshold, at_least, one_honest
+from ledgerfed.released import keep_released
 from ledgerfed.store.block_copy import BlockCopy
 
 BLOCKS: Final = "blocks"
@@ -189,23 +190,23 @@ T = TypeVar("T", bound=Trial)
 def still_missing(
     answered: Collection[int],
     config: FederationConfig,
-    own: int,
+    index: int,
     quiet: float,
     patience: float = PATIENCE_SECONDS,
 ) -> int:
     """Return how many validators the founder still waits for, `quiet` seconds after the newest answer."""
     spared = config.faults if quiet >= patience else 0
-    return at_least(len(config.committee) - spared, config.committee).missing([own, *answered])
+    return at_least(len(config.committee) - spared, config.committee).missing([index, *answered])
 
 
 def best_history(
-    own: T, copies: Mapping[int, Part], config: FederationConfig, ask: Ask, begin: Callable[[], T]
+    present: T, copies: Mapping[int, Part], config: FederationConfig, ask: Ask, begin: Callable[[], T]
 ) -> T:
     """Return the best of the founder's own history and those that members tell.
 
     `copies` says what each member has; `begin` returns a copy of the founder's chain, a new one at each call.
     """
-    tried = [own]
+    tried = [present]
     for member, copy in sorted(copies.items(), key=lambda item: -item[1].count):
         if copy.count and not any(trial.knows(copy.newest) for trial in tried):
             tried.append(begin())
@@ -216,7 +217,7 @@ def best_history(
             except LedgerFedError:
                 continue  # what came before may hold
     for trial in tried[1:]:
-        trial.cut(max(len(own), _beyond_doubt(trial, copies, one_honest(config.committee))))
+        trial.cut(max(len(present), _beyond_doubt(trial, copies, one_honest(config.committee))))
     return max(tried, key=lambda trial: (len(trial.certificates()), len(trial)))
 
 
@@ -236,3 +237,6 @@ def _beyond_doubt(trial: Trial, copies: Mapping[int, Part], enough: Threshold[in
     shared = min(max(held, default=0), len(trial))
     signed = max(trial.certificates(), default=-1) + 1
     return max(signed, shared)
+
+
+keep_released(__name__)

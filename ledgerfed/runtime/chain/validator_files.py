@@ -38,7 +38,7 @@ NEW: Final = ".new"
 
 
 @dataclass(frozen=True, slots=True)
-class Written:
+class ChainFiles:
     """The `names` of the files written, the `edited` ones that were left, and the folder's `genesis` file.
 
     `dropped` are the accounts and nodes that the allowlists had before, and have no longer.
@@ -79,7 +79,7 @@ def own_image(folder: Path) -> str:
     return image_in(_text(folder / COMPOSE))
 
 
-def write_chain_files(folder: Path, files: Mapping[str, str]) -> Written:
+def write_chain_files(folder: Path, files: Mapping[str, str]) -> ChainFiles:
     """Write the chain's files by the rules above.
 
     Raises:
@@ -98,7 +98,7 @@ def write_chain_files(folder: Path, files: Mapping[str, str]) -> Written:
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     for name, text in texts.items():
         write_whole(folder / name, text.encode())
-    return Written(
+    return ChainFiles(
         names=tuple(texts),
         edited=edited,
         genesis=(folder / GENESIS).read_bytes(),

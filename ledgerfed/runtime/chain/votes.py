@@ -27,6 +27,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.quorum import one_honest, quorum
 from ledgerfed.protocol.signature import SIGNATURE_BYTES, recover_address
+from ledgerfed.released import keep_released
 from ledgerfed.store.chain_place import Ballot, ChainPlace
 
 LAST_NUMBER: Final = (1 << 53) - 1
@@ -118,9 +119,9 @@ def votes_for(file: FederationFile, vote: Vote, notes: Mapping[int, Note]) -> di
     return supporters(file, vote.number, vote.host, same)
 
 
-def newest_place(file: FederationFile, own: ChainPlace, notes: Mapping[int, Note]) -> ChainPlace:
-    """Return where the chain is for a node that took it to be at `own`; `notes` are by registry index."""
-    place = max((own, *_moves(file, own.number, notes)), key=lambda move: move.number)
+def newest_place(file: FederationFile, known: ChainPlace, notes: Mapping[int, Note]) -> ChainPlace:
+    """Return where the chain is for a node that took it to be at `known`; `notes` are by registry index."""
+    place = max((known, *_moves(file, known.number, notes)), key=lambda move: move.number)
     agreeing = {
         index: note.place.url
         for index, note in notes.items()
@@ -133,16 +134,16 @@ def newest_place(file: FederationFile, own: ChainPlace, notes: Mapping[int, Note
     return replace(place, url=place.url or next(iter(believed), ""))
 
 
-def number_to_follow(file: FederationFile, own: Vote, notes: Mapping[int, Note]) -> int:
+def number_to_follow(file: FederationFile, cast: Vote, notes: Mapping[int, Note]) -> int:
     """Return the number under which to vote for the same host: the highest of those who want it too."""
-    counting = {*file.validators[1], own.host}
+    counting = {*file.validators[1], cast.host}
     numbers = (
         note.vote.number
         for index, note in notes.items()
-        if note.vote is not None and note.vote.host == own.host
+        if note.vote is not None and note.vote.host == cast.host
         if index < len(file.members) and file.members[index].address in counting
     )
-    return min(max((own.number, *numbers)), own.number + LONGEST_STEP)
+    return min(max((cast.number, *numbers)), cast.number + LONGEST_STEP)
 
 
 def _moves(file: FederationFile, after: int, notes: Mapping[int, Note]) -> Iterator[ChainPlace]:
@@ -161,3 +162,6 @@ def _moves(file: FederationFile, after: int, notes: Mapping[int, Note]) -> Itera
 
 def _certify(file: FederationFile, host: bytes, signed: Mapping[bytes, bytes]) -> bool:
     return host in signed and quorum(file.validators[1]).is_met(signed)
+
+
+keep_released(__name__)

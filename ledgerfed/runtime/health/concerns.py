@@ -20,7 +20,7 @@ from ledgerfed.network import peers_note
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.replay.words import Names, namer
 from ledgerfed.runtime.chain.watch import ChainSight
-from ledgerfed.runtime.health.standing import Abort, Attends, NodeSight, Standing, Turnout, read_sight
+from ledgerfed.runtime.health.standing import Abort, Attends, LedgerSummary, NodeSight, Turnout, read_sight
 from ledgerfed.runtime.health.turnout import are_too_many_held, failed_rounds, lacking_since, sitting_out
 from ledgerfed.store.names import read_names
 
@@ -81,7 +81,11 @@ class Concern:
 
 
 def concerns_in(
-    home: Path, chain: ChainSight | None = None, standing: Standing | None = None, *, at_home: bool = True
+    home: Path,
+    chain: ChainSight | None = None,
+    standing: LedgerSummary | None = None,
+    *,
+    at_home: bool = True,
 ) -> tuple[Concern, ...]:
     """Return the concerns of a directory now, the worst first.
 
@@ -112,7 +116,7 @@ def concerns_in(
 def concerns(
     node: NodeSight | None,
     chain: ChainSight | None,
-    standing: Standing | None,
+    standing: LedgerSummary | None,
     motions: Sequence[Mapping[str, Any]],
     name: Names,
     now: float,
@@ -173,7 +177,7 @@ def _chain_away(seen: ChainSight, now: float) -> Concern:
     return Concern(CHAIN_AWAY, what if what.endswith((".", "?")) else f"{what}.", remedy, stops=True)
 
 
-def _too_few(standing: Standing, away: frozenset[int], name: Names) -> Iterator[Concern]:
+def _too_few(standing: LedgerSummary, away: frozenset[int], name: Names) -> Iterator[Concern]:
     remedy = "Ask them to start their nodes with `ledgerfed up`; `ledgerfed peers` shows the links to them."
     for among, needed, who, what in (
         (standing.committee, standing.quorum, "of the committee", "signatures"),
@@ -192,7 +196,7 @@ def _too_few(standing: Standing, away: frozenset[int], name: Names) -> Iterator[
 
 
 def _turnout(
-    standing: Standing,
+    standing: LedgerSummary,
     turnout: Turnout | None,
     *,
     away: frozenset[int],
@@ -235,7 +239,7 @@ def _absences(out: Mapping[int, Attends], number: int | None, name: Names) -> st
     return f"Sitting out: {'; '.join(said)}."
 
 
-def _too_few_updates(standing: Standing, turnout: Turnout, since: float | None, name: Names) -> str:
+def _too_few_updates(standing: LedgerSummary, turnout: Turnout, since: float | None, name: Names) -> str:
     needs = f"Round {standing.round} needs {standing.min_updates} updates"
     if since is None:
         return f"{needs}, and too few members can send new ones."
@@ -297,7 +301,7 @@ def _clock(moment: float) -> str:
     return datetime.fromtimestamp(moment, UTC).strftime("%Y-%m-%d %H:%M UTC")
 
 
-def _changes(standing: Standing | None, motions: Sequence[Mapping[str, Any]]) -> Iterator[Concern]:
+def _changes(standing: LedgerSummary | None, motions: Sequence[Mapping[str, Any]]) -> Iterator[Concern]:
     if standing is not None and standing.announced:
         what = f"Epoch {standing.epoch + 1} is announced, with other members or rules, and not in force yet."
         yield Concern(CHANGE_WAITS, what, "It begins between two rounds; keep the members' nodes running.")

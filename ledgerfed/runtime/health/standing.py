@@ -13,6 +13,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.transcript import Phase
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.watch import ChainSight
 
 if TYPE_CHECKING:
@@ -32,7 +33,7 @@ class Abort:
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class LedgerSummary:
     """A federation on its ledger. Members are registry indices; `committee` are those that may still sign.
 
     `owner` is an address, None if nobody is. `announced`: the next epoch waits for the end of the round.
@@ -57,7 +58,7 @@ class Standing:
     absent: tuple[int, ...] = ()
 
     @classmethod
-    def of(cls, state: FederationState, verdicts: Sequence[Verdict] = ()) -> Standing | None:
+    def of(cls, state: FederationState, verdicts: Sequence[Verdict] = ()) -> LedgerSummary | None:
         """Return how a state stands, with its last certified round's `verdicts`; None before the founding."""
         if state.genesis is None:
             return None
@@ -137,7 +138,7 @@ class NodeSight:
     age: int
     runs: bool
     chain: ChainSight | None
-    standing: Standing | None
+    standing: LedgerSummary | None
     away: frozenset[int]
     obstacle: str
     note: Mapping[str, Any]
@@ -162,7 +163,10 @@ def read_sight(home: Path) -> NodeSight | None:
         return None
 
 
-def _standing(noted: Mapping[str, Any]) -> Standing:
+def _standing(noted: Mapping[str, Any]) -> LedgerSummary:
     fields: dict[str, Any] = {key: tuple(one) if isinstance(one, list) else one for key, one in noted.items()}
     fields["aborts"] = tuple(Abort(**abort) for abort in noted.get("aborts", ()))
-    return Standing(**fields)
+    return LedgerSummary(**fields)
+
+
+keep_released(__name__)

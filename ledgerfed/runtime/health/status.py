@@ -17,7 +17,7 @@ from ledgerfed.replay.words import namer
 from ledgerfed.runtime.chain.access import chain_host
 from ledgerfed.runtime.health.concerns import Concern, concerns_in
 from ledgerfed.runtime.health.standing import NodeSight, read_sight
-from ledgerfed.runtime.health.weak_points import Layout, weak_points
+from ledgerfed.runtime.health.weak_points import Dependencies, weak_points
 from ledgerfed.runtime.storage.directory import remembered, require_home
 from ledgerfed.store.chain_place import OWN_CHAIN, remembered_chain
 from ledgerfed.store.last_backup import last_backup
@@ -51,7 +51,7 @@ def read_status(home: Path) -> Status:
     )
 
 
-def _dependencies(home: Path, file: FederationFile, node: NodeSight | None) -> Layout:
+def _dependencies(home: Path, file: FederationFile, node: NodeSight | None) -> Dependencies:
     names = {to_hex(peer.address): name for peer, name in zip(file.members, file.names, strict=True)}
     standing = None if node is None else node.standing
     away = node.away if node is not None and node.runs else frozenset[int]()
@@ -62,7 +62,7 @@ def _dependencies(home: Path, file: FederationFile, node: NodeSight | None) -> L
         contacts = contacts or startup.links.contacts
     owner = None if standing is None else standing.owner
     backed_up_at = last_backup(home)
-    return Layout(
+    return Dependencies(
         chain_host=_host_name(home, names),
         endpoints=len(endpoints(rpc)) if rpc else 0,
         dialled=_dialled(file, node, away, contacts),

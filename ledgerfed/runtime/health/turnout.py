@@ -18,14 +18,16 @@ from typing import Final
 
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.versions import CONTRACT_3
-from ledgerfed.runtime.health.standing import Abort, Attends, Standing, Turnout
+from ledgerfed.runtime.health.standing import Abort, Attends, LedgerSummary, Turnout
 
 PATIENCE_SECONDS: Final = 40.0
 """The length of a commit window at the founding. Blocks are no measure: an idle chain slows down."""
 UNSEALED_IN_A_ROW: Final = 3
 
 
-def lacking_since(standing: Standing, turnout: Turnout, away: frozenset[int], now: float) -> float | None:
+def lacking_since(
+    standing: LedgerSummary, turnout: Turnout, away: frozenset[int], now: float
+) -> float | None:
     """Return since when a wanted round lacks updates; None if none does."""
     if turnout.since is None or now - turnout.since < PATIENCE_SECONDS:
         return None
@@ -33,7 +35,7 @@ def lacking_since(standing: Standing, turnout: Turnout, away: frozenset[int], no
     return None if at_least(standing.min_updates, standing.members).is_met(counted_on) else turnout.since
 
 
-def are_too_many_held(standing: Standing, turnout: Turnout, away: frozenset[int]) -> bool:
+def are_too_many_held(standing: LedgerSummary, turnout: Turnout, away: frozenset[int]) -> bool:
     """Return whether the members that can send are too few to seal a round, or to begin one."""
     if standing.phase != "open":
         return False
@@ -44,7 +46,7 @@ def are_too_many_held(standing: Standing, turnout: Turnout, away: frozenset[int]
 
 
 def sitting_out(
-    standing: Standing, turnout: Turnout, away: frozenset[int], *, is_lacking: bool
+    standing: LedgerSummary, turnout: Turnout, away: frozenset[int], *, is_lacking: bool
 ) -> dict[int, Attends]:
     """Return the members that are heard and send no update, each with what is known of its reason."""
     found = {index: Attends.MISSED for index in standing.absent if index not in turnout.said}
@@ -59,7 +61,7 @@ def sitting_out(
     return {index: found[index] for index in sorted(found.keys() & here)}
 
 
-def failed_rounds(standing: Standing, lacking: float | None = None) -> tuple[Abort, ...]:
+def failed_rounds(standing: LedgerSummary, lacking: float | None = None) -> tuple[Abort, ...]:
     """Return the rounds that have failed since the last certified one; updates are `lacking` since then."""
     unsealed = sum(abort.phase == "open" for abort in standing.aborts)
     if standing.contract_version >= CONTRACT_3.version and unsealed >= UNSEALED_IN_A_ROW:

@@ -7,9 +7,10 @@ from dataclasses import dataclass
 from typing import Final
 
 from ledgerfed.protocol.quorum import at_least
+from ledgerfed.released import keep_released
 from ledgerfed.replay.words import Names
 from ledgerfed.runtime.health.concerns import Concern, listed, span
-from ledgerfed.runtime.health.standing import Standing
+from ledgerfed.runtime.health.standing import LedgerSummary
 
 BACKUP_SECONDS: Final = 30 * 86_400
 """A backup that is older has few of the member's forecasts, and may lack members and endpoints."""
@@ -17,7 +18,7 @@ ROOM_BYTES: Final = 2 * 10**9
 
 
 @dataclass(frozen=True, slots=True)
-class Layout:
+class Dependencies:
     """What a member's federation depends on.
 
     `chain_host` names the member whose node runs the chain, None on other chains; `endpoints` counts the
@@ -30,7 +31,7 @@ class Layout:
     chain_host: str | None
     endpoints: int
     dialled: tuple[str, ...]
-    standing: Standing | None
+    standing: LedgerSummary | None
     owner: str | None
     away: frozenset[int]
     backup_age: float | None
@@ -39,12 +40,12 @@ class Layout:
     is_secure: bool = False
 
 
-def weak_points(layout: Layout, name: Names) -> tuple[Concern, ...]:
+def weak_points(layout: Dependencies, name: Names) -> tuple[Concern, ...]:
     """Return each thing whose loss or failure alone would stop the federation, or harm this member."""
     return (*_chain(layout), *_network(layout), *_members(layout, name), *_directory(layout))
 
 
-def _chain(layout: Layout) -> Iterator[Concern]:
+def _chain(layout: Dependencies) -> Iterator[Concern]:
     if layout.chain_host is not None:
         yield Concern(
             "chain-host",
@@ -61,7 +62,7 @@ def _chain(layout: Layout) -> Iterator[Concern]:
         )
 
 
-def _network(layout: Layout) -> Iterator[Concern]:
+def _network(layout: Dependencies) -> Iterator[Concern]:
     if len(layout.dialled) < 2:
         who = f"Only {layout.dialled[0]}" if layout.dialled else "Nobody"
         yield Concern(
@@ -71,7 +72,7 @@ def _network(layout: Layout) -> Iterator[Concern]:
         )
 
 
-def _members(layout: Layout, name: Names) -> Iterator[Concern]:
+def _members(layout: Dependencies, name: Names) -> Iterator[Concern]:
     standing = layout.standing
     if standing is None:
         yield Concern(
@@ -106,7 +107,7 @@ def _members(layout: Layout, name: Names) -> Iterator[Concern]:
     yield from _reserves(standing, layout.away, name)
 
 
-def _reserves(standing: Standing, away: frozenset[int], name: Names) -> Iterator[Concern]:
+def _reserves(standing: LedgerSummary, away: frozenset[int], name: Names) -> Iterator[Concern]:
     """Yield a concern for each threshold of a round that the loss of one more member would break."""
 
     def check(kind: str, *, among: Sequence[int], needed: int, what: str, remedy: str) -> Iterator[Concern]:
@@ -139,7 +140,7 @@ def _reserves(standing: Standing, away: frozenset[int], name: Names) -> Iterator
     )
 
 
-def _directory(layout: Layout) -> Iterator[Concern]:
+def _directory(layout: Dependencies) -> Iterator[Concern]:
     backup = "Run `ledgerfed backup`, and keep the file on another machine."
     if layout.backup_age is None:
         yield Concern("no-backup", "No backup of this member's key and journal is known of.", backup)
@@ -158,3 +159,6 @@ def _directory(layout: Layout) -> Iterator[Concern]:
             f"Only {layout.free_bytes // 10**6:,} MB are free on this disk; a full disk stops the node.",
             "Make room outside the node's directory, or enlarge the disk.",
         )
+
+
+keep_released(__name__)

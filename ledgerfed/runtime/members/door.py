@@ -22,11 +22,10 @@ from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, reception, require
 from ledgerfed.network import Peer
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.runtime.control import Control, Pause
-from ledgerfed.runtime.members.doorkeeper import Doorkeeper, host_of, tell_request
 from ledgerfed.runtime.members.inviting import founders_url
+from ledgerfed.runtime.members.node_door import NodeDoor, host_of, tell_request
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.running import DutyStep as Look
-from ledgerfed.runtime.running import Running
+from ledgerfed.runtime.running import DutyStep, Running
 from ledgerfed.runtime.storage.closing import tell_if_open
 from ledgerfed.runtime.storage.directory import bound, founded, own_signer
 from ledgerfed.store.privacy import is_private
@@ -63,10 +62,10 @@ def require_only_founder(home: Path, founder: Founder) -> None:
 
 
 @contextmanager
-def door_duty(running: Running) -> Iterator[Look]:
+def door_duty(running: Running) -> Iterator[DutyStep]:
     """Keep a running node's door, and what it knows of the others' doors."""
-    with closing(Doorkeeper(running)) as keeper:
-        yield keeper.look
+    with closing(NodeDoor(running)) as door:
+        yield door.look
 
 
 def _tell_withheld(tell: Reporter, url: str, *, flag: str, setting: str) -> None:

@@ -40,6 +40,7 @@ from ledgerfed.network import peers_note
 from ledgerfed.network.peer_tracker import SILENT_SECONDS
 from ledgerfed.protocol.change import Change
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.released import keep_released
 from ledgerfed.replay.epochs import require_applicable
 from ledgerfed.runtime.chain.access import chain_host
 from ledgerfed.runtime.members.owner import owned, require_next_epoch
@@ -71,7 +72,7 @@ class Offer:
 
 
 @dataclass(frozen=True, slots=True)
-class Moved:
+class ChangeOutcome:
     """What has come of a command: the owner's `announcement` or `offer`, or else how the `votes` stand.
 
     `votes` is one of `open_motions`; `notes` are sentences for the user.
@@ -99,7 +100,9 @@ def _connected(directory: Path, rpc: str | None) -> Iterator[tuple[_Voter, Feder
         yield _Voter(directory, ledger, signer), kept
 
 
-def remove_member(directory: Path, name: str, rpc: str | None = None, output: Path | None = None) -> Moved:
+def remove_member(
+    directory: Path, name: str, rpc: str | None = None, output: Path | None = None
+) -> ChangeOutcome:
     """Remove a member, or vote for it. The owner also gets the next federation file at `output`.
 
     Raises:
@@ -140,7 +143,7 @@ def remove_member(directory: Path, name: str, rpc: str | None = None, output: Pa
         return _announce(voter, motion, after)
 
 
-def propose_file(directory: Path, following: Path, rpc: str | None = None) -> Moved:
+def propose_file(directory: Path, following: Path, rpc: str | None = None) -> ChangeOutcome:
     """Let the federation file at `following` be the next epoch's, or vote for it.
 
     The owner's replaces what it has announced before.
@@ -154,7 +157,7 @@ def propose_file(directory: Path, following: Path, rpc: str | None = None) -> Mo
         return _propose(voter, kept, after, what=str(following))
 
 
-def propose_plan(directory: Path, plan: NetworkPlan, rpc: str | None = None) -> Moved:
+def propose_plan(directory: Path, plan: NetworkPlan, rpc: str | None = None) -> ChangeOutcome:
     """Let a network's next epoch have the settings of a plan, or vote for it; raises as `propose_file`."""
     with _connected(directory, rpc) as (voter, kept):
         now = _in_force(voter, kept)
@@ -165,7 +168,7 @@ def propose_plan(directory: Path, plan: NetworkPlan, rpc: str | None = None) -> 
         return _propose(voter, kept, after, what="these settings")
 
 
-def _propose(voter: _Voter, file: FederationFile, after: FederationFile, *, what: str) -> Moved:
+def _propose(voter: _Voter, file: FederationFile, after: FederationFile, *, what: str) -> ChangeOutcome:
     ledger = voter.ledger
     members = ledger.members()
     motion = Amendment(ledger.state().epoch, after)
@@ -190,7 +193,7 @@ def _propose(voter: _Voter, file: FederationFile, after: FederationFile, *, what
     return _vote(voter, motion, _in_force(voter, file), *notes)
 
 
-def replace_owner(directory: Path, name: str, rpc: str | None = None) -> Moved:
+def replace_owner(directory: Path, name: str, rpc: str | None = None) -> ChangeOutcome:
     """Vote for a member as the owner; the owner names it as its successor.
 
     Raises:
@@ -206,11 +209,11 @@ def replace_owner(directory: Path, name: str, rpc: str | None = None) -> Moved:
             raise ConflictError(f"{name} is the owner already")
         if voter.signer.address == owner:
             successor = file.addresses[index]
-            return Moved(offer=Offer(successor, ledger.propose_owner(voter.signer, successor)))
+            return ChangeOutcome(offer=Offer(successor, ledger.propose_owner(voter.signer, successor)))
         return _vote(voter, NewOwner(index), file)
 
 
-def renounce_ownership(directory: Path, rpc: str | None = None) -> Moved:
+def renounce_ownership(directory: Path, rpc: str | None = None) -> ChangeOutcome:
     """End the owner's powers as the owner, or vote for it.
 
     The contract takes that only from a quorum, whose running nodes sign it once the owner has asked.
@@ -232,7 +235,9 @@ def renounce_ownership(directory: Path, rpc: str | None = None) -> Moved:
             raise ConflictError("there is no owner any more; only a quorum of the committee decides")
         if voter.signer.address != owner:
             return _vote(voter, NoOwner(), file, NO_RESCUE)
-        return Moved(offer=Offer(nobody, ledger.propose_owner(voter.signer, nobody)), notes=(NO_RESCUE,))
+        return ChangeOutcome(
+            offer=Offer(nobody, ledger.propose_owner(voter.signer, nobody)), notes=(NO_RESCUE,)
+        )
 
 
 def list_motions(directory: Path) -> list[dict[str, Any]]:
@@ -282,7 +287,7 @@ def unless_running(directory: Path) -> tuple[str, ...]:
     return ("your node seems not to run; the others hear of this once it does (`ledgerfed up`)",)
 
 
-def _announce(voter: _Voter, motion: Motion, after: FederationFile) -> Moved:
+def _announce(voter: _Voter, motion: Motion, after: FederationFile) -> ChangeOutcome:
     """Send the owner's change. Its node gets the motion last, or it might send the change too."""
     directory = voter.directory
     with open_store(directory) as store:
@@ -290,7 +295,7 @@ def _announce(voter: _Voter, motion: Motion, after: FederationFile) -> Moved:
     made = announced(after, voter.ledger, voter.signer)
     BallotBox(directory).cast(motion)
     notes = unless_running(directory) if isinstance(motion, Amendment) else ()
-    return Moved(made, notes=(*_discloses_more(require_founded(directory), after), *notes))
+    return ChangeOutcome(made, notes=(*_discloses_more(require_founded(directory), after), *notes))
 
 
 def _discloses_more(before: FederationFile, after: FederationFile) -> tuple[str, ...]:
@@ -315,7 +320,7 @@ def _announced_votes(voter: _Voter, file: FederationFile) -> list[Motion]:
     return found
 
 
-def _vote(voter: _Voter, motion: Motion, file: FederationFile, *notes: str) -> Moved:
+def _vote(voter: _Voter, motion: Motion, file: FederationFile, *notes: str) -> ChangeOutcome:
     directory, ledger, signer = voter.directory, voter.ledger, voter.signer
     standing = _standing(file, ledger)
     box = BallotBox(directory)
@@ -337,7 +342,7 @@ def _vote(voter: _Voter, motion: Motion, file: FederationFile, *notes: str) -> M
     if votes is None:
         raise ConflictError(f"the motion to {motion.words(file)} is over already")
     weaker = _discloses_more(file, motion.applied(file))
-    return Moved(votes=votes, notes=(*notes, *weaker, *unless_running(directory)))
+    return ChangeOutcome(votes=votes, notes=(*notes, *weaker, *unless_running(directory)))
 
 
 def _standing(file: FederationFile, ledger: LedgerGateway) -> Standing:
@@ -362,3 +367,6 @@ def _in_force(voter: _Voter, file: FederationFile) -> FederationFile:
                 )
             config = FederationConfig.from_bytes(store.blobs.get(wanted))
     return as_registered(file, members, config)
+
+
+keep_released(__name__)

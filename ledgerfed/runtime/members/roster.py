@@ -20,12 +20,11 @@ from ledgerfed.membership.federation_file import (
 )
 from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.runtime.members.file_keeper import FileKeeper
+from ledgerfed.released import keep_released
+from ledgerfed.runtime.members.file_follower import FileFollower
 from ledgerfed.runtime.members.voting import Voting
-from ledgerfed.runtime.node_setup import NodeSetup as Equipment
-from ledgerfed.runtime.node_setup import Run
-from ledgerfed.runtime.running import DutyStep as Look
-from ledgerfed.runtime.running import Running
+from ledgerfed.runtime.node_setup import NodeSetup, Run
+from ledgerfed.runtime.running import DutyStep, Running
 from ledgerfed.store import Store
 
 __all__ = ["Roster", "checked_members", "following_files", "open_motions", "present_names"]
@@ -34,13 +33,17 @@ __all__ = ["Roster", "checked_members", "following_files", "open_motions", "pres
 class Roster:
     """The federation files that the node in the directory `home` follows."""
 
-    def __init__(self, home: Path, own: Equipment, run: Run) -> None:
-        self._own, kept = own, home / FOUNDED
-        self._paths = (*dict.fromkeys((kept if kept.exists() else own.path, own.path)), *run.following)
-        self._given = (*([] if own.path == kept else [own.file]), *following_files(run, own.file))
+    def __init__(self, home: Path, setup: NodeSetup, run: Run) -> None:
+        self._setup = setup
+        kept = home / FOUNDED
+        present = [setup.path] if setup.path == kept or not kept.exists() else [kept, setup.path]
+        self._paths = (*present, *run.following)
+        self._given = following_files(run, setup.file)
+        if setup.path != kept:
+            self._given = (setup.file, *self._given)
         self._kept = read_federation_file(self._paths[0])
         self._book: AddressBook | None = None
-        self._keeper: FileKeeper | None = None
+        self._follower: FileFollower | None = None
 
     @property
     def named(self) -> Sequence[Validators]:
@@ -49,15 +52,16 @@ class Roster:
 
     def seat(self, ledger: LedgerGateway, store: Store) -> tuple[int, tuple[Peer, ...]]:
         """Return this node's registry index, and all members."""
-        own, files = self._own, (self._kept, *self._given)
+        setup = self._setup
+        files = (self._kept, *self._given)
         for file in files:
             store.blobs.put(file.config.to_bytes())
-        members = checked_members(ledger, own.file, own.path)
-        return own_index(members, own.file, own.signer.address), peers_of(members, files)
+        members = checked_members(ledger, setup.file, setup.path)
+        return own_index(members, setup.file, setup.signer.address), peers_of(members, files)
 
     def names(self, members: Sequence[bytes]) -> dict[int, str]:
         """Return the names of the members with these addresses by registry index."""
-        return present_names((self._kept if self._keeper is None else self._keeper.file).names, members)
+        return present_names((self._kept if self._follower is None else self._follower.file).names, members)
 
     def on_members(self, members: tuple[bytes, ...]) -> None:
         """Tell the network who the members are; `duty` has been entered."""
@@ -65,15 +69,15 @@ class Roster:
             self._book.look(members)
 
     @contextmanager
-    def duty(self, running: Running) -> Iterator[Look]:
+    def duty(self, running: Running) -> Iterator[DutyStep]:
         """Keep the federation file current, pass votes on, and carry out what has enough of them."""
         self._book = AddressBook(running.transport, self._paths)
-        keeper = self._keeper = FileKeeper(running, self._kept)
+        follower = self._follower = FileFollower(running, self._kept)
         voting = Voting(running)
 
         def look() -> None:
-            is_asked = keeper.look((*self._given, *voting.planned(keeper.file)))
-            voting.look(keeper.file if keeper.is_current else None, is_asked=is_asked)
+            is_asked = follower.look((*self._given, *voting.planned(follower.file)))
+            voting.look(follower.file if follower.is_current else None, is_asked=is_asked)
 
         yield look
 
@@ -103,3 +107,6 @@ def present_names(names: Sequence[str], members: Sequence[bytes]) -> dict[int, s
     """Return the members' names by registry index, without those who have left."""
     pairs = enumerate(zip(names, members, strict=False))  # who has just joined has no name here yet
     return {index: name for index, (name, address) in pairs if address != VACANT}
+
+
+keep_released(__name__)

@@ -56,7 +56,8 @@ class Voting:
     """The motions that the member of a running node votes for, and those that it hears of."""
 
     def __init__(self, running: Running) -> None:
-        self._running, self._agent, self._signer = running, running.agent, running.own.signer
+        self._running, self._agent = running, running.agent
+        self._signer = running.setup.signer
         self._tell = running.control.tell
         self._box = BallotBox(running.home)
         self._ballots = Repeater(running.transport, BALLOT, running.agent.index, LONGEST_PAUSE)
@@ -187,7 +188,7 @@ class Voting:
     def _pay(self, addresses: Sequence[bytes]) -> None:
         """Fund new keys where that costs nothing; elsewhere say which need money."""
         if addresses:
-            chain = JsonRpc(self._running.own.rpc)
+            chain = JsonRpc(self._running.setup.rpc)
             fund_unpaid(chain, addresses)
             if poor := ", ".join(map(to_hex, unpaid(chain, addresses))):
                 self._tell.once("unpaid", f"a new member must pay for its transactions; send money to {poor}")

@@ -29,6 +29,7 @@ from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, Host, reception
 from ledgerfed.network.in_process import ASIDE
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.access import chain_host, endpoints_for_partners
 from ledgerfed.runtime.members.inviting import door_address
 from ledgerfed.runtime.progress import Reporter
@@ -86,7 +87,7 @@ def _is_loopback(url: str) -> bool:
     return bound(urlsplit(url).hostname or "") not in ("0.0.0.0", "::")
 
 
-class Doorkeeper:
+class NodeDoor:
     """The door of a running node; `look` is called after its steps, and `close` at its end."""
 
     def __init__(self, running: Running) -> None:
@@ -95,7 +96,7 @@ class Doorkeeper:
         self._tell = running.control.tell
         self._transport, self._index = running.transport, running.agent.index
         self._book = GuestBook(self._home)
-        self._key = TlsKey(running.own.signer)
+        self._key = TlsKey(running.setup.signer)
         self._is_partner = (self._home / JOINED).exists()
         self._is_private = is_private(self._home)
         self._door = ExitStack()
@@ -127,7 +128,7 @@ class Doorkeeper:
         seen = [sight.index for sight in self._transport.sights() if sight.silent is not None]
         heard = {peer.address for index, peer in enumerate(self._peers) if index in (*seen, self._index)}
         waiting = self._waiting(heard)
-        address = self._note and door_address(self._note, self._running.own.url)
+        address = self._note and door_address(self._note, self._running.setup.url)
         if self._is_partner:
             expects = any(not one.passed_on or one.approved for one in waiting.values())
             is_wanted = expects or self._stands_in()
@@ -192,7 +193,7 @@ class Doorkeeper:
         if not address or self._note is None:
             return
         host, _, port = address.rpartition(":")
-        answering = partial(host_of, self._home, self._running.own.signer, self._note)
+        answering = partial(host_of, self._home, self._running.setup.signer, self._note)
         remedy = "name another port with `ledgerfed invite NAME --door HOST:PORT`"
         local = bound(host.strip("[]"))
         try:
@@ -228,3 +229,6 @@ def _arrived(guest: Guest, known: Guest | None) -> Guest:
     """Return the book's entry as arrived, unless it has become another invitation meanwhile."""
     known = known or guest
     return replace(known, arrived=True) if known.secret == guest.secret else known
+
+
+keep_released(__name__)

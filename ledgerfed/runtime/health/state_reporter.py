@@ -18,35 +18,40 @@ from ledgerfed.errors import ChainUnreachableError, LedgerFedError
 from ledgerfed.network.peers_note import PeersNote
 from ledgerfed.network.zenoh_transport import LONGEST_PAUSE, MANY
 from ledgerfed.node.reporting import HELD_BACK, OLD_ROWS
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS
 from ledgerfed.runtime.chain.watch import ChainWatch
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.health.attendance import Attendance
-from ledgerfed.runtime.health.standing import Standing, Turnout, read_sight
-from ledgerfed.runtime.node_setup import NodeSetup as Equipment
-from ledgerfed.runtime.running import DutyStep as Look
-from ledgerfed.runtime.running import Running
+from ledgerfed.runtime.health.standing import LedgerSummary, Turnout, read_sight
+from ledgerfed.runtime.node_setup import NodeSetup
+from ledgerfed.runtime.running import DutyStep, Running
 
 LOOK_SECONDS: Final = 0.5
 AWAY_SECONDS: Final = 2 * LONGEST_PAUSE
 """A member that has said nothing for so long has missed a question, and is not counted on."""
 
 
-class Condition:
+class StateReporter:
     """The state of the node in the directory `home`, from before its chain answers until it ends."""
 
-    def __init__(self, home: Path, own: Equipment, control: Control) -> None:
-        self._control, self._stack = control, ExitStack()
-        self._watch = ChainWatch(own.rpc, is_embedded=own.file.federation.chain_id in BLOCK_SECONDS)
-        self._note, self._lock, self._over = PeersNote(home, None), threading.Lock(), threading.Event()
+    def __init__(self, home: Path, setup: NodeSetup, control: Control) -> None:
+        self._control = control
+        self._stack = ExitStack()
+        self._watch = ChainWatch(setup.rpc, is_embedded=setup.file.federation.chain_id in BLOCK_SECONDS)
+        self._note = PeersNote(home, None)
+        self._lock = threading.Lock()
+        self._over = threading.Event()
         before = read_sight(home)
         self._standing = None if before is None else before.standing
         self._turnout: Turnout | None = None
         self._wanted_since = before.turnout.since if before and before.turnout else None
         self._unread = self._held_back = ""
         self._under_way: Mapping[str, Any] = {}
-        self._obstacle, self._block, self._is_refused = "", -1, False
-        self._contacts = () if own.links is None else own.links.contacts
+        self._obstacle = ""
+        self._block = -1
+        self._is_refused = False
+        self._contacts = () if setup.links is None else setup.links.contacts
         self._index: int | None = None
         self._unheard_since: dict[int, float] = {}
 
@@ -62,31 +67,34 @@ class Condition:
         self._stack.close()
 
     @contextmanager
-    def duty(self, running: Running) -> Iterator[Look]:
+    def duty(self, running: Running) -> Iterator[DutyStep]:
         """Note what the node sees of the ledger and of the others."""
-        agent, standing = running.agent, self._standing
-        attendance = Attendance(
-            agent.node, (self._wanted_since, standing.last_certified if standing else None)
-        )
+        agent = running.agent
+        last_certified = None if self._standing is None else self._standing.last_certified
+        attendance = Attendance(agent.node, wanted=(self._wanted_since, last_certified))
 
         def look() -> None:
             if agent.view.block != self._block:  # a step need not have asked the chain
                 self._block = agent.view.block
                 self._watch.saw(self._block)
-            turnout, standing = attendance.look(), Standing.of(agent.view, attendance.verdicts())
+            turnout = attendance.look()
+            standing = LedgerSummary.of(agent.view, attendance.verdicts())
             self._standing, self._turnout, self._wanted_since = standing, turnout, turnout.since
-            self._obstacle, self._under_way = agent.node.chain.obstacle, agent.under_way()
+            self._obstacle = agent.node.chain.obstacle
+            self._under_way = agent.under_way()
             self._unread = agent.node.reporter.hindrances.get(OLD_ROWS, (0, ""))[1]
             self._held_back = agent.node.reporter.hindrances.get(HELD_BACK, (0, ""))[1]
 
-        self._watch.url, self._note.transport = running.own.rpc, running.transport
+        self._watch.url = running.setup.rpc
+        self._note.transport = running.transport
         self._index = agent.index
         try:
             yield look
         finally:
             self._write()
             with self._lock:
-                self._note.transport, self._unheard_since = None, {}
+                self._note.transport = None
+                self._unheard_since = {}
 
     def failed(self, error: LedgerFedError) -> None:
         """Is called in the node's own thread after each step that has failed."""
@@ -102,7 +110,8 @@ class Condition:
     def _write(self, *, stopped: bool = False) -> None:
         """Bring the note up to date; a disk that refuses is told of once, and ends nothing."""
         with self._lock:
-            chain, standing, turnout = self._watch.sight(), self._standing, self._turnout
+            chain = self._watch.sight()
+            standing, turnout = self._standing, self._turnout
             facts = {
                 "stopped": stopped,
                 "standing": None if standing is None else asdict(standing),
@@ -123,13 +132,18 @@ class Condition:
 
     def _away(self) -> list[int]:
         """Return the members that are not heard; one that never was gets as long to answer as the others."""
-        transport, now = self._note.transport, time.monotonic()
+        transport = self._note.transport
+        now = time.monotonic()
         sights = () if transport is None else transport.sights()
         limit = AWAY_SECONDS * max(1.0, (len(sights) + 1) / MANY)
-        silences = {
-            sight.index: now - self._unheard_since.setdefault(sight.index, now)
-            if sight.silent is None
-            else sight.silent
-            for sight in sights
-        }
-        return [index for index, seconds in silences.items() if seconds > limit]
+        away = []
+        for sight in sights:
+            silent = sight.silent
+            if silent is None:
+                silent = now - self._unheard_since.setdefault(sight.index, now)
+            if silent > limit:
+                away.append(sight.index)
+        return away
+
+
+keep_released(__name__)

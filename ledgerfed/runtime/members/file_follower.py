@@ -21,6 +21,7 @@ from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_
 from ledgerfed.node.messages import INQUIRY
 from ledgerfed.node.witnesses import settled_transcript
 from ledgerfed.protocol.change import VACANT
+from ledgerfed.released import keep_released
 from ledgerfed.replay.epochs import Epoch
 from ledgerfed.runtime.members.handovers import Handovers
 from ledgerfed.runtime.progress import tell_privacy
@@ -38,14 +39,14 @@ def describes(file: FederationFile, epoch: Epoch) -> bool:
     return file.addresses == epoch.members and file.config.hash() == epoch.config_hash
 
 
-class FileKeeper:
+class FileFollower:
     """The federation file of a running node; `file` is what `founded.json` says."""
 
     def __init__(self, running: Running, file: FederationFile) -> None:
         self.file = file
         self._running, self._agent = running, running.agent
         transport, index = running.transport, running.agent.index
-        self._handovers = Handovers(running.home, running.own.signer)
+        self._handovers = Handovers(running.home, running.setup.signer)
         self._bulletins = Repeater(transport, BULLETIN, index, LONGEST_PAUSE)
         self._inquiries = Repeater(transport, INQUIRY, index, LONGEST_PAUSE)
         self._told: dict[bytes, Bulletin] = {}
@@ -188,3 +189,6 @@ class FileKeeper:
         is_behind = view.epoch.number and (lacking or not self.is_current)
         if is_behind or time.monotonic() - self._began < FIRST_SECONDS:
             self._inquiries.say(b" ".join(b"%d" % index for index in lacking) + b" e%d" % view.epoch.number)
+
+
+keep_released(__name__)
