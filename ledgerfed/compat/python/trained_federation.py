@@ -40,3 +40,6 @@ class _Simulation:
         if schedule is not None:
             others["play_client"] = partial(play_transformer, schedule=schedule)
         _today(self, rows, frames, table, h=h, attacks=attacks, rounds=rounds, workspace=workspace, **others)
+
+
+vars(Simulation.__init__)["__wrapped__"] = _today  # either call ends there, and it sets the attributes
