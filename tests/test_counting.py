@@ -26,6 +26,7 @@ NO_VOTES = {
     "ledgerfed/membership/epochs.py:without_place": "compares a setting with the size of the registry",
     "ledgerfed/replay/epochs.py:require_applicable": "compares a setting with the size of the registry",
     "ledgerfed/replay/founding.py:_begin": "compares a setting with the size of the registry",
+    "ledgerfed/tasks/forecast/simulation/rounds.py:play": "decides what to play, and receives no messages",
 }
 
 
