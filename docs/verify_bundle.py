@@ -76,7 +76,8 @@ LARGEST = (1 << 53) - 1  # of the numbers in a document
 NOT_SCORED = {-(1 << 31), -(1 << 31) + 1}  # the first: never held
 WINDOWS = ("commit", "force", "score", "certify", "challenge")
 FIXED = ("name", "basis", "width", "depth", "windows", "prior", "theta_scale", "precision_scale")
-FIXED += ("leaves_on_chain", "exchange", "privacy", "rules")
+FIXED += ("leaves_on_chain", "exchange", "privacy", "rules", "task")
+UNNAMED_TASKS = ("forecast", "risk", "network", "transformer")
 FIRST_RULES = {"forecasts": (2, 3), "risks": (4,), "secure sums": (5,), "networks": (6,)}
 FORMATS = [(f"ledgerfed-audit-bundle-{version}", "LFR-2") for version in (1, 2, 3)]
 FIRST_CONTRACT = bytes.fromhex("81b83affc3d5e038a95f836574782f861634169b12b026b5d4db0daa5ac8b8c3")  # H(code)
@@ -1752,6 +1753,20 @@ def kind_of_rounds(config):
     return tasks[exchange]
 
 
+def plug_in_of(config):
+    """Return the name and the version of the task that a configuration names, or None."""
+    if "task" not in config:
+        return None
+    named = config["task"]
+    need(config.get("rules") == 7, "a configuration that names its task needs rules 7")
+    need(isinstance(named, dict) and sorted(named) == ["name", "version"], "a task has a name and a version")
+    name, version = named["name"], named["version"]
+    need(re.fullmatch("[a-z][a-z0-9_-]{0,39}", name), f"{name!r:.80} is no name of a task")
+    need(name not in UNNAMED_TASKS, f"the task {name} is never named")
+    need(re.fullmatch("[0-9][0-9A-Za-z.]{0,19}", version), f"{version!r:.80} is no version of a task")
+    return f"{name} {version}"
+
+
 def verify(path, genesis="", block="", code="", transcript=""):
     """Yield a status and a sentence for each part of a bundle; raise one of BROKEN where it fails."""
     told, files, blobs, shards = read_archive(path)
@@ -1763,6 +1778,7 @@ def verify(path, genesis="", block="", code="", transcript=""):
     need(rules <= 7, f"this verifier does not know rules {rules}; take a newer one")
     task = kind_of_rounds(config)
     need(rules in (*FIRST_RULES[task], 7), f"rules {rules} do not decide {task}")
+    plug_in = plug_in_of(config)
     certified = [event for event in events if event["name"] == "Certified"]
     for event, certificate in zip(certified, chain["certificates"], strict=True):
         same("the round of a certificate", certificate["round"], event["round"])
@@ -1852,6 +1868,8 @@ def verify(path, genesis="", block="", code="", transcript=""):
         yield "SKIPPED", LEFT_OPEN_OF_FORECASTS
     if task == "networks":
         yield "SKIPPED", LEFT_OPEN_OF_NETWORKS
+    if plug_in:
+        yield "SKIPPED", f"task {plug_in} is a plug-in; the meaning of its model is not verified"
     yield from (("SKIPPED", question) for question in LEFT_OPEN)
 
 

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Mapping
 from dataclasses import asdict
 from datetime import UTC, datetime
 from math import ldexp
-from typing import Any
+from typing import Any, Final
 
 from ledgerfed.audit.conduct import conduct_of
 from ledgerfed.audit.networks import layout_of
+from ledgerfed.consensus import scheme_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import to_hex
@@ -18,7 +20,9 @@ from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.quorum import quorum_among
 from ledgerfed.protocol.reputation import Evidence
+from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.protocol.score import GATED, NOT_HELD
+from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, TRANSFORMER
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.replay.events import Genesis
@@ -28,6 +32,9 @@ from ledgerfed_api import present_epochs as epochs
 from ledgerfed_api import schemas
 from ledgerfed_api.sum_figures import sum_of
 from ledgerfed_api.view import View
+
+TASKS: Final = {FORECAST: FORECAST, RISK: RISK, NETWORK: NETWORK, TRANSFORMER: NETWORK}
+"""The value of the field `task` for each built-in task."""
 
 
 def federation(view: View) -> schemas.Federation:
@@ -41,6 +48,7 @@ def federation(view: View) -> schemas.Federation:
         first_block=view.record.first_block,
         name=view.title,
         task=_task(view),
+        task_version=None if view.plug_in is None else view.plug_in.version,
         privacy=None if view.config is None else SECURE_SUM if view.is_hidden else OPEN,
         genesis=None if start is None else _genesis(start),
         epoch=None if start is None else epochs.epoch(view, state.epoch),
@@ -52,10 +60,10 @@ def federation(view: View) -> schemas.Federation:
     )
 
 
-def _task(view: View) -> schemas.Task | None:
+def _task(view: View) -> str | None:
     if view.config is None:
         return None
-    return "network" if view.network is not None else "forecast" if view.risk is None else "risk"
+    return TASKS[view.config.task_name] if view.plug_in is None else view.plug_in.name
 
 
 def round_summary(view: View, found: RoundRecord) -> schemas.RoundSummary:
@@ -74,13 +82,14 @@ def round_detail(view: View, found: RoundRecord) -> schemas.Round:
         return schemas.Round(**_round_fields(view, found), **nothing, fallen=fell)
     refused = [v for v in decided.verdicts if not v.admitted]
     opened, is_weighed = sum_of(view, found), not (decided.fit or decided.sums)
+    has_drift = view.config is None or scheme_of(view.config).has_drift
     return schemas.Round(
         **_round_fields(view, found),
         admitted=[v.index for v in decided.verdicts if v.admitted],
         rejected=[
             schemas.Rejection(node=v.index, reason=v.reason, standing=conduct_of(v.reason)) for v in refused
         ],
-        drift=schemas.Drift(**decided.drift.document()) if is_weighed and view.network is None else None,
+        drift=schemas.Drift(**decided.drift.document()) if is_weighed and has_drift else None,
         stabilised=decided.stabilised,
         aggregation=schemas.Aggregation(**decided.aggregation.document()) if is_weighed else None,
         scorers=[schemas.Scorer(**scorer.document()) for scorer in decided.scorers],
@@ -185,7 +194,7 @@ def model(view: View, left_by: RoundRecord, digest: bytes) -> schemas.Model:
         width=found.width,
         coefficients=[
             schemas.Coefficient(column=column, value=round(ldexp(value, -found.theta.scale), 6))
-            for column, value in zip(_column_names(config), found.theta.values, strict=True)
+            for column, value in zip(COLUMN_NAMES[config.exchange](config), found.theta.values, strict=True)
         ],
         theta=[str(v) for v in found.theta.values],
         theta_scale=found.theta.scale,
@@ -199,16 +208,27 @@ def _sharded(basis: NetworkBasis, model: GlobalModel) -> schemas.ShardedModel:
     return schemas.ShardedModel(**layout_of(basis), shards=[*map(to_hex, model.shards)])
 
 
-def _column_names(config: FederationConfig) -> list[str]:
+def _regressor_names(config: FederationConfig) -> list[str]:
+    """Return the names in a forecast's basis; another task's basis need not have any."""
+    if config.task_name != FORECAST:
+        return [f"column {k}" for k in range(config.width)]
     from ledgerfed.exchange.basis import Basis
 
-    if config.network is not None:
-        return []
-    if (risk := config.risk) is not None:
-        return [*(f"{column.modality}: {column.label}" for column in risk.columns), *risk.intercept_names]
-    if config.exchange is Exchange.PREDICTIONS:
-        return [f"prediction {k}" for k in range(config.width)]
     return [*Basis.from_bytes(config.basis).names]
+
+
+def _feature_names(config: FederationConfig) -> list[str]:
+    basis = read_risk_basis(config.basis)
+    return [*(f"{column.modality}: {column.label}" for column in basis.columns), *basis.intercept_names]
+
+
+COLUMN_NAMES: Final[Mapping[Exchange, Callable[[FederationConfig], list[str]]]] = {
+    Exchange.INFORMATION: _regressor_names,
+    Exchange.PREDICTIONS: lambda config: [f"prediction {k}" for k in range(config.width)],
+    Exchange.NEWTON: _feature_names,
+    Exchange.VECTOR: lambda _: [],
+}
+"""For each scheme, what returns the names of a model's coefficients."""
 
 
 def trail_entry(view: View, record: TrailRecord) -> schemas.TrailEntry:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from functools import lru_cache
+from typing import Final
 
 from ledgerfed.consensus.newton.totals import basis_in_force, is_totals
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
@@ -16,19 +17,29 @@ from ledgerfed.protocol.model import GlobalModel, decode_model
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.noise_budget import budget_of
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.task import FORECAST, NETWORK, TRANSFORMER
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store import BlobStore
 from ledgerfed.store.reading import read_rounds
 from ledgerfed.store.records import RoundRecord
+from ledgerfed_api.plug_ins import refuse_plug_in
 from ledgerfed_api.view import View
+
+NO_RISK_MODEL: Final = {
+    FORECAST: "forecasts, and has no",
+    NETWORK: "trains a network, and has no linear",
+    TRANSFORMER: "trains a network, and has no linear",
+}
+"""What each other built-in task does instead."""
 
 
 def require_risk(view: View) -> RiskBasis:
     """Return the basis of a risk federation; NotFoundError: it is none, as far as is known here."""
     if view.config is None:
         raise NotFoundError("the federation's configuration is not here yet; try again")
-    if (basis := view.config.risk) is None:
-        does = "forecasts, and has no" if view.network is None else "trains a network, and has no linear"
+    refuse_plug_in(view.config)
+    if (basis := view.risk) is None:
+        does = NO_RISK_MODEL[view.config.task_name]
         raise NotFoundError(f"this federation {does} risk model; see rounds/latest/model")
     return basis
 

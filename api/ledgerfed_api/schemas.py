@@ -191,7 +191,8 @@ class Federation(Schema):
     contract: Address
     first_block: int = Field(description="The block that the contract was deployed in")
     name: str | None = Field(description="From the configuration; null until that document is here")
-    task: Task | None = Field(description="What the members train; null as the name")
+    task: Task | str | None = Field(description="What the members train, or a plug-in task; null as the name")
+    task_version: str | None = Field(None, description="The version of a plug-in task; null for any other")
     privacy: Mode | None = Field(description="secure-sum: only sums of updates are opened; null as the name")
     genesis: Genesis | None = Field(description="Null until the Genesis event was indexed")
     epoch: Epoch | None = Field(description="The present epoch; null until the Genesis event was indexed")
@@ -589,7 +590,7 @@ class Model(Schema):
         description="Upper triangle of the precision by rows; one number for predictions"
     )
     precision_scale: int
-    network: ShardedModel | None = Field(description="Null unless the task is network")
+    network: ShardedModel | None = Field(description="Null unless the exchange is vector")
 
 
 class ModelAnswer(Schema):

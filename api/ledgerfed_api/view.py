@@ -16,6 +16,7 @@ from ledgerfed.protocol.hashing import from_hex
 from ledgerfed.protocol.manifest import Manifest, Verdict
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.risk_basis import RiskBasis
+from ledgerfed.protocol.task import RISK, TaskId
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.epochs import Epoch
@@ -79,11 +80,17 @@ class View:
     @property
     def risk(self) -> RiskBasis | None:
         """The basis of a risk federation; None for another task, or if the configuration is not here."""
-        return None if (config := self.config) is None else config.risk
+        config = self.config
+        return config.risk if config is not None and config.task_name == RISK else None
+
+    @property
+    def plug_in(self) -> TaskId | None:
+        """The task, if it comes from another package and the configuration is here."""
+        return None if (config := self.config) is None else config.plug_in
 
     @property
     def network(self) -> NetworkBasis | None:
-        """The basis of a network federation; None for another task, or if the configuration is not here."""
+        """The basis of the scheme `vector`; None for another scheme, or if the configuration is not here."""
         return None if (config := self.config) is None else config.network
 
     @property

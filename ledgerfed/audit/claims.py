@@ -18,6 +18,7 @@ from ledgerfed.audit.risk_scores import TOLERANCE, RoundScores
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.task import RISK
 
 PLACES: Final = 13
 RISK_SCORES: Final = 17
@@ -64,7 +65,9 @@ class Checked:
 
 def claims_of(config: FederationConfig, checked: Checked) -> tuple[Claim, ...]:
     """Return the table of a verified bundle."""
-    found = chain(_of_history(checked), _of_decisions(config, checked.scores), _of_members(config))
+    found = chain(
+        _of_history(checked), _of_decisions(config, checked.scores), _of_members(config), _of_task(config)
+    )
     rows = (
         c if {*c.steps} <= {*checked.passed} else replace(c, standing=Standing.NOT_CHECKED) for c in found
     )
@@ -81,6 +84,13 @@ def claims_before_verifying(config: FederationConfig, *, has_proofs: bool) -> tu
 def claim_lines(claims: Iterable[Claim]) -> Iterator[str]:
     """Yield the table as plain text."""
     return (f"{claim.standing}: {claim.what}" for claim in claims)
+
+
+def plug_in_note(config: FederationConfig | None) -> str:
+    """Return what an audit says of a task from another package; empty for a built-in task."""
+    if config is None or config.plug_in is None:
+        return ""
+    return f"task {config.plug_in} is a plug-in; the meaning of its model is not verified"
 
 
 def _proved(about: str, what: str, *steps: int) -> Claim:
@@ -163,7 +173,7 @@ def _of_sums(config: FederationConfig) -> Iterator[Claim]:
 
 def _of_members(config: FederationConfig) -> Iterator[Claim]:
     told = "their statements, and how much data they have"
-    if config.privacy is None and config.risk is not None:
+    if config.privacy is None and config.task_name == RISK:
         told = "their statements, their numbers of cases and events, and how well the model predicts"
     yield Claim(Standing.SIGNED, "reports", f"what members report: {told}")
     data = "that a member trained on true data of its own"
@@ -171,6 +181,11 @@ def _of_members(config: FederationConfig) -> Iterator[Claim]:
         data += ", with the agreed code, and put no backdoor into its update"
     yield Claim(Standing.UNCHECKABLE, "data", data)
     yield Claim(Standing.UNCHECKABLE, "names", "who stands behind a key, and that the model suits a purpose")
+
+
+def _of_task(config: FederationConfig) -> Iterator[Claim]:
+    if note := plug_in_note(config):
+        yield Claim(Standing.NOT_CHECKED, "task", note)
 
 
 def in_rounds(numbers: Sequence[int]) -> str:

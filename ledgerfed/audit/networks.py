@@ -58,7 +58,9 @@ class Design:
     @property
     def subject(self) -> str:
         """What is trained, to follow "train"."""
-        return subject_of(self.basis)
+        if self.configs[-1].plug_in is None:
+            return subject_of(self.basis)
+        return f"a vector of {self.basis.size:,} values in {_counted(len(self.basis.tensors), 'tensor')}"
 
     @property
     def facts(self) -> list[tuple[str, str]]:

@@ -22,6 +22,7 @@ from ledgerfed.audit.risk_sections import (
     templates,
 )
 from ledgerfed.audit.sums import RELIABILITY
+from ledgerfed.audit.task_words import words_of
 from ledgerfed.measures.figures import NO_DEVICE
 from ledgerfed.measures.lighter_updates import lighter_updates
 from ledgerfed.protocol.canonical import parse_canonical
@@ -59,6 +60,7 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         counts=counts,
         accuracy={said.index: said.answers["accuracy"] for said in last if said.answers.get("accuracy")},
         questions=questions(config),
+        results=config and words_of(config).results,
         predicted=predicted,
         no_device=NO_DEVICE,
         figures=report.risk and risk_sections(report.risk, name),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
+from ledgerfed.audit.task_words import words_of
 from ledgerfed.measures.privacy_loss import false_epsilon
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
@@ -26,13 +27,9 @@ class PersonalData(Record):
 def personal_data(config: FederationConfig) -> PersonalData:
     """Return what the bundle of a federation shows. None is called anonymous."""
     if config.privacy is None:
-        return PersonalData("open updates", f"{_of_open_updates(config)} {_CARE}")
+        return PersonalData("open updates", f"{words_of(config).of_open_updates} {_CARE}")
     if (noise := config.privacy.noise) is None or false_epsilon(noise):
-        shown = (
-            "whether a known patient is in the data, and the outcome"
-            if config.risk is not None
-            else "a series, if few stand behind a sum"
-        )
+        shown = words_of(config).sums_show
         words = (
             "Treat the audit bundle as personal data if the rows are about people. It holds no member's "
             f"update, but its sums and models are not anonymous: they can show {shown}."
@@ -45,27 +42,3 @@ def personal_data(config: FederationConfig) -> PersonalData:
         "added their noise. The columns and units come from the founder's data without noise."
     )
     return PersonalData("noisy sums", words)
-
-
-def _of_open_updates(config: FederationConfig) -> str:
-    if config.risk is not None:
-        return (
-            "The audit bundle is personal data if the cases are people. It holds every member's update in "
-            "the open: whoever has a patient's record can tell whether the patient is behind an update, and "
-            "read the outcome."
-        )
-    if config.network is not None:
-        shown = (
-            "training examples can be rebuilt from such updates"
-            if config.network.public is None
-            else "predictions on a public data set can show what a member trained on"
-        )
-        return (
-            "Treat the audit bundle as personal data if the examples are about people. It holds every "
-            f"member's update in the open, and {shown}."
-        )
-    return (
-        "The audit bundle is personal data if the series are about people. It holds every member's update in "
-        "the open: these exact sums show patterns and single values of a series, and whether a known person "
-        "is behind them."
-    )

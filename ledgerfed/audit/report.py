@@ -7,13 +7,14 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any
 
-from ledgerfed.audit.claims import Checked, Claim, claim_lines, claims_of, in_rounds
+from ledgerfed.audit.claims import Checked, Claim, claim_lines, claims_of, in_rounds, plug_in_note
 from ledgerfed.audit.history import ChainHead
 from ledgerfed.audit.networks import NetworkFigures
 from ledgerfed.audit.personal_data import PersonalData, personal_data
 from ledgerfed.audit.risk_scores import RoundScores
 from ledgerfed.audit.statements import StatementSummary
 from ledgerfed.audit.sums import NOT_PROVED, UNREVIEWED, SumFigures, SumSummary
+from ledgerfed.audit.task_words import words_of
 from ledgerfed.audit.weights import CertifiedWeights
 from ledgerfed.errors import VerificationError
 from ledgerfed.measures.defence_notes import by_index, notes_on
@@ -107,6 +108,10 @@ class RoundSummary(Record):
     @property
     def findings(self) -> tuple[str, ...]:
         """Sentences on unusual results: drift, and a model that had to be stabilised."""
+        return self.findings_on("forecasts")
+
+    def findings_on(self, results: str) -> tuple[str, ...]:
+        """Return the `findings` for a task whose model gives these `results`."""
         found = []
         if self.drift is not None and self.drift.flagged:
             told = (
@@ -114,7 +119,7 @@ class RoundSummary(Record):
             )
             found.append(f"{told}; so older rows count less" if self.drift.declared else told)
         if self.stabilised is not None:
-            found.append("the model was damped, because its forecasts would have grown without end")
+            found.append(f"the model was damped, because its {results} would have grown without end")
         return tuple(found)
 
 
@@ -287,6 +292,11 @@ class AuditReport:
         return "; ".join(found)
 
     @property
+    def on_task(self) -> str:
+        """What the verdict must add about a plug-in task; empty for a built-in one."""
+        return plug_in_note(self.config)
+
+    @property
     def notes(self) -> tuple[str, ...]:
         """Sentences on what the verdict does not prove."""
         limits = [] if self.pinned else [NOT_PINNED]
@@ -314,7 +324,8 @@ class AuditReport:
         if (failed := self.failure) is not None:
             return f"REJECTED at step {failed.number} ({failed.title}): {failed.found}"
         certified = sum(r.phase == "certified" for r in self.rounds)
-        parts = (f"VERIFIED: {len(self.rounds)} rounds, {certified} certified", self.on_scores, self._origin)
+        rounds = f"VERIFIED: {len(self.rounds)} rounds, {certified} certified"
+        parts = (rounds, self.on_scores, self.on_task, self._origin)
         return "; ".join(filter(None, parts))
 
     @property
@@ -333,7 +344,8 @@ class AuditReport:
     def document(self) -> dict[str, Any]:
         """Return the report as one JSON object."""
         federation = self.federation
-        figures = {"risk": self.risk, "privacy": self.privacy, "network": self.network}
+        task = None if self.config is None else self.config.task
+        figures = {"task": task, "risk": self.risk, "privacy": self.privacy, "network": self.network}
         return {
             "passed": self.passed,
             "trusted": self.trusted,
@@ -363,8 +375,9 @@ class AuditReport:
         for step in self.steps:
             yield f"{step.number:>2}  {step.status.value:<7}  {step.title:<{width}}  {step.found}"
         sums = {one.round: one for one in self.privacy.sums} if self.privacy else {}
+        results = "results" if self.config is None else words_of(self.config).results
         for summary in self.rounds:
-            yield _round_line(summary, sums.get(summary.number))
+            yield _round_line(summary, sums.get(summary.number), results)
         yield from lighter_updates(self.manifests, by_index)
         for dispute in self.disputes:
             what = f"dispute in block {dispute.block}: {dispute.fault} of round {dispute.round}"
@@ -392,7 +405,7 @@ class AuditReport:
         yield from (f"note: {note}" for note in self.notes)
 
 
-def _round_line(summary: RoundSummary, opened: SumSummary | None) -> str:
+def _round_line(summary: RoundSummary, opened: SumSummary | None, results: str) -> str:
     rejected = ", ".join(f"{node} {reason}" for node, reason in summary.rejected)
     phase = "idle pause" if summary.idle else summary.phase
     parts = [f"round {summary.number}: {phase}, model {to_hex(summary.model_hash)[:18]}"]
@@ -404,7 +417,7 @@ def _round_line(summary: RoundSummary, opened: SumSummary | None) -> str:
         parts.append(opened.words)
     if (fit := summary.fit) is not None:
         parts += _fit_words(fit, hidden=opened is not None)
-    parts += summary.findings
+    parts += summary.findings_on(results)
     if summary.forced:
         parts.append(f"forced {_listed(summary.forced)}")
     if summary.fell:

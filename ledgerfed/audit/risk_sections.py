@@ -14,6 +14,7 @@ from markupsafe import Markup
 from ledgerfed.audit import risk_plots
 from ledgerfed.audit.networks import Design
 from ledgerfed.audit.sums import GIVEN_UP, VERIFIED, SumFigures
+from ledgerfed.audit.task_words import words_of
 from ledgerfed.display.text import on_page
 from ledgerfed.measures.defence_notes import notes_on
 from ledgerfed.measures.figures import NOISY, UNREPORTED, RiskFigures, modality_use
@@ -104,9 +105,9 @@ def predicted(basis: RiskBasis) -> str:
 
 def questions(config: FederationConfig | None) -> Mapping[str, str]:
     """Return the questions of a statement in the words of a federation's task."""
-    if config is None or (config.risk is None and config.network is None):
+    if config is None:
         return ANSWERS
-    results = "predictions" if config.risk is None else "risk estimates"
+    results = words_of(config).results
     return {key: question.replace("forecasts", results) for key, question in ANSWERS.items()}
 
 

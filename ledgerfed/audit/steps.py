@@ -38,7 +38,7 @@ from ledgerfed.audit.shards import Shards
 from ledgerfed.audit.statements import StatementSummary, statement_summaries
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.audit.weights import CertifiedWeights, replay_network
-from ledgerfed.consensus import shard_limit
+from ledgerfed.consensus import scheme_of, shard_limit
 from ledgerfed.consensus.secure.verification import BoundError, RosterError, TotalError
 from ledgerfed.consensus.succession import Succession, require_succession
 from ledgerfed.errors import InvalidValueError, UnprovableError, VerificationError
@@ -301,7 +301,7 @@ def decisions(case: Case) -> str:
     """Check that every decision, replayed, gives the same manifest, model and reputations byte by byte."""
     _require_replay(case, _REPLAY)
     used = sorted({rules_of(config, case.contract).version for config in case.configs.values()})
-    shards = " with every shard of their models" * (case.config.network is not None)
+    shards = " with every shard of their models" * scheme_of(case.config).has_shards
     return f"{len(case.documents)} decisions under rules {' and '.join(map(str, used))}{shards}, bit for bit"
 
 

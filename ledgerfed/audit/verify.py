@@ -30,6 +30,7 @@ from ledgerfed.audit.report import (
 from ledgerfed.audit.steps import Case
 from ledgerfed.audit.sums import SumFigures, sum_summary
 from ledgerfed.audit.trust import TrustInputs
+from ledgerfed.consensus import scheme_of
 from ledgerfed.consensus.newton.totals import basis_in_force
 from ledgerfed.errors import InvalidValueError, NewerVersionError, UnprovableError, VerificationError
 from ledgerfed.measures.defences import Defences
@@ -38,6 +39,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.reputation import NEWCOMER
+from ledgerfed.protocol.task import RISK
 from ledgerfed.protocol.transition import Fault
 from ledgerfed.replay.epochs import Epoch
 from ledgerfed.replay.events import Certified
@@ -133,7 +135,7 @@ def verify_bundle(
 
 
 def _further_steps(config: FederationConfig) -> tuple[Step, ...]:
-    """Return the steps of a task and a privacy mode, which no epoch changes."""
+    """Return the steps of a scheme and a privacy mode, which no epoch changes."""
     if config.privacy is None:
         return (STEP_OF_RISK,) if config.risk is not None else ()
     return STEPS_OF_SUMS if config.privacy.noise is None else (*STEPS_OF_SUMS, STEP_OF_NOISE)
@@ -171,7 +173,8 @@ def _run(step: Step, case: Case, before: Sequence[StepResult]) -> StepResult:
 
 def _round_summaries(case: Case) -> tuple[RoundSummary, ...]:
     """Return a summary of each round; an aborted one keeps the model of the round before."""
-    found, model, has_drift = [], case.genesis.model, case.config.network is None
+    found, model = [], case.genesis.model
+    has_drift = scheme_of(case.config).has_drift and case.config.privacy is None
     last = case.replay.state.contestable(case.history.head.number + 1)
     for trace in case.replay.rounds:
         certified = trace.ended if isinstance(trace.ended, Certified) else None
@@ -192,9 +195,7 @@ def _round_summaries(case: Case) -> tuple[RoundSummary, ...]:
                 model_hash=model,
                 manifest_hash=certified.manifest if certified else None,
                 transcript=trace.closed_at,
-                drift=manifest.drift
-                if manifest and has_drift and not (manifest.fit or manifest.sums)
-                else None,
+                drift=manifest.drift if manifest and has_drift else None,
                 stabilised=manifest.stabilised if manifest else None,
                 ended=None if trace.ended is None else trace.ended.at.timestamp,
                 fit=manifest.fit if manifest else None,
@@ -207,7 +208,7 @@ def _round_summaries(case: Case) -> tuple[RoundSummary, ...]:
 def _risk_figures(case: Case) -> RiskFigures | None:
     """Return the figures of the last model; None if there is none, or the task is another."""
     newest = [found for _, _, found in case.certified() if found.manifest.fit][-ROUNDS:]
-    if not newest:
+    if not newest or case.config.task_name != RISK:
         return None
     rounds = [risk_round(found.manifest, found.evidence, case.history.blobs.__getitem__) for found in newest]
     last, blobs = newest[-1], case.history.blobs.__getitem__
@@ -226,7 +227,7 @@ def _sum_figures(case: Case) -> SumFigures | None:
 
 
 def _network_figures(case: Case) -> NetworkFigures | None:
-    """Return what a network federation trained; None for another task."""
+    """Return what the scheme `vector` fixes of a model and its updates; None for another scheme."""
     if case.config.network is None:
         return None
     model, updates, size_of = case.base, list[AdmittedUpdate](), case.archive.shards.size

@@ -42,6 +42,7 @@ class Scheme:
     - open: the later gates and the decision.
     - summed: chooses the rules of the next secure sum; None if the scheme has no secure sums.
     - shards: None if payloads and models hold all their values.
+    - has_drift: open updates may report a drift, which the manifest counts.
     - is_retired: its rounds are replayed, but today's nodes send no such updates.
     """
 
@@ -50,6 +51,7 @@ class Scheme:
     open: OpenRules
     summed: Callable[[BatchStart], SumRules] | None
     shards: Shards | None = None
+    has_drift: bool = False
     is_retired: bool = False
 
     @property
@@ -63,11 +65,13 @@ SCHEMES: Final[Mapping[Exchange, Scheme]] = {
         examine=with_information,
         open=information.OPEN,
         summed=information.sum_rules,
+        has_drift=True,
     ),
     Exchange.PREDICTIONS: Scheme(
         examine=with_information,
         open=information.OPEN,
         summed=None,
+        has_drift=True,
         is_retired=True,
     ),
     Exchange.NEWTON: Scheme(

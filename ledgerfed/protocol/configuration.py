@@ -114,7 +114,7 @@ class Gates(Record):
       (`consensus.information.claims`), and V6 keeps the senior member of a ring (`consensus.copies`). 0,
       which a document leaves out, turns all three off.
 
-    A network federation reads only those that the modules `consensus.vector.decision*` name, and
+    A network federation reads only those that the modules of `consensus.vector` name, and
     `max_payload_bytes`, `stale_rounds` and `copy_memory`.
     """
 
@@ -169,9 +169,9 @@ class FederationConfig(Document):
     number of series that a member's updates are summed over (ADR 29). `anchors` is the second chain to which
     certificates are written, None without one (ADR 46). With an `exchange` of predictions, `basis` is the
     document of the probe and `width` the number of predictions; such rounds are replayed, but today's nodes
-    send none. With Newton steps, the task is risk prediction and `basis` is a `RiskBasis`. `predecessor` is
+    send none. With Newton steps, `basis` is a `RiskBasis`. `predecessor` is
     the federation whose model and reputations this one begins with. With `privacy`, updates are hidden, and
-    the committee holds their shares. With an `exchange` of vectors, the task is to train a network: `basis`
+    the committee holds their shares. With an `exchange` of vectors, `basis`
     is a `NetworkBasis`, `width` the number of its values, and `training` is set. `rules` is the version of
     the rules, from 7 on; without it, the first one that allows the configuration decides (`least_rules`).
     `task` is set unless the task follows from the rest (`protocol.task`).
@@ -297,13 +297,18 @@ class FederationConfig(Document):
         return implied_task(self.exchange, has_builtin_model=has_builtin_model)
 
     @property
+    def plug_in(self) -> TaskId | None:
+        """The task, if it comes from another package."""
+        return self.task if self.task is not None and self.task.is_plug_in else None
+
+    @property
     def risk(self) -> RiskBasis | None:
-        """The basis of a risk federation; None for another task."""
+        """The basis of the scheme `newton`; None for another scheme."""
         return read_risk_basis(self.basis) if self.exchange is Exchange.NEWTON else None
 
     @property
     def network(self) -> NetworkBasis | None:
-        """The basis of a network federation; None for another task."""
+        """The basis of the scheme `vector`; None for another scheme."""
         return read_network_basis(self.basis) if self.exchange is Exchange.VECTOR else None
 
     @property

@@ -63,6 +63,9 @@ class TaskId(Record):
         if not _VERSION.fullmatch(self.version):
             raise InvalidValueError(f'a task\'s version is a text such as "1.0", got {self.version!r:.80}')
 
+    def __str__(self) -> str:
+        return f"{self.name} {self.version}"
+
     @property
     def is_plug_in(self) -> bool:
         """Whether the task comes from another package."""

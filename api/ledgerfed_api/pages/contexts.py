@@ -6,8 +6,9 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from ledgerfed.audit.claims import plug_in_note
 from ledgerfed.audit.conduct import is_refusal
-from ledgerfed.audit.networks import COVERED, subject_of
+from ledgerfed.audit.networks import COVERED, Design
 from ledgerfed.audit.risk_sections import network_sections, predicted, questions, risk_sections, sum_sections
 from ledgerfed.audit.sums import GIVEN_UP, RELIABILITY, VERIFIED
 from ledgerfed.errors import LedgerFedError, NewerVersionError
@@ -21,7 +22,7 @@ from ledgerfed.protocol.manifest import Reason, Verdict
 from ledgerfed.protocol.model import decode_model
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
-from ledgerfed.protocol.task import FORECAST
+from ledgerfed.protocol.task import FORECAST, RISK
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.replay.words import told
 from ledgerfed.runtime.health.standing import STOPPED_SECONDS
@@ -86,21 +87,30 @@ class Page:
     def frame(self) -> Context:
         """Return what every page shows."""
         contract = to_hex(self.view.record.federation.contract)
-        basis, network = self.view.risk, self.view.network
+        basis, config = self.view.risk, self.view.config
         return {
             "federation": self.view.title or "A federation",
             "contract": contract,
             "name": self.name,
             "risk_of": None if basis is None else predicted(basis),
-            "trains": None if network is None else subject_of(network),
+            "trains": self._trains(),
+            "plug_in": self.view.plug_in,
+            "plug_in_note": plug_in_note(config),
             "forecasts": self._forecasts(),
             "no_device": NO_DEVICE,
             "hidden": self.view.is_hidden,
             "of_sums": {"verified": VERIFIED, "reputation": RELIABILITY, "given_up": GIVEN_UP},
         }
 
+    def _trains(self) -> str | None:
+        """Return what is trained in the scheme `vector`; None in another."""
+        config = self.view.config
+        return None if config is None or config.network is None else Design((config,)).subject
+
     def _forecasts(self) -> bool:
         """Return whether members get forecasts; those of a later release's model cannot be shown."""
+        if self.view.plug_in is not None:
+            return False
         try:
             return self.view.config is None or product_of(self.view.config) == FORECAST
         except NewerVersionError:
@@ -297,7 +307,10 @@ class Page:
     def _steps(self, head: RoundRecord) -> list[tuple[str, str, str]]:
         now = NOW[Phase(head.phase)]
         states = ["done" if place < now else "now" if place == now else "" for place in range(len(STEPS))]
-        steps = STEPS_OF_SUMS if self.view.is_hidden else STEPS_OF_NETWORKS if self.view.network else STEPS
+        config = self.view.config
+        reads_tables = config is None or config.task_name in (FORECAST, RISK)
+        open_steps = STEPS if reads_tables else STEPS_OF_NETWORKS
+        steps = STEPS_OF_SUMS if self.view.is_hidden else open_steps
         return [(state, *step) for state, step in zip(states, steps, strict=True)]
 
     def _heard(self, head: RoundRecord) -> list[str]:

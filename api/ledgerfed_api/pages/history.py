@@ -18,6 +18,7 @@ from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.task import FORECAST
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store import BlobStore
 from ledgerfed.store.reading import read_reputation_history, read_rounds
@@ -101,7 +102,8 @@ def _errors(view: View, rounds: Sequence[RoundRecord], decisions: Mapping[int, _
         return Markup("")
     if view.risk is not None:
         return _losses(view, rounds)
-    return _scores(rounds, decisions, "hold-out rows" if view.network is None else "the scorers' data")
+    forecasts = view.config is None or view.config.task_name == FORECAST
+    return _scores(rounds, decisions, "hold-out rows" if forecasts else "the scorers' data")
 
 
 def _scores(rounds: Sequence[RoundRecord], decisions: Mapping[int, _Decision], data: str) -> Markup:

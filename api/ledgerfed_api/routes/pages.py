@@ -21,6 +21,7 @@ from ledgerfed_api.pages.reference import resources
 from ledgerfed_api.pages.rendering import HEADERS, KINDS, PageRoute, banner, rendered, static_file
 from ledgerfed_api.pages.risks import ranked_list
 from ledgerfed_api.pages.search import Search
+from ledgerfed_api.plug_ins import refuse_plug_in_at
 from ledgerfed_api.replies import JSON
 from ledgerfed_api.routes.parameters import DeskOf, member_of
 from ledgerfed_api.view import Desk
@@ -146,6 +147,7 @@ def show_forecasts(request: Request, desk: DeskOf) -> Response:
     from ledgerfed_api.pages.forecasts import newest
 
     require_home(request, "forecasts")
+    refuse_plug_in_at(desk)
     with _page(desk) as page:
         return _rendered(request, page, "forecasts.html", newest(desk.settings.workspace))
 
@@ -165,6 +167,7 @@ def get_forecasts(request: Request, desk: DeskOf) -> Response:
     `ledgerfed forecast` makes them.
     """
     require_reader(request, desk.settings.workspace, "forecasts")
+    refuse_plug_in_at(desk)
     asked = Asked.of(request.query_params.multi_items())
     return Response(forecasts_json(desk.settings.workspace, asked), media_type=JSON, headers=HEADERS)
 
@@ -180,6 +183,7 @@ def get_forecasts(request: Request, desk: DeskOf) -> Response:
 def get_forecast_models(request: Request, desk: DeskOf) -> Response:
     """For the same parameters as /v1/forecasts. Only on the member's machine, or with a reader's key."""
     require_reader(request, desk.settings.workspace, "forecasts")
+    refuse_plug_in_at(desk)
     asked = Asked.of(request.query_params.multi_items())
     return Response(models_json(desk.settings.workspace, asked), media_type=JSON, headers=HEADERS)
 
@@ -218,6 +222,7 @@ def show_risks(
 ) -> Response:
     """The member's own patients or machines, highest risk first; for whoever sits at its node's machine."""
     require_home(request, "risks")
+    refuse_plug_in_at(desk)
     context = ranked_list(
         request.app.state.risks, search.strip(), start, everybody=everybody, of_round=of_round
     )
@@ -231,9 +236,14 @@ def show_risks(
 def show_docs(request: Request, desk: DeskOf) -> Response:
     """Swagger UI, from this server alone; without scripts, a list of the resources."""
     with _page(desk) as page:
-        kind = {"of_risk": page.view.risk is not None, "of_sums": page.view.is_hidden}
-        kind["of_network"] = page.view.network is not None
-        groups = resources(request.app.openapi(), page.known(), **kind)
+        groups = resources(
+            request.app.openapi(),
+            page.known(),
+            of_risk=page.view.risk is not None,
+            of_sums=page.view.is_hidden,
+            of_network=page.view.network is not None,
+            of_plug_in=page.view.plug_in is not None,
+        )
         return _rendered(request, page, "docs.html", {"groups": groups, "known": json.dumps(page.known())})
 
 

@@ -16,6 +16,7 @@ from ledgerfed.errors import ConflictError
 from ledgerfed_api.access import require_reader
 from ledgerfed_api.own_risks import LEVEL, OwnRisks
 from ledgerfed_api.paging import Key, PageAsked, cut
+from ledgerfed_api.plug_ins import refuse_plug_in_at
 from ledgerfed_api.problems import CursorStaleError, TooLargeError
 from ledgerfed_api.replies import JSON
 from ledgerfed_api.risk_schemas import MOST_BYTES, RankedRisk, RiskAnswer, RiskList, RiskRequest
@@ -40,6 +41,7 @@ class _Private(APIRoute):
             await run_in_threadpool(
                 require_reader, request, request.app.state.desk.settings.workspace, "risks"
             )
+            await run_in_threadpool(refuse_plug_in_at, request.app.state.desk)
             body = bytearray()
             async for part in request.stream():
                 body += part
