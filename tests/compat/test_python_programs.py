@@ -102,8 +102,9 @@ def test_a_subclass_of_fitted_may_define_the_optional_members_in_any_way():
     assert not hasattr(Own((), 0.0), "family")
 
 
-NAMESAKES = {"cli.init": {"decide"}}
-"""Other things than `ledgerfed` exports under the same name: this `decide` chose a founder's settings."""
+NAMESAKES = {"cli.init": {"decide"}, "simulation.federation": {"Member", "NetworkMember"}}
+"""Other things than `ledgerfed` exports under the same name: this `decide` chose a founder's settings, and
+these members are nodes to simulate."""
 
 
 @pytest.mark.parametrize("module", NAMES)
