@@ -1,4 +1,7 @@
-"""Refuses forecasts and risks where a federation runs a plug-in task, without loading the plug-in."""
+"""Refuses forecasts and risks where a federation runs a plug-in task, without loading the plug-in.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Says whether an audit bundle is personal data, from its federation's task and privacy mode."""
+"""Says whether an audit bundle is personal data, from its federation's task and privacy mode.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -9,6 +9,8 @@ Rules:
 - false vectors **moved** an update if its median differs once they are replaced by the computed ones;
 - a round is refused if more than f vectors are false and moved an update. The rules tolerate f, and so does
   the audit: they cannot raise a median above the best honest score (`consensus.scores`).
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Sorts the certificates in a time stamp as DER demands (X.690, 11.6), so that a strict parser reads it.
 
 Authorities send them in the order of their chain. No signature covers that order (RFC 5652, 5.4).
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

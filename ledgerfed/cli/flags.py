@@ -1,4 +1,7 @@
-"""Gives a command a flag for each keyword of a group in `commands.keywords`."""
+"""Gives a command a flag for each keyword of a group in `commands.keywords`.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

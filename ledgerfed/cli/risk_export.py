@@ -1,4 +1,7 @@
-"""What `ledgerfed models --export` does for the linear risk task: it writes a global model as JSON."""
+"""What `ledgerfed models --export` does for the linear risk task: it writes a global model as JSON.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

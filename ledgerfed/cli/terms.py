@@ -1,4 +1,7 @@
-"""`ledgerfed terms`: what a member has agreed to disclose, and the changes that wait for its operator."""
+"""`ledgerfed terms`: what a member has agreed to disclose, and the changes that wait for its operator.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

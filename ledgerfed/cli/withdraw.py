@@ -1,4 +1,7 @@
-"""`ledgerfed withdraw`: takes a patient or machine out of a member's training and predictions."""
+"""`ledgerfed withdraw`: takes a patient or machine out of a member's training and predictions.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

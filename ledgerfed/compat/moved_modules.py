@@ -1,4 +1,7 @@
-"""The modules that a release had elsewhere; `compat.modules` makes their old paths importable."""
+"""The modules that a release had elsewhere; `compat.modules` makes their old paths importable.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

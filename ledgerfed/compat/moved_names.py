@@ -1,4 +1,7 @@
-"""The names that have left a module since a release; `compat.python.keep` gives them back to it."""
+"""The names that have left a module since a release; `compat.python.keep` gives them back to it.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

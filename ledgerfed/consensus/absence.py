@@ -1,4 +1,7 @@
-"""The gates V1 and V2, which open and hidden updates pass alike."""
+"""The gates V1 and V2, which open and hidden updates pass alike.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""What the schemes `information` and `newton` share: their updates expand to information in integers."""
+"""What the schemes `information` and `newton` share: their updates expand to information in integers.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""What a scheme says of open updates; `consensus.secure.rules` is the same for hidden ones."""
+"""What a scheme says of open updates; `consensus.secure.rules` is the same for hidden ones.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

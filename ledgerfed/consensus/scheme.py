@@ -5,6 +5,8 @@ Rules:
 - each scheme is a subpackage that imports no other, and no other file of `consensus` asks which one it is;
 - the gates V1-V3, the judgement on scorers, reputation and the verification of a secure sum are the same for
   all schemes.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

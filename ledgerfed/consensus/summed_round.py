@@ -1,4 +1,7 @@
-"""A round with hidden updates: hands the rules of the federation's scheme to `consensus.secure`."""
+"""A round with hidden updates: hands the rules of the federation's scheme to `consensus.secure`.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

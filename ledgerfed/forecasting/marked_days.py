@@ -3,6 +3,8 @@
 Models give a flag one effect, which is too large at a quiet weekend or at night. So the marked values are
 regressed on the usual ones. A slope of 1 is one effect for all; a slope of 0 makes every holiday alike. Where
 the rows do not tell, the effect is a share of the usual value. It is taken out of the series like a season.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

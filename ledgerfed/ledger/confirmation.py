@@ -2,6 +2,8 @@
 
 The calls of a batch are independent (JSON-RPC 2.0, section 6). A load balancer may give the one for logs to a
 node that lacks their blocks, and that node answers with too few logs and no error.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

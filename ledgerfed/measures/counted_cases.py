@@ -1,4 +1,7 @@
-"""How many of each member's cases count in a risk model, and why the others do not."""
+"""How many of each member's cases count in a risk model, and why the others do not.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

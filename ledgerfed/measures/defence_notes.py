@@ -1,4 +1,7 @@
-"""Says what the defences did to a risk model: a line for each that acted, however many the members are."""
+"""Says what the defences did to a risk model: a line for each that acted, however many the members are.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

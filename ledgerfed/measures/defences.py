@@ -2,6 +2,8 @@
 
 `Defences.published` reads it from the ledger's documents, for nodes, REST, dashboard and report. A
 simulation, which has all rows, replaces what it knows better. `measures.defence_notes` puts it into words.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

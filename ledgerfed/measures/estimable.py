@@ -8,6 +8,8 @@ A column gets no odds ratio if it is
 - collinear: the other columns explain all but 1 / INFLATED of its variance. With few cases for the columns
   that always happens, and only duplicates count;
 - constant: no member's cases tell anything of it.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

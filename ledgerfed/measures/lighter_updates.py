@@ -1,4 +1,7 @@
-"""Says whose admitted updates a forecast's weights, or a network's clipping, have much reduced."""
+"""Says whose admitted updates a forecast's weights, or a network's clipping, have much reduced.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Members' Newton steps in floats."""
+"""Members' Newton steps in floats.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,8 @@
 Discrete Gaussian noise gives rho-zCDP with rho = (sensitivity / scale)^2 / 2, and that gives (epsilon, delta)
 by the conversion of Canonne, Kamath and Steinke (2020). Members compute the same with OpenDP and a margin
 (`risk.noise`), so terms under which they send always hold here.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

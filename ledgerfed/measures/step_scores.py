@@ -22,6 +22,8 @@ member then has an intercept of its own, and after the first round a step about 
 model's says nothing of the slope: it is refused only if its author's reputation has suffered already.
 
 Auditors compute the scores of old rounds with this file, so a change needs new rules (`protocol.versions`).
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""What an update discloses under each scheme. No task can change that, so no task is asked."""
+"""What an update discloses under each scheme. No task can change that, so no task is asked.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

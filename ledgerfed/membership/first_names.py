@@ -1,4 +1,7 @@
-"""The names that `init` suggests for a federation and for its founder."""
+"""The names that `init` suggests for a federation and for its founder.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""A founder's `federation.toml` as values, and the parts of it that a task reads and writes."""
+"""A founder's `federation.toml` as values, and the parts of it that a task reads and writes.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

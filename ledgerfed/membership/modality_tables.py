@@ -26,7 +26,7 @@ _OWN_HEAD: Final = """
 [modalities.{name}]  # without `data`, these are columns of each member's table of outcomes
 """
 _OWN_COLUMNS: Final = "columns"
-"""The encoder that needs no file of its own (`risk.one_table`)."""
+"""The encoder that needs no file of its own."""
 _ENCODER: Final = """\
 encoder = {encoder}  # every member encodes its own file by this encoder, with the settings below
 """

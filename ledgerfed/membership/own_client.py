@@ -1,4 +1,4 @@
-"""The client that a member of a network federation trains, as flags and keys of `[own]` name it.
+"""A member's own code and options, as flags and keys of `[own]` name it.
 
 These settings stay on the member's machine. Nothing that it receives names code to run.
 """
@@ -83,7 +83,7 @@ class OwnClient:
 
     @property
     def spec(self) -> str | None:
-        """The member's own code; None for the built-in Transformer."""
+        """The member's own code; None for the built-in model."""
         return None if self.client == TRANSFORMER else self.client
 
     @property
@@ -93,7 +93,7 @@ class OwnClient:
 
     @property
     def file(self) -> str | None:
-        """The client's file; None for a module and for the Transformer."""
+        """The client's file; None for a module and for the built-in model."""
         place = (self.client or "").rpartition(":")[0]
         return place if place.endswith(".py") else None
 

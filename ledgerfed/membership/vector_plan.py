@@ -1,4 +1,7 @@
-"""How the rounds of the scheme `vector` go; members may change that between epochs."""
+"""How the rounds of the scheme `vector` go; members may change that between epochs.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

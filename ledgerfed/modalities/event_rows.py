@@ -1,4 +1,7 @@
-"""Any table of events as rows with a code, and perhaps a number or a text: MEDS, a list, or a long table."""
+"""Any table of events as rows with a code, and perhaps a number or a text: MEDS, a list, or a long table.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Guesses which of a member's names means one of the federation's. A guess is only ever proposed."""
+"""Guesses which of a member's names means one of the federation's. A guess is only ever proposed.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

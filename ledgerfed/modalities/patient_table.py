@@ -5,6 +5,8 @@ Rules:
 - without a named column of ids, one with a usual heading such as `patient_id` has them. Without any, each row
   is a patient, and is called by its number;
 - with survival times, the attributes are those at entry. Otherwise a time is that of the row's prediction.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

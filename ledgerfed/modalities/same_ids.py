@@ -3,6 +3,8 @@
 A spreadsheet writes an id again in another case, or without its leading zeros. So ids with the same `plain`
 spelling count as one wherever values are spent, clipped or counted towards a least cohort. Tables are still
 joined, and predictions made, by the ids as they are written.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

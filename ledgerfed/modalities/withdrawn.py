@@ -1,4 +1,7 @@
-"""The patients or machines that a member has withdrawn, known by keyed hashes of their ids."""
+"""The patients or machines that a member has withdrawn, known by keyed hashes of their ids.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

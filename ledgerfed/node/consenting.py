@@ -5,6 +5,8 @@ Rules:
   update, no scores, no gossip. It still follows the chain, certifies and votes;
 - a member without a record has accepted the terms of the epoch in which its key joined, and at least those of
   its own federation file, which no endpoint can change.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

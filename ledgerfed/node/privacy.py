@@ -4,6 +4,8 @@ Rules:
 - there are two modes, open updates and secure sums, and the configuration in force says which applies;
 - a node's roles ask the mode, and never the configuration's `privacy`;
 - `node.secure` is imported when the first secure federation needs it, so an open one runs without HPKE.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

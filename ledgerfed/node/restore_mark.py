@@ -8,6 +8,8 @@ writes down, for each contract, up to which round the lost node may have signed 
 - otherwise the lost node may have followed the upgrade, so it is the successor's round under way;
 - a mark that an earlier release left is the predecessor's if the successor has not reached its round, and the
   node has signed nothing there.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

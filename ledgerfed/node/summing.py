@@ -1,4 +1,7 @@
-"""Makes a node's task from its member's summands; `node.secure` is imported only then."""
+"""Makes a node's task from its member's summands; `node.secure` is imported only then.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,8 @@
 Rules:
 - events are only added, so an answer that leaves out others does no harm, and final blocks stay final;
 - nothing is added from another branch than the indexed one, or unless all events together replay.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""What the scores of a risk round follow from: public integers, and nobody's rows."""
+"""What the scores of a risk round follow from: public integers, and nobody's rows.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""How many of each member's cases count in a risk model, as a data frame."""
+"""How many of each member's cases count in a risk model, as a data frame.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Marks the columns of some cases: constant, cut at the limit, or separating (`protocol.column_mark`)."""
+"""Marks the columns of some cases: constant, cut at the limit, or separating (`protocol.column_mark`).
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

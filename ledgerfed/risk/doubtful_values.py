@@ -7,6 +7,8 @@ The range is RANGE scales to both sides of a column's centre. Rules:
   tails, so they are judged only where it has no others, and only by FAR_OUT. So are scores;
 - a public range is right only within a factor of two, so a value must be twice as far out;
 - a value that the model cuts although it is not doubtful is named apart, so that doubts stay rare.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

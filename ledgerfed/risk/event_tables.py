@@ -1,4 +1,7 @@
-"""Tables of events in a risk model: no row means no such event, unless a member lacks the table."""
+"""Tables of events in a risk model: no row means no such event, unless a member lacks the table.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,8 @@ Rules:
 - the document holds all that `risk.predict.Predictor` computes a global risk from, and nothing of a member's
   own; so every member gets the same one for a round;
 - a change that makes the documented script give other risks needs a new VERSION.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 Such a column need not separate all outcomes, as `risk.checks.leaks` asks: "died in hospital" names only some
 of the dead. It is suspected if it marks a group that has one outcome almost throughout, far beyond chance. A
 group has one level or value, has the column filled in or empty, or lies beyond a threshold.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Hides the values that only a few of a member's cases have: their cross-products would be those rows."""
+"""Hides the values that only a few of a member's cases have: their cross-products would be those rows.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

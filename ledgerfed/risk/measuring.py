@@ -1,4 +1,7 @@
-"""Measures risks on a member's cases; those of an event log are weighted for censoring."""
+"""Measures risks on a member's cases; those of an event log are weighted for censoring.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""What the defences do to a member's own cases; the ledger does not know it."""
+"""What the defences do to a member's own cases; the ledger does not know it.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -6,6 +6,8 @@ Rules:
 - a corrected row is therefore a new name, and its old one is gone. For secure sums, a row counts as spent if
   it differs from a vanished spent one only in its outcome, its time and one of PARTS groups of predictors;
 - ids cannot be matched with rows: where one kind is spent, so is every patient of the other kind.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

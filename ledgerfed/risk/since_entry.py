@@ -1,4 +1,7 @@
-"""The time since entry of the cases for which a risk is asked; `modalities.entry` has the rules."""
+"""The time since entry of the cases for which a risk is asked; `modalities.entry` has the rules.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

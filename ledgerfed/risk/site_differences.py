@@ -1,6 +1,8 @@
 """Names a site that may use another unit, name or code. Its patients may just differ, so nothing changes.
 
 `risk.checks` has the units that differ so much that a variable is left out.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

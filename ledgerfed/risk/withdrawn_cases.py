@@ -1,4 +1,7 @@
-"""Takes the patients or machines that a member has withdrawn out of its cases and tables."""
+"""Takes the patients or machines that a member has withdrawn out of its cases and tables.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

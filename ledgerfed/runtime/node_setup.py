@@ -1,4 +1,7 @@
-"""What a node is started with: the options of one run, and what it takes from its directory."""
+"""What a node is started with: the options of one run, and what it takes from its directory.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""What `init` asks of a task, and how the task's answer becomes a founder's `federation.toml`."""
+"""What `init` asks of a task, and how the task's answer becomes a founder's `federation.toml`.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

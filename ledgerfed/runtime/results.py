@@ -1,4 +1,7 @@
-"""Opens a node's directory for its member, whatever the task."""
+"""Opens a node's directory for its member, whatever the task.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +17,7 @@ from ledgerfed.store.directory_version import require_known
 def open_member(directory: str | Path) -> Any:
     """Open a node's directory, whether the node runs or not; the result is its task's.
 
-    That is a `Member` for forecasts, a `RiskMember` or `TransformerRiskMember` for risks, and a
-    `NetworkMember` for members with their own clients.
+    docs/python.md has what each task gives.
     Raises:
         NotFoundError: no node has run there.
         ConfigurationError: the directory's record is damaged.

@@ -1,4 +1,7 @@
-"""What one member brings to a task."""
+"""What one member brings to a task.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Notes on who took no part in simulated rounds."""
+"""Notes on who took no part in simulated rounds.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Plays a simulation's rounds among nodes, on a chain of their own in a workspace."""
+"""Plays a simulation's rounds among nodes, on a chain of their own in a workspace.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -5,6 +5,8 @@ Rules:
 - every round is reported once, whether it was certified or aborted;
 - on a chain the same members are nodes, so the same models are certified;
 - nodes wait for ever for a batch that too few have, so secure sums are first counted in memory.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

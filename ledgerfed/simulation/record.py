@@ -1,4 +1,7 @@
-"""The record of a simulation's rounds, which is the same for every task, in memory and on a chain."""
+"""The record of a simulation's rounds, which is the same for every task, in memory and on a chain.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""What the loop asks of a federation, and what the runs without a chain have in common."""
+"""What the loop asks of a federation, and what the runs without a chain have in common.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Keeps the shards of a simulation's models and updates in memory, and measures them."""
+"""Keeps the shards of a simulation's models and updates in memory, and measures them.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The directory in which a simulation leaves its chain and its nodes' stores."""
+"""The directory in which a simulation leaves its chain and its nodes' stores.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

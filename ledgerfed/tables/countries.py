@@ -1,4 +1,7 @@
-"""The public holidays of a country or region, from the `holidays` package."""
+"""The public holidays of a country or region, from the `holidays` package.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -6,6 +6,8 @@
 A lost last name or a decimal comma makes rows as long. So the first cells are row names only if all differ,
 and if the names of times then stand above times. Where no name tells, R's quotes do, or a single name.
 Any other such table stays as it is, and `Body.require_widths` refuses it.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

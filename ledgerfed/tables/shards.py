@@ -1,4 +1,7 @@
-"""A table that is stored as a folder of Parquet files, as MEDS stores its data and labels."""
+"""A table that is stored as a folder of Parquet files, as MEDS stores its data and labels.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Reads the files of Stata, SPSS and SAS with pyreadstat, with what they declare about their columns."""
+"""Reads the files of Stata, SPSS and SAS with pyreadstat, with what they declare about their columns.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Opens a directory whose federation predicts risks, with the linear model or with the Transformer."""
+"""Opens a directory whose federation predicts risks, with the linear model or with the Transformer.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,15 +1,21 @@
-"""What a federation gives its members: forecasts, risks, or the results of another task."""
+"""What a federation gives its members: forecasts, risks, or the results of another task.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 
 import json
 from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from ledgerfed.errors import NewerVersionError, NotFoundError
-from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import NETWORK, read_network_basis
 from ledgerfed.protocol.task import FORECAST, RISK, TRANSFORMER
+
+if TYPE_CHECKING:
+    from ledgerfed.protocol.configuration import FederationConfig
 
 
 def inputs_of(builtin: str) -> str:

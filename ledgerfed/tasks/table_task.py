@@ -1,4 +1,7 @@
-"""What the tasks share whose members bring a table, and no code of their own."""
+"""What the tasks share whose members bring a table, and no code of their own.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

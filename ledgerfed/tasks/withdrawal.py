@@ -1,4 +1,7 @@
-"""A withdrawn patient or machine as its member is told of it, and the federations that withdraw none."""
+"""A withdrawn patient or machine as its member is told of it, and the federations that withdraw none.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -140,5 +140,14 @@ def test_released_names_load_nothing_until_they_are_used():
     )
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
     assert loaded == [
-        f"ledgerfed.{name}" for name in ("audit", "compat", "compat.python", "datasets", "ledger", "released")
+        f"ledgerfed.{name}"
+        for name in (
+            "audit",
+            "compat",
+            "compat.moved_names",
+            "compat.python",
+            "datasets",
+            "ledger",
+            "released",
+        )
     ]

@@ -187,7 +187,7 @@ def test_a_partner_with_a_misspelt_modality_hears_so_before_it_asks_to_join(
     plants: Plants, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     welcome = join_client.Welcome("invited", decided(plants.folder), "http://127.0.0.1:1", None)
-    monkeypatch.setattr(join_client, "ask", lambda _: welcome)
+    monkeypatch.setattr(join_client, "ask", lambda *_, **__: welcome)
     invitation = Invitation("south", "http://127.0.0.1:1", demo_key(0, 0).address, bytes(16)).to_text()
     with pytest.raises(ConfigurationError, match="no modality 'plnat', only plant"):
         lf.join(invitation, "south.csv", modalities={"plnat": "south-plant.csv"}, directory="south")

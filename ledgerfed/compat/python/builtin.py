@@ -1,4 +1,7 @@
-"""The released names of the Transformer's two kinds of input, and of what records rounds."""
+"""The released names of the Transformer's two kinds of input, and of what records rounds.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Released names of the command line's modules, which commands no longer need."""
+"""Released names of the command line's modules, which commands no longer need.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

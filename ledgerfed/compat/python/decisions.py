@@ -1,4 +1,7 @@
-"""The released order of the fields of the tasks' settings; today they take keywords only."""
+"""The released order of the fields of the tasks' settings; today they take keywords only.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

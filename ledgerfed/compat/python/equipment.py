@@ -1,4 +1,7 @@
-"""`Equipment`: what a node of a release ran with, which had the rows and the family of a forecast."""
+"""`Equipment`: what a node of a release ran with, which had the rows and the family of a forecast.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The released functions that chose between tasks while founding and joining; today a `Task` answers."""
+"""The released functions that chose between tasks while founding and joining; today a `Task` answers.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

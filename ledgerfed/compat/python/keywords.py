@@ -1,4 +1,7 @@
-"""Lets functions take a parameter under the name that it had in a release."""
+"""Lets functions take a parameter under the name that it had in a release.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

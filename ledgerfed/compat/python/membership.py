@@ -1,4 +1,7 @@
-"""The released test for an epoch that the owner imposed; nodes now ask their member's consent."""
+"""The released test for an epoch that the owner imposed; nodes now ask their member's consent.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

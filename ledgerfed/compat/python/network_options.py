@@ -1,4 +1,7 @@
-"""The released `cli.network_options`: the flags of a network one by one, which commands now take by group."""
+"""The released `cli.network_options`: the flags of a network one by one, which commands now take by group.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The `bench` of a `TrainingContext`, and forecasts from its rows."""
+"""The `bench` of a `TrainingContext`, and forecasts from its rows.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

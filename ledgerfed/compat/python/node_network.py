@@ -1,4 +1,7 @@
-"""The released members of `NodeNetwork`."""
+"""The released members of `NodeNetwork`.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""`OwnRows` takes a node's whole context, as in a release."""
+"""`OwnRows` takes a node's whole context, as in a release.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

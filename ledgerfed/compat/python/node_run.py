@@ -1,4 +1,7 @@
-"""`run_node` takes the released `Equipment`, too."""
+"""`run_node` takes the released `Equipment`, too.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

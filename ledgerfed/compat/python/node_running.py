@@ -1,4 +1,7 @@
-"""The released `own` of a `Running` node."""
+"""The released `own` of a `Running` node.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""`NodeSums` takes a member's `SumTask` and its functions one by one, as in a release."""
+"""`NodeSums` takes a member's `SumTask` and its functions one by one, as in a release.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

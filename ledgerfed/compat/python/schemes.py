@@ -1,4 +1,7 @@
-"""The released `consensus.task.task_of`."""
+"""The released `consensus.task.task_of`.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

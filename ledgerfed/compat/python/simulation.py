@@ -1,4 +1,7 @@
-"""The released drivers of single tasks' simulations, over today's one loop."""
+"""The released drivers of single tasks' simulations, over today's one loop.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Lets `Simulation` take the Transformer's `schedule`, as it did when it chose that task itself."""
+"""Lets `Simulation` take the Transformer's `schedule`, as it did when it chose that task itself.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
 """The scheme `information`: updates are the sufficient statistics of a regression on lags.
 
 The retired scheme `predictions` has the same gates and the same decision, on predictions for a probe.
+
+Internal: it may change in any release.
 """
 
 from functools import partial

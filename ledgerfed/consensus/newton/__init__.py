@@ -1,4 +1,7 @@
-"""The scheme `newton`: updates are Newton steps of a ridge logistic regression."""
+"""The scheme `newton`: updates are Newton steps of a ridge logistic regression.
+
+Internal: it may change in any release.
+"""
 
 from functools import partial
 from typing import Final

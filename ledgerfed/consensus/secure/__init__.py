@@ -1,1 +1,4 @@
-"""Secure sums: the roster, the proofs, and the outcome of an opened sum, for any scheme that has them."""
+"""Secure sums: the roster, the proofs, and the outcome of an opened sum, for any scheme that has them.
+
+Internal: it may change in any release.
+"""

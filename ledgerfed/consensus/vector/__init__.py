@@ -1,4 +1,7 @@
-"""The scheme `vector`: updates are differences of one long vector, in shards."""
+"""The scheme `vector`: updates are differences of one long vector, in shards.
+
+Internal: it may change in any release.
+"""
 
 from typing import Final
 

@@ -1,1 +1,4 @@
-"""How a node reaches its chain, and hosts, copies, moves or recovers the embedded one."""
+"""How a node reaches its chain, and hosts, copies, moves or recovers the embedded one.
+
+Internal: it may change in any release.
+"""

@@ -13,7 +13,7 @@ from ledgerfed.runtime.health.concerns import Concern, listed, span
 from ledgerfed.runtime.health.standing import LedgerSummary
 
 BACKUP_SECONDS: Final = 30 * 86_400
-"""A backup that is older has few of the member's forecasts, and may lack members and endpoints."""
+"""A backup that is older has few of the member's results, and may lack members and endpoints."""
 ROOM_BYTES: Final = 2 * 10**9
 
 

@@ -1,1 +1,4 @@
-"""Who belongs to a federation: invitations, approvals, votes, and the federation file."""
+"""Who belongs to a federation: invitations, approvals, votes, and the federation file.
+
+Internal: it may change in any release.
+"""

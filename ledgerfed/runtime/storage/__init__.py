@@ -1,1 +1,4 @@
-"""A member's directory: its files, backups, upgrades, index and exports."""
+"""A member's directory: its files, backups, upgrades, index and exports.
+
+Internal: it may change in any release.
+"""

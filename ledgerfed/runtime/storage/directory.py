@@ -64,7 +64,7 @@ class Startup:
     """What a member's node is started with.
 
     `rpc` is the chain's URL, `address` where others can dial the node (HOST:PORT; None: it only dials them),
-    `news_rows` how many new rows make a round worth it, `horizon` how many rows ahead the node forecasts
+    `news_rows` how many new rows make a round worth it, `horizon` how many rows ahead the node predicts
     then, `links` whom it dials, `anchor_chain` the URL of the chain with the anchors, if there are any, and
     `family` the name of its model family, or "auto". `modalities` has the member's file of each.
     `client` names the member's own code and options.
@@ -122,7 +122,7 @@ def startup_of(decisions: Settings, rpc: str, address: str | None, source: Sourc
 
 def make_private(home: Path) -> None:
     """Make a node's directory, or take from others what rights they have in it: they could read the password
-    of its key, a database's password in the place of its table, and its forecasts.
+    of its key, a database's password in the place of its table, and its results.
 
     A key file that others may read is left as it is: whoever opens it is told (`ledger.read_keystore`).
     """

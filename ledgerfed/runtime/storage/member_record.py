@@ -26,8 +26,8 @@ class MemberData:
     """Where a member's rows are, and what its node has made of them.
 
     `round` and `model` are the last certified round and its model's hash, None before the first; `horizon` is
-    how many rows ahead the members forecast, and `family` this member's model family. `modalities` has the
-    member's file of each. A risk node also notes the hash of each round's manifest, and its `index` in the
+    how many rows ahead the members predict, and `family` this member's model family. `modalities` has the
+    member's file of each. A task may also note the hash of each round's manifest, and its `index` in the
     registry.
     """
 
