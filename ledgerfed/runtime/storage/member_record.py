@@ -44,8 +44,8 @@ class MemberData:
         write_record(directory / FILE, self)
 
 
-def remembered(directory: Path) -> MemberData:
-    """Return the record in a node's directory; NotFoundError: no node has run there."""
+def remembered(directory: Path, results: str = "results") -> MemberData:
+    """Return the record in a node's directory; NotFoundError: no node has run there to make `results`."""
     require_known(directory)
     try:
         document = read_record(directory / FILE)
@@ -55,7 +55,7 @@ def remembered(directory: Path) -> MemberData:
         if not directory.exists():
             raise NotFoundError(f"there is no directory {directory}; --dir names your node's") from error
         raise NotFoundError(
-            f"{directory} has no forecasts yet: they come after the first round of a node that "
+            f"{directory} has no {results} yet: they come after the first round of a node that "
             "`ledgerfed up` or `ledgerfed join` has started; --dir names another directory"
         ) from error
     except (OSError, ValueError, TypeError, KeyError) as error:

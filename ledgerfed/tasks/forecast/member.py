@@ -65,7 +65,7 @@ def open_node(directory: str | Path, tell: Reporter | None = None) -> Member:
             f"the federation of {directory} predicts risks, and has no forecasts; use `ledgerfed predict` "
             "and `ledgerfed model`"
         )
-    return Member(Path(directory), remembered(Path(directory)), tell)
+    return Member(Path(directory), remembered(Path(directory), "forecasts"), tell)
 
 
 def _only(rows: MemberRows, series: str | None) -> MemberRows:
