@@ -75,7 +75,7 @@ class Members:
         agent.node.follow()
         agent._train = lambda: None
         ports = {"store": world.store(index), "ledger": agent.node.ports.ledger, "transport": world.transport}
-        running = SimpleNamespace(home=home, own=own, setup=own, control=control, agent=agent, **ports)
+        running = SimpleNamespace(home=home, setup=own, control=control, agent=agent, **ports)
         self.looks[index] = roster.duty(running).__enter__()
 
     def stop(self, *indices: int) -> None:
