@@ -1,0 +1,312 @@
+"""The basis of a statistics federation: the codebook, the terms of disclosure, and the analyses.
+
+Rules:
+- ranges and times are integers in millionths; a document writes them as decimal texts, since the range of a
+  square or a product soon passes 2^53;
+- every column that an analysis names is in the codebook; `by` has levels, and a time has a range;
+- verifiers never parse a formula: they read its `terms` and `guards`.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable
+from dataclasses import dataclass
+from functools import lru_cache
+from itertools import pairwise
+from typing import Annotated, Any, ClassVar, Final
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.canonical import rows
+from ledgerfed.protocol.document import Document, Record
+
+MILLION: Final = 1_000_000
+LARGEST: Final = 10**36
+"""No end of a range, in millionths, is further from zero."""
+MAX_ANALYSES: Final = 16
+MAX_TERMS: Final = 40
+MAX_GROUPS: Final = 8
+MAX_LEVELS: Final = 32
+MAX_TIME_BINS: Final = 64
+MAX_MIN_CELL: Final = 100
+MAX_COUNT: Final = 10**9
+"""The largest outcome of a Poisson regression."""
+GAUSSIAN: Final = "gaussian"
+BINOMIAL: Final = "binomial"
+POISSON: Final = "poisson"
+COX: Final = "cox"
+FAMILIES: Final = (GAUSSIAN, BINOMIAL, POISSON, COX)
+INTERCEPT: Final = "Intercept"
+_INTEGER: Final = re.compile("0|-?[1-9][0-9]{0,36}")
+_SPAN_BITS: Final = 26
+
+Millionths = Annotated[int, -LARGEST, LARGEST]
+
+
+@dataclass(frozen=True, slots=True)
+class Variable(Record):
+    """A column of the codebook: numeric with a range from `low` to `high`, or categorical with `levels`."""
+
+    name: str
+    low: Millionths | None = None
+    high: Millionths | None = None
+    levels: tuple[str, ...] = ()
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if self.low is not None or self.high is not None:
+            _require_range(self.name, self.low, self.high)
+        elif not self.levels:
+            raise InvalidValueError(f"the column {self.name!r} needs a range or levels")
+        if len(self.levels) > MAX_LEVELS:
+            raise InvalidValueError(
+                f"the column {self.name!r} has {len(self.levels)} levels; merge them into at most {MAX_LEVELS}"
+            )
+        _require_distinct(f"the levels of {self.name!r}", self.levels)
+
+    def document(self) -> Any:
+        """Return the JSON object, with the range as texts."""
+        return Record.document(self) | {"low": _text(self.low), "high": _text(self.high)}
+
+    @classmethod
+    def from_document(cls, document: object) -> Variable:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        return cls.completed(document, {"low": _integer, "high": _integer})
+
+    @property
+    def is_numeric(self) -> bool:
+        """Whether the column has a range."""
+        return self.low is not None
+
+    @property
+    def span(self) -> int:
+        """The length of the range in millionths; 0 without one."""
+        return (self.high or 0) - (self.low or 0)
+
+    @property
+    def unit(self) -> int:
+        """The power of two by which Table 1 divides x - low; 1 unless the range is longer than 2^26."""
+        return 1 << max(0, (self.span // MILLION).bit_length() - _SPAN_BITS)
+
+
+@dataclass(frozen=True, slots=True)
+class Term(Record):
+    """A column of a design matrix, or an outcome. An indicator is 0 or 1, and is not scaled."""
+
+    name: str
+    low: Millionths
+    high: Millionths
+    is_indicator: bool
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if not self.is_indicator:
+            _require_range(self.name, self.low, self.high)
+
+    def document(self) -> Any:
+        """Return the JSON object, with the range as texts."""
+        return Record.document(self) | {"low": _text(self.low), "high": _text(self.high)}
+
+    @classmethod
+    def from_document(cls, document: object) -> Term:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        return cls.completed(document, {"low": _integer, "high": _integer})
+
+    @property
+    def ceiling(self) -> int:
+        """The range's end rounded up to a whole number, at least 1: the Y of a Poisson outcome."""
+        return max(1, -(-self.high // MILLION))
+
+
+@dataclass(frozen=True, slots=True)
+class Describe(Record):
+    """A Table 1 of `columns`, for each level of `by` and for all."""
+
+    name: str
+    columns: tuple[str, ...]
+    by: str | None = None
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if not self.columns:
+            raise InvalidValueError(f"the analysis {self.name!r} describes no column; name at least one")
+        _require_distinct(f"the columns of {self.name!r}", self.columns)
+
+    @property
+    def kind(self) -> str:
+        """What plans and tables call this analysis."""
+        return "describe"
+
+
+@dataclass(frozen=True, slots=True)
+class Curves(Record):
+    """Kaplan-Meier curves for each level of `by`, on the bins (a, b] between `edges`; the first includes 0."""
+
+    name: str
+    time: str
+    event: str
+    by: str | None
+    edges: tuple[Millionths, ...]
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if not 2 <= len(self.edges) <= MAX_TIME_BINS + 1:
+            bins = len(self.edges[1:])
+            raise InvalidValueError(f"{self.name!r} has {bins} time bins; give 1 to {MAX_TIME_BINS} times")
+        if self.edges[0] != 0 or any(start >= end for start, end in pairwise(self.edges)):
+            raise InvalidValueError(f"the times of {self.name!r} must start at 0 and ascend")
+
+    def document(self) -> Any:
+        """Return the JSON object, with the edges as texts."""
+        return Record.document(self) | {"edges": [*map(str, self.edges)]}
+
+    @classmethod
+    def from_document(cls, document: object) -> Curves:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        return cls.completed(document, {"edges": lambda texts: tuple(map(_integer, rows("edges", texts)))})
+
+    @property
+    def kind(self) -> str:
+        """What plans and tables call this analysis."""
+        return "kaplan_meier"
+
+
+@dataclass(frozen=True, slots=True)
+class Regression(Record):
+    """A generalised linear model, whose first term is the intercept, or a Cox model of the time `outcome`.
+
+    `guards` name the cells that must hold the least cell size before a matrix is opened.
+    """
+
+    name: str
+    family: str
+    formula: str
+    outcome: Term
+    event: str | None
+    terms: tuple[Term, ...]
+    guards: tuple[str, ...]
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if self.family not in FAMILIES:
+            raise InvalidValueError(f"family is one of {', '.join(FAMILIES)}, got {self.family!r:.80}")
+        if not self.slopes or len(self.terms) > MAX_TERMS:
+            raise InvalidValueError(
+                f"{self.name!r} has {len(self.terms)} terms; a model has a covariate and at most {MAX_TERMS}"
+            )
+        _require_distinct(f"the terms of {self.name!r}", [term.name for term in self.terms])
+        if self.has_intercept and not (self.terms[0].name == INTERCEPT and self.terms[0].is_indicator):
+            raise InvalidValueError(f"the first term of {self.name!r} must be the indicator {INTERCEPT}")
+        if self.has_intercept != (self.event is None):
+            raise InvalidValueError(f"a Cox model has an event column, and no other has; see {self.name!r}")
+        if self.family == POISSON and self.outcome.ceiling > MAX_COUNT:
+            raise InvalidValueError(
+                f"the range of {self.outcome.name!r} ends at {self.outcome.ceiling}; "
+                f"a Poisson outcome must end at {MAX_COUNT} or below"
+            )
+
+    @property
+    def kind(self) -> str:
+        """What plans and tables call this analysis."""
+        return "glm" if self.has_intercept else COX
+
+    @property
+    def has_intercept(self) -> bool:
+        """Whether it is a generalised linear model."""
+        return self.family != COX
+
+    @property
+    def slopes(self) -> tuple[Term, ...]:
+        """The terms without the intercept."""
+        return self.terms[1:] if self.has_intercept else self.terms
+
+
+Analysis = Describe | Curves | Regression
+
+
+@dataclass(frozen=True, slots=True)
+class AnalysisPlan(Document):
+    """What the members compute, bound by the genesis transcript before anybody sees a result.
+
+    No count below `min_cell` is opened, and a model needs `rows_per_column` complete rows for each term.
+    """
+
+    CONSTANTS: ClassVar = {"plan": "statistics"}
+    variables: tuple[Variable, ...]
+    min_cell: Annotated[int, 0, MAX_MIN_CELL] = 5
+    rows_per_column: Annotated[int, 0, 1 << 20] = 10
+    describe: tuple[Describe, ...] = ()
+    curves: tuple[Curves, ...] = ()
+    regressions: tuple[Regression, ...] = ()
+
+    def __post_init__(self) -> None:
+        Document.__post_init__(self)
+        if not 1 <= len(self.analyses) <= MAX_ANALYSES:
+            raise InvalidValueError(f"a plan has 1 to {MAX_ANALYSES} analyses, got {len(self.analyses)}")
+        _require_distinct("the codebook's columns", [variable.name for variable in self.variables])
+        _require_distinct("the analyses", [analysis.name for analysis in self.analyses])
+        for table in self.describe:
+            self._require_groups(table.by)
+            for column in table.columns:
+                self.variable(column)
+        for curves in self.curves:
+            self._require_groups(curves.by)
+            self.variable(curves.event)
+            if not self.variable(curves.time).is_numeric:
+                raise InvalidValueError(f"the time {curves.time!r} has levels; give it a range")
+
+    @property
+    def analyses(self) -> tuple[Analysis, ...]:
+        """All analyses, in the order that `Ask.analysis` counts."""
+        return (*self.describe, *self.curves, *self.regressions)
+
+    def variable(self, name: str) -> Variable:
+        """Return a column of the codebook; InvalidValueError: it has none of that name."""
+        for variable in self.variables:
+            if variable.name == name:
+                return variable
+        raise InvalidValueError(f"the codebook has no column {name!r:.80}; add its range or levels")
+
+    def groups(self, by: str | None) -> int:
+        """Return the number of groups of an analysis: the levels of `by`, or 1 without."""
+        return 1 if by is None else len(self.variable(by).levels)
+
+    def _require_groups(self, by: str | None) -> None:
+        if not 1 <= self.groups(by) <= MAX_GROUPS:
+            raise InvalidValueError(
+                f"by = {by!r} has {self.groups(by)} levels; group by a column with 1 to {MAX_GROUPS}"
+            )
+
+
+@lru_cache(maxsize=16)
+def read_plan(basis: bytes) -> AnalysisPlan:
+    """Return the plan of a statistics federation's configuration; InvalidValueError: it is none."""
+    return AnalysisPlan.from_bytes(basis)
+
+
+def _require_range(name: str, low: int | None, high: int | None) -> None:
+    if low is None or high is None or low >= high:
+        raise InvalidValueError(
+            f"the range of {name!r} must end above its start; got {low}, {high} millionths"
+        )
+
+
+def _require_distinct(what: str, names: Iterable[str]) -> None:
+    for name, times in Counter(names).items():
+        if times > 1:
+            raise InvalidValueError(f"{name!r:.80} stands {times} times among {what}; keep one")
+
+
+def _text(number: int | None) -> str | None:
+    return None if number is None else str(number)
+
+
+def _integer(text: object) -> int | None:
+    if text is None:
+        return None
+    if not isinstance(text, str) or not _INTEGER.fullmatch(text):
+        raise InvalidValueError(f'millionths are written as a text such as "-2500000", got {text!r:.80}')
+    return int(text)
