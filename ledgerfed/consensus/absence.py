@@ -15,9 +15,10 @@ def absence(
     given: RoundInput, index: int, leaves: Mapping[int, bytes], twice: frozenset[int]
 ) -> Reason | None:
     """Return why the node takes no part in the round, whatever it opens (V1, V2); None if it does."""
-    if index in given.faulted:
+    is_dispensable = not given.config.size_of(index)  # no sum over a fixed roster can do without a member
+    if is_dispensable and index in given.faulted:
         return Reason.FAULT
-    if given.reputations[index].quarantined_until >= given.evidence.round:
+    if is_dispensable and given.reputations[index].quarantined_until >= given.evidence.round:
         return Reason.QUARANTINED
     if index not in leaves:
         return Reason.ABSENT

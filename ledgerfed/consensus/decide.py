@@ -9,7 +9,7 @@ Rules:
   it never falls back to a plain mean. An aborted round changes nothing. The scheme `vector` counts its
   updates before V7 and V8 (`consensus.vector.decision`);
 - hidden updates are not judged: their sum is verified (`consensus.secure.verification`), and the scheme
-  takes it whole.
+  takes it whole. So does the scheme `sum` with open updates (`consensus.summed_round`).
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ from ledgerfed.consensus.round_input import (
     Decision,
     RoundInput,
 )
-from ledgerfed.consensus.scheme import scheme_of
+from ledgerfed.consensus.scheme import open_rules
 from ledgerfed.consensus.scores import scorers, validated, weigh_scorers
-from ledgerfed.consensus.summed_round import conclude, verified_sum
+from ledgerfed.consensus.summed_round import conclude, open_sum, verified_sum
 from ledgerfed.errors import InvalidValueError, RoundAbortedError, VerificationError
 from ledgerfed.protocol.manifest import Outcome, Scorer
 from ledgerfed.protocol.quorum import honest_majority
@@ -52,7 +52,9 @@ def decide(given: RoundInput) -> Outcome:
         raise VerificationError(
             f"round {given.evidence.round}: the evidence holds a sum, and updates are open"
         )
-    rules = scheme_of(given.config).open
+    if given.config.has_sums:
+        return conclude(given, open_sum(given))
+    rules = open_rules(given.config)
     candidates = pass_gates(given, available(given))
     scorer_weights = weigh_scorers(given, private=rules.private_scores)
     try:

@@ -30,7 +30,7 @@ from ledgerfed.consensus.round_input import (
     measured,
     order_key,
 )
-from ledgerfed.consensus.scheme import scheme_of
+from ledgerfed.consensus.scheme import open_rules, scheme_of
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.leaf import Opening
@@ -84,7 +84,7 @@ def _passed(given: RoundInput, available: frozenset[int]) -> tuple[Candidate, ..
 def refusal(config: FederationConfig, base: GlobalModel, update: Update) -> Reason | None:
     """Return why gates V5 and V6 would refuse an update for its own values, whatever others send."""
     candidate = Candidate(0, None, None, update, ExactInformation(update))
-    return scheme_of(config).open.check_values(config, base, candidate).reason
+    return open_rules(config).check_values(config, base, candidate).reason
 
 
 def _examine(given: RoundInput, index: int, opening: Opening | None) -> Candidate:
@@ -96,11 +96,12 @@ def _examine(given: RoundInput, index: int, opening: Opening | None) -> Candidat
     staleness = given.staleness(opening.base_model)
     if staleness is None:
         return replace(candidate, reason=Reason.WRONG_BASE)
-    scheme = scheme_of(given.config)
-    examined = scheme.examine(given, replace(candidate, staleness=staleness))
+    examined = replace(candidate, staleness=staleness)
+    if (examine := scheme_of(given.config).examine) is not None:
+        examined = examine(given, examined)
     if examined.reason is not None:
         return examined
-    return scheme.open.check_values(given.config, given.base, examined)
+    return open_rules(given.config).check_values(given.config, given.base, examined)
 
 
 def decoded(config: FederationConfig, opening: Opening, payload: bytes) -> Candidate:
@@ -137,7 +138,7 @@ def needed_shards(config: FederationConfig, opening: Opening, payload: bytes) ->
 def _check_copies(given: RoundInput, candidates: Sequence[Candidate]) -> list[Candidate]:
     """Refuse copies of another member's data; the verdict on each names the author."""
     passed = [c for c in candidates if c.reason is None]
-    copied = scheme_of(given.config).open.copies(given, passed, lambda index: _claim(given, index))
+    copied = open_rules(given.config).copies(given, passed, lambda index: _claim(given, index))
     return [_refuse_copy(c, copied[c.index]) if c.index in copied else c for c in candidates]
 
 

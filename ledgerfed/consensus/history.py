@@ -41,7 +41,7 @@ def past_updates(
     Raises:
         InvalidValueError: one round has two evidences, or a payload that f + 1 validators held is missing.
     """
-    if config.privacy is not None:  # hidden updates cannot be compared
+    if config.has_sums:  # entries are not compared
         return ()
     kept = [(c, e) for c, e in rounds if _remembers(config, round_number, e.round)]
     remembered = {e.round: (c, e) for c, e in kept}

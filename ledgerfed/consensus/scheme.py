@@ -20,6 +20,7 @@ from ledgerfed.consensus.contributions import with_information
 from ledgerfed.consensus.open_rules import OpenRules
 from ledgerfed.consensus.round_input import Candidate, RoundInput
 from ledgerfed.consensus.secure.rules import BatchStart, SumRules
+from ledgerfed.consensus.totals import rules as totals
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Reason
@@ -41,7 +42,7 @@ class Scheme:
 
     - check_form: the scheme's part of gate V4, if it has one; returns why a decoded update is refused.
     - examine: returns a candidate that passed V4 with what the later gates measure it by.
-    - open: the later gates and the decision.
+    - open: the later gates and the decision. Both are None if open updates are entries, which are added up.
     - summed: chooses the rules of the next secure sum; None if the scheme has no secure sums.
     - shards: None if payloads and models hold all their values.
     - has_drift: open updates may report a drift, which the manifest counts.
@@ -49,8 +50,8 @@ class Scheme:
     """
 
     check_form: Callable[[FederationConfig, AnyUpdate], Reason | None] | None = None
-    examine: Callable[[RoundInput, Candidate], Candidate]
-    open: OpenRules
+    examine: Callable[[RoundInput, Candidate], Candidate] | None
+    open: OpenRules | None
     summed: Callable[[BatchStart], SumRules] | None
     shards: Shards | None = None
     has_drift: bool = False
@@ -89,12 +90,21 @@ SCHEMES: Final[Mapping[Exchange, Scheme]] = {
         summed=None,
         shards=Shards(of_update=vector.gates.shards_of, limit=vector.gates.shard_limit),
     ),
+    Exchange.SUM: Scheme(examine=None, open=None, summed=totals.sum_rules),
 }
 
 
 def scheme_of(config: FederationConfig) -> Scheme:
     """Return a federation's scheme."""
     return SCHEMES[config.exchange]
+
+
+def open_rules(config: FederationConfig) -> OpenRules:
+    """Return the rules that judge single updates; InvalidValueError: the scheme only adds them up."""
+    rules = scheme_of(config).open
+    if rules is None:
+        raise InvalidValueError(f"the scheme {config.exchange} judges no single update; add its entries up")
+    return rules
 
 
 def sum_rules(before: BatchStart) -> SumRules:

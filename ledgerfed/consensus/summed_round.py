@@ -1,21 +1,29 @@
-"""A round with hidden updates: hands the rules of the federation's scheme to `consensus.secure`.
+"""A round that certifies a sum: hands the rules of the federation's scheme to `consensus.secure`.
+
+Hidden entries come with their opened sum, which is verified. Open ones, which only the scheme `sum` has, are
+added up here; the round aborts unless every member of the roster has a valid one.
 
 Internal: it may change in any release.
 """
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from ledgerfed.consensus.history import shown_openings
 from ledgerfed.consensus.round_input import RoundInput
 from ledgerfed.consensus.scheme import sum_rules
-from ledgerfed.consensus.secure.entries import bound_terms
+from ledgerfed.consensus.secure.entries import Examined, bound_terms, examine
 from ledgerfed.consensus.secure.outcome import VerifiedSum, before_of, outcome_of
-from ledgerfed.consensus.secure.rules import BatchStart
+from ledgerfed.consensus.secure.rules import BatchStart, OpenedTotal
 from ledgerfed.consensus.secure.verification import TotalError, verify
+from ledgerfed.errors import RoundAbortedError
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.entry import read_open_values
 from ledgerfed.protocol.federation import Federation
-from ledgerfed.protocol.manifest import Manifest, Outcome
+from ledgerfed.protocol.manifest import Manifest, Outcome, Reason
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.score import GATED, NOT_HELD, ONE
 from ledgerfed.secagg import Terms
 
 
@@ -54,7 +62,40 @@ def verified_sum(given: RoundInput) -> VerifiedSum:
         raise TotalError(f"round {evidence.round}: the evidence holds no sum")
     terms = terms_of(given)
     shown = {o.index: o.update_hash for o in shown_openings(given.config, evidence, given.payloads)}
-    return verify(given, evidence.opened, terms, shown)
+    return verify(given, evidence.opened, terms, shown, sum_rules(before_of(given)))
+
+
+def examined(given: RoundInput, held: Collection[int]) -> Examined:
+    """Return what the gates say of the round's entries; `held` are those that count as shown."""
+    return examine(given, terms_of(given), held, sum_rules(before_of(given)))
+
+
+def open_receipts(given: RoundInput, held: Collection[int]) -> tuple[int, ...]:
+    """Return a validator's score for each registry position, if it holds these members' open entries."""
+    found = examined(given, held)
+    passed = found.entries.keys() - found.refused.keys()
+    positions = range(given.config.capacity)
+    return tuple(ONE if index in passed else GATED if index in held else NOT_HELD for index in positions)
+
+
+def open_sum(given: RoundInput) -> VerifiedSum:
+    """Return the sum of the roster's open entries; RoundAbortedError: one is missing or refused."""
+    config, evidence = given.config, given.evidence
+    found = examined(given, [opening.index for opening in shown_openings(config, evidence, given.payloads)])
+    for index in config.summands:
+        reason = found.refused.get(index, None if index in found.entries else Reason.ABSENT)
+        if reason is not None:
+            raise RoundAbortedError(
+                f"node {index} {reason.words} ({reason}), and a sum needs the whole roster; the round aborts"
+            )
+    entries = [found.entries[index] for index in config.summands]
+    total = OpenedTotal(
+        total=tuple(map(sum, zip(*(read_open_values(entry.public) for entry in entries), strict=True))),
+        members=len(entries),
+        cases=tuple(entry.n_samples for entry in entries),
+        votes=tuple(entry.votes for entry in entries),
+    )
+    return VerifiedSum(config.summands, total, found.refused)
 
 
 def conclude(given: RoundInput, found: VerifiedSum) -> Outcome:

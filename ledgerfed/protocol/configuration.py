@@ -6,19 +6,27 @@ The hash is part of the genesis transcript, so nobody can change a rule without 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 from itertools import pairwise
 from typing import Annotated, Any, ClassVar
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.analysis_plan import AnalysisPlan, read_plan
 from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.document import Document, Readers, Record, read_value
 from ledgerfed.protocol.hashing import keccak, require_range
 from ledgerfed.protocol.merkle import MAX_DEPTH
-from ledgerfed.protocol.model import GlobalModel, decode_model, genesis_model, vector_model
+from ledgerfed.protocol.model import (
+    TOTALS,
+    TOTALS_WIDTH,
+    GlobalModel,
+    decode_model,
+    genesis_model,
+    vector_model,
+)
 from ledgerfed.protocol.network_basis import MAX_VALUES, NetworkBasis, Training, read_network_basis
 from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH
 from ledgerfed.protocol.predecessor import Predecessor
@@ -29,7 +37,8 @@ from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.rule import BY_COORDINATE, NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import ONE
-from ledgerfed.protocol.task import TaskId, implied_task
+from ledgerfed.protocol.task import STATISTICS, TaskId, implied_task
+from ledgerfed.protocol.totals import FixedPlan, Progress, Stake, require_later_roster, totals_model
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.protocol.vector import VECTOR
 from ledgerfed.protocol.versions import (
@@ -174,7 +183,8 @@ class FederationConfig(Document):
     the committee holds their shares. With an `exchange` of vectors, `basis`
     is a `NetworkBasis`, `width` the number of its values, and `training` is set. `rules` is the version of
     the rules, from 7 on; without it, the first one that allows the configuration decides (`least_rules`).
-    `task` is set unless the task follows from the rest (`protocol.task`).
+    `task` is set unless the task follows from the rest (`protocol.task`). With an `exchange` of sums,
+    `basis` is a plan, and `roster` has the members' stakes by registry index (`protocol.totals`).
     """
 
     CONSTANTS: ClassVar = {"protocol": PROTOCOL}
@@ -200,6 +210,7 @@ class FederationConfig(Document):
     training: Training | None = None
     rules: _Named | None = None
     task: TaskId | None = None
+    roster: tuple[Stake, ...] = ()
 
     def __post_init__(self) -> None:
         if type(self.exchange) is str:
@@ -209,6 +220,8 @@ class FederationConfig(Document):
             raise InvalidValueError(f"the name of a federation has 1 to 64 characters, got {self.name!r}")
         if self.task is not None and self.rules is None:
             raise InvalidValueError(f"a configuration that names its task names rules {RULES_7.version}")
+        if self.task is None and self.exchange is Exchange.SUM:
+            raise InvalidValueError("a configuration of the scheme sum names its task")
         if (self.training is None) == (self.exchange is Exchange.VECTOR):
             raise InvalidValueError("the configuration of a network has `training`, and no other has")
         if self.training is None:
@@ -232,6 +245,12 @@ class FederationConfig(Document):
                 f"members that start with a reputation of {self.genesis_reputation.trainer.value}/{ONE} have "
                 "no influence; let the founding members start above a quarter"
             )
+        if self.task is not None and self.task.name == STATISTICS and not isinstance(self.plan, AnalysisPlan):
+            raise InvalidValueError(
+                f"the task {STATISTICS} has the scheme sum, and an analysis plan as basis"
+            )
+        if self.roster or self.exchange is Exchange.SUM:
+            self._require_roster()
         if self.predecessor is not None:
             model = self.genesis_model()
             found = model.schema, model.width, model.kind, model.theta.scale, model.precision.scale
@@ -254,8 +273,31 @@ class FederationConfig(Document):
                 f"under top_k, so the model would hardly move; set top_k to 1, or name {NETWORK_RULES[0]}"
             )
 
+    def _require_roster(self) -> None:
+        if self.exchange is not Exchange.SUM:
+            raise InvalidValueError(f"only the scheme sum has a roster; leave it out for {self.exchange}")
+        if self.predecessor is not None:
+            raise InvalidValueError(
+                "a plan of sums cannot continue another federation; keep the federation that you have"
+            )
+        if self.privacy is not None and self.privacy.noise is not None:
+            raise InvalidValueError("the scheme sum gives exact totals; leave out epsilon")
+        if not FEWEST_HOLDERS <= len(self.committee) <= MOST_HOLDERS:
+            raise InvalidValueError(
+                f"the scheme sum needs a committee of {FEWEST_HOLDERS} to {MOST_HOLDERS} members, got "
+                f"{len(self.committee)}"
+            )
+        require_range("the length of the roster", len(self.roster), 1, self.capacity)
+        if self.min_updates != len(self.summands):
+            raise InvalidValueError(
+                f"every sum has the whole roster of {len(self.summands)} members, so min_updates is that "
+                f"number; got {self.min_updates}"
+            )
+        if isinstance(plan := self.plan, FixedPlan):
+            plan.require_countable(max(stake.size for stake in self.roster))
+
     def _require_holders(self) -> None:
-        if self.exchange not in (Exchange.INFORMATION, Exchange.NEWTON):
+        if self.exchange not in (Exchange.INFORMATION, Exchange.NEWTON, Exchange.SUM):
             raise InvalidValueError(f"secure sums are for forecasts and risk models, not for {self.exchange}")
         if self.predecessor is not None:
             raise InvalidValueError(
@@ -312,6 +354,25 @@ class FederationConfig(Document):
         return read_network_basis(self.basis) if self.exchange is Exchange.VECTOR else None
 
     @property
+    def plan(self) -> FixedPlan | AnalysisPlan | None:
+        """The basis of the scheme `sum`; None for another scheme."""
+        return plan_in(self.basis) if self.exchange is Exchange.SUM else None
+
+    @property
+    def has_sums(self) -> bool:
+        """Whether a round certifies the total of entries, in batches, instead of judging single updates."""
+        return self.privacy is not None or self.exchange is Exchange.SUM
+
+    @property
+    def summands(self) -> tuple[int, ...]:
+        """The members that are in every sum of the scheme `sum`: those with a size above 0."""
+        return tuple(index for index, stake in enumerate(self.roster) if stake.size)
+
+    def size_of(self, index: int) -> int:
+        """Return a member's size in the roster; 0 if it has none there."""
+        return self.roster[index].size if index < len(self.roster) else 0
+
+    @property
     def schema(self) -> bytes:
         """The basis id: keccak-256 of the basis document."""
         return keccak(self.basis)
@@ -329,7 +390,7 @@ class FederationConfig(Document):
     @property
     def model_kind(self) -> int:
         """The kind of the federation's models."""
-        return {Exchange.PREDICTIONS: PREDICTIONS, Exchange.VECTOR: VECTOR}.get(self.exchange, INFORMATION)
+        return _MODEL_KINDS[self.exchange]
 
     @property
     def min_samples(self) -> int:
@@ -359,12 +420,14 @@ class FederationConfig(Document):
 
         Raises:
             InvalidValueError: `after` changes a value that the contract or the present model fixes, or
-                introduces another way to weigh updates, which only networks and the first contract allow.
+                introduces another way to weigh updates, which only networks and the first contract allow, or
+                changes the roster otherwise than by sizes of 0.
         """
         for name in _FIXED:
             old, new = getattr(self, name), getattr(after, name)
             if old != new:
                 raise InvalidValueError(f"an epoch cannot change {name}; it is {old!r}, proposed is {new!r}")
+        require_later_roster(self.roster, after.roster)
         before, now = self.aggregation, after.aggregation
         is_free = after.training is not None or rules_of(after, contract) == RULES_1
         if not is_free and (before.rule, before.mixing) != (now.rule, now.mixing):
@@ -374,6 +437,8 @@ class FederationConfig(Document):
         """Return the model that the first round starts from: the predecessor's, the founder's, or zeros."""
         if self.predecessor is not None:
             return decode_model(self.predecessor.model)
+        if self.exchange is Exchange.SUM:
+            return totals_model(self.schema, 0, Progress())
         if (network := self.network) is not None:
             return vector_model(self.schema, 0, self.width, network.initial)
         scales = self.theta_scale, self.precision_scale
@@ -411,6 +476,7 @@ class FederationConfig(Document):
         require_known_protocol(named, "the configuration")
         of_risk = named.get("exchange") == Exchange.NEWTON
         needs = (
+            (named.get("exchange") == Exchange.SUM, "the scheme sum", RULES_7),
             (named.get("exchange") == Exchange.VECTOR, "a network", RULES_6),
             (named.get("privacy") is not None, "secure sums", RULES_5),
             (of_risk, "Newton steps", RULES_4),
@@ -419,12 +485,20 @@ class FederationConfig(Document):
         is_chosen = named.get("rules") == RULES_7.version
         for _, what, rules in [need for need in needs if need[0] and not is_chosen][:1]:
             if named.get("rules") != rules.version:
-                raise InvalidValueError(
-                    f"a configuration with {what} names rules {rules.version} or {RULES_7.version}"
-                )
+                allowed = " or ".join(map(str, sorted({rules.version, RULES_7.version})))
+                raise InvalidValueError(f"a configuration with {what} names rules {allowed}")
             document = {name: value for name, value in named.items() if name != "rules"}
         readers: Readers = {"basis": canonical_json, "prior": _read_prior}
-        return cls.completed(document, readers, **_left_out(document, _USUAL))
+        left_out = {name: () if value == [] else value for name, value in _left_out(document, _USUAL).items()}
+        return cls.completed(document, readers, **left_out)
+
+
+@lru_cache(maxsize=16)
+def plan_in(basis: bytes) -> FixedPlan | AnalysisPlan:
+    """Return the plan that is a basis of the scheme `sum`; InvalidValueError: it is none."""
+    document = parse_canonical(basis)
+    is_fixed = document.get("plan") == FixedPlan.CONSTANTS["plan"]
+    return FixedPlan.from_document(document) if is_fixed else read_plan(basis)
 
 
 def require_known_protocol(document: Mapping[str, Any], source: object) -> None:
@@ -459,14 +533,18 @@ def _read_prior(text: object) -> int:
 @lru_cache(maxsize=64)
 def _shape_of(basis: bytes, width: int, exchange: Exchange) -> tuple[tuple[int, ...], int]:
     """Return the lags and the number of columns; only an autoregression has lags."""
-    if exchange is Exchange.INFORMATION:
-        return _lags_of(basis, width), width
-    if exchange is Exchange.PREDICTIONS:
-        return (), _probe_columns(basis, width)
-    columns = read_network_basis(basis).size if exchange is Exchange.VECTOR else read_risk_basis(basis).width
+    return _SHAPES[exchange](basis, width)
+
+
+def _same_width(columns: int, width: int) -> int:
     if columns != width:
         raise InvalidValueError(f"the basis has {columns} columns, the width says {width}")
-    return (), width
+    return width
+
+
+def _plan_columns(basis: bytes, width: int) -> int:
+    plan_in(basis)
+    return require_range("the width of the scheme sum", width, TOTALS_WIDTH, TOTALS_WIDTH)
 
 
 def _probe_columns(probe: bytes, width: int) -> int:
@@ -495,7 +573,21 @@ def _lags_of(basis: bytes, width: int) -> tuple[int, ...]:
     return tuple(lags)
 
 
-_USUAL: Mapping[str, Any] = {"min_series": 1} | dict.fromkeys(
+_SHAPES: Mapping[Exchange, Callable[[bytes, int], tuple[tuple[int, ...], int]]] = {
+    Exchange.INFORMATION: lambda basis, width: (_lags_of(basis, width), width),
+    Exchange.PREDICTIONS: lambda basis, width: ((), _probe_columns(basis, width)),
+    Exchange.NEWTON: lambda basis, width: ((), _same_width(read_risk_basis(basis).width, width)),
+    Exchange.VECTOR: lambda basis, width: ((), _same_width(read_network_basis(basis).size, width)),
+    Exchange.SUM: lambda basis, width: ((), _plan_columns(basis, width)),
+}
+_MODEL_KINDS: Mapping[Exchange, int] = {
+    Exchange.INFORMATION: INFORMATION,
+    Exchange.PREDICTIONS: PREDICTIONS,
+    Exchange.NEWTON: INFORMATION,
+    Exchange.VECTOR: VECTOR,
+    Exchange.SUM: TOTALS,
+}
+_USUAL: Mapping[str, Any] = {"min_series": 1, "roster": []} | dict.fromkeys(
     ("anchors", "predecessor", "privacy", "training", "rules", "task")
 )
 """Fields that a document has only if their value is another one."""

@@ -1,13 +1,16 @@
 """The payload of a hidden update: all that is public of it.
 
 An entry is `LFH1`, the hash of its batch's terms, the number of votes as two bytes, the votes as
-little-endian int64, and the dealing's public part: commitments and proof (`secagg`).
+little-endian int64, and the dealing's public part: commitments and proof (`secagg`). An open update of the
+scheme `sum` is an entry too, with its values as little-endian int32 in place of that part.
 """
 
 from __future__ import annotations
 
 import struct
+from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import islice
 from typing import Final
 
 from ledgerfed.errors import InvalidValueError
@@ -29,9 +32,9 @@ class Block:
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A hidden update; `base_model` and `n_samples` stand in its opening.
+    """An update for a sum; `base_model` and `n_samples` stand in its opening.
 
-    `votes` are public numbers of which the task takes medians. They follow from certified rounds alone.
+    `votes` are public numbers: those of which a task takes medians, or a member's bounds on its pulls.
     """
 
     base_model: bytes
@@ -39,6 +42,30 @@ class Entry:
     terms: bytes
     votes: tuple[int, ...]
     public: bytes
+
+
+def is_within(blocks: Sequence[Block], values: Sequence[int]) -> bool:
+    """Return whether the values are those of these blocks, each block within its radius."""
+    if len(values) != sum(block.size for block in blocks):
+        return False
+    rest = iter(values)
+    return all(sum(x * x for x in islice(rest, block.size)) <= block.radius**2 for block in blocks)
+
+
+def open_values(values: Sequence[int]) -> bytes:
+    """Return the public part of an open entry; InvalidValueError: a value is no int32."""
+    try:
+        return struct.pack(f"<{len(values)}i", *values)
+    except struct.error as error:
+        raise InvalidValueError(f"the values of an open entry are int32: {error}") from error
+
+
+def read_open_values(public: bytes) -> tuple[int, ...]:
+    """Return the values of an open entry; InvalidValueError: the bytes are no whole number of int32."""
+    count, rest = divmod(len(public), 4)
+    if rest:
+        raise InvalidValueError(f"an open entry has four bytes for each value, got {len(public)} bytes")
+    return struct.unpack(f"<{count}i", public)
 
 
 def encode_entry(entry: Entry) -> bytes:

@@ -5,18 +5,25 @@ from __future__ import annotations
 import struct
 from dataclasses import dataclass, field
 from functools import lru_cache
+from typing import Final
 
 from ledgerfed.errors import InvalidValueError, VerificationError
+from ledgerfed.protocol.canonical import parse_canonical
 from ledgerfed.protocol.fixedpoint import FixedVector
 from ledgerfed.protocol.hashing import keccak, require_hash, require_range
 from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH, row_start
 from ledgerfed.protocol.predictions import PREDICTIONS
 from ledgerfed.protocol.vector import VECTOR, require_shards, split_hashes
 
+TOTALS: Final = 4
+TOTALS_WIDTH: Final = 2
+"""The width of every model of totals: the least that a configuration allows. Nothing else reads it."""
 _HEADER = struct.Struct("<4sBBH32sIBBH")
 _MAGIC = b"LFM1"
 _VECTOR_HEADER = struct.Struct("<4s32sII")
 _VECTOR_MAGIC = b"LFN1"
+_TOTALS_HEADER = struct.Struct("<4s32sI")
+_TOTALS_MAGIC = b"LFT1"
 _NO_VALUES = FixedVector((), 0)
 
 
@@ -28,6 +35,7 @@ class GlobalModel:
     their own binary grid. `contributors` is the number of updates with weight (0 for the genesis model).
     A model of `kind` PREDICTIONS has d predictions on a probe instead, with one precision for all of them.
     One of `kind` VECTOR has neither: its `size` values are in `shards`, which it names by their hashes.
+    One of `kind` TOTALS has only a `document` (`protocol.totals`).
     """
 
     schema: bytes
@@ -37,10 +45,18 @@ class GlobalModel:
     kind: int = INFORMATION
     size: int = 0
     shards: tuple[bytes, ...] = ()
+    document: bytes = field(default=b"", repr=False)
 
     def __post_init__(self) -> None:
         require_hash("the schema of a model", self.schema)
         require_range("the contributors of a model", self.contributors, 0, (1 << 32) - 1)
+        if self.kind == TOTALS or self.document:
+            has_values = self.size or self.shards or not self.theta == self.precision == _NO_VALUES
+            if self.kind != TOTALS or not self.document or has_values:
+                raise InvalidValueError(
+                    "a model of totals has a document and nothing else, and no other has one"
+                )
+            return
         if self.kind == VECTOR and self.theta == self.precision == _NO_VALUES:
             require_shards("a model", self.size, self.shards)
             return
@@ -57,7 +73,7 @@ class GlobalModel:
     @property
     def width(self) -> int:
         """The width d of the basis."""
-        return self.size or len(self.theta.values)
+        return TOTALS_WIDTH if self.kind == TOTALS else self.size or len(self.theta.values)
 
     def hash(self) -> bytes:
         """Return the model hash, keccak-256 of the canonical bytes."""
@@ -85,12 +101,19 @@ def vector_model(schema: bytes, contributors: int, size: int, shards: tuple[byte
     return GlobalModel(schema, contributors, _NO_VALUES, _NO_VALUES, VECTOR, size, shards)
 
 
+def document_model(schema: bytes, contributors: int, document: bytes) -> GlobalModel:
+    """Return the model of kind TOTALS that holds this canonical JSON."""
+    return GlobalModel(schema, contributors, _NO_VALUES, _NO_VALUES, TOTALS, document=document)
+
+
 def _precision_values(kind: int, d: int) -> int:
     return d * (d + 1) // 2 if kind == INFORMATION else 1
 
 
 def encode_model(model: GlobalModel) -> bytes:
     """Return the canonical bytes of a model."""
+    if model.kind == TOTALS:
+        return _TOTALS_HEADER.pack(_TOTALS_MAGIC, model.schema, model.contributors) + model.document
     if model.kind == VECTOR:
         head = _VECTOR_HEADER.pack(_VECTOR_MAGIC, model.schema, model.contributors, model.size)
         return head + b"".join(model.shards)
@@ -113,6 +136,10 @@ def decode_model(data: bytes) -> GlobalModel:
     if data.startswith(_VECTOR_MAGIC) and len(data) > _VECTOR_HEADER.size:
         _, schema, contributors, size = _VECTOR_HEADER.unpack_from(data)
         return vector_model(schema, contributors, size, split_hashes(data[_VECTOR_HEADER.size :]))
+    if data.startswith(_TOTALS_MAGIC) and len(data) > _TOTALS_HEADER.size:
+        _, schema, contributors = _TOTALS_HEADER.unpack_from(data)
+        parse_canonical(document := data[_TOTALS_HEADER.size :])
+        return document_model(schema, contributors, document)
     if len(data) < _HEADER.size:
         raise InvalidValueError(f"a model has at least {_HEADER.size} bytes, got {len(data)}")
     magic, kind, zero, d, schema, contributors, t_scale, p_scale, zeros = _HEADER.unpack_from(data)

@@ -24,6 +24,7 @@ __all__ = [
     "IMPLIED",
     "NETWORK",
     "RISK",
+    "STATISTICS",
     "TRANSFORMER",
     "TaskId",
     "implied_task",
@@ -33,6 +34,7 @@ __all__ = [
 FORECAST: Final = "forecast"
 RISK: Final = "risk"
 TRANSFORMER: Final = "transformer"
+STATISTICS: Final = "statistics"
 IMPLIED: Final = (FORECAST, RISK, NETWORK, TRANSFORMER)
 """The tasks that a configuration does not name."""
 BUILT_IN: Final = IMPLIED

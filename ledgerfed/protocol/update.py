@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from enum import StrEnum
 from typing import Final
 
+from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.entry import Entry, encode_entry
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.newton import NewtonUpdate, decode_newton, encode_newton
@@ -17,12 +18,18 @@ AnyUpdate = Update | PredictionsUpdate | VectorUpdate
 
 
 class Exchange(StrEnum):
-    """The schemes: nodes exchange information, predictions on a probe, Newton steps, or differences."""
+    """The schemes: nodes exchange information, predictions on a probe, Newton steps, differences or sums."""
 
     INFORMATION = "information"
     PREDICTIONS = "predictions"
     NEWTON = "newton"
     VECTOR = "vector"
+    SUM = "sum"
+
+
+def _refuse_entry(payload: bytes, opening: Opening) -> AnyUpdate:
+    del payload
+    raise InvalidValueError(f"node {opening.index} sends entries of a sum; read them with `decode_entry`")
 
 
 _DECODERS: Final[Mapping[Exchange, Callable[[bytes, Opening], AnyUpdate]]] = {
@@ -30,6 +37,7 @@ _DECODERS: Final[Mapping[Exchange, Callable[[bytes, Opening], AnyUpdate]]] = {
     Exchange.PREDICTIONS: decode_predictions,
     Exchange.NEWTON: decode_newton,
     Exchange.VECTOR: decode_vector,
+    Exchange.SUM: _refuse_entry,
 }
 
 
@@ -46,6 +54,7 @@ def read_payload(payload: bytes, opening: Opening, exchange: Exchange) -> AnyUpd
     """Read a payload of the one kind that a federation exchanges.
 
     Raises:
-        InvalidValueError: another kind, or not canonical bytes of this one.
+        InvalidValueError: another kind, or not canonical bytes of this one. The scheme `sum` has entries
+            only, which this does not read.
     """
     return _DECODERS[exchange](payload, opening)

@@ -4,21 +4,23 @@ Rules:
 - the terms bind federation, batch, configuration, base model, last manifest and holders, so a proof or a
   share belongs to one batch;
 - V1 to V3 are those of open updates. V4: an entry for these terms. V5: enough cases are declared, and the
-  proof shows that the update is within its bounds. There are no other gates.
+  proof shows that the update is within its bounds. There are no other gates;
+- with a fixed roster, a member declares its size, and proves the bounds that follow from that size and its
+  votes. V1 refuses nobody then, since no sum can do without a member. An open entry's norms are computed.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ledgerfed.consensus.absence import absence
 from ledgerfed.consensus.authenticate import effective_leaves, equivocators
 from ledgerfed.consensus.round_input import RoundInput
-from ledgerfed.consensus.secure.rules import BatchStart
+from ledgerfed.consensus.secure.rules import BatchStart, SumRules
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.entry import Block, Entry, decode_entry
+from ledgerfed.protocol.entry import Block, Entry, decode_entry, is_within, read_open_values
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import EMPTY, keccak, word
 from ledgerfed.protocol.leaf import Opening
@@ -58,21 +60,66 @@ def bound_terms(
     return Terms(context, blocks, len(holders))
 
 
-def examine(given: RoundInput, terms: Terms, available: Collection[int]) -> Examined:
-    """Apply the gates; `available` are the members whose opening and payload count as shown."""
+def own_terms(terms: Terms, rules: SumRules, before: BatchStart, index: int, votes: tuple[int, ...]) -> Terms:
+    """Return the terms under which a member deals and proves; InvalidValueError: its votes are wrong."""
+    if rules.own_blocks is None:
+        return terms
+    return replace(terms, blocks=rules.own_blocks(before, index, votes))
+
+
+def examine(
+    given: RoundInput, terms: Terms, available: Collection[int], rules: SumRules | None = None
+) -> Examined:
+    """Apply the gates; `available` are the members whose opening and payload count as shown.
+
+    Raises:
+        InvalidValueError: the roster is fixed, and the `rules` that give each member's bounds are missing.
+    """
+    if given.config.roster and rules is None:
+        raise InvalidValueError("members of a fixed roster have their own bounds; give the rules of the sum")
     openings = {o.index: o for o in given.evidence.openings if o.index in available}
     read = {index: _read(given, terms, opening) for index, opening in openings.items()}
-    proved = valid_proofs(terms, {i: e.public for i, e in read.items() if isinstance(e, Entry)})
-    entries = {index: e for index, e in read.items() if isinstance(e, Entry) and index in proved}
+    read |= _out_of_bounds(given, terms, rules, {i: e for i, e in read.items() if isinstance(e, Entry)})
+    entries = {index: found for index, found in read.items() if isinstance(found, Entry)}
     leaves, twice = effective_leaves(given.evidence), equivocators(given.evidence)
     refused = {}
     for index in range(len(given.reputations)):
-        found = read.get(index, Reason.WITHHELD)
-        if reason := absence(given, index, leaves, twice):
-            refused[index] = reason
-        elif index not in entries:
-            refused[index] = found if isinstance(found, Reason) else Reason.FALSE_PROOF
+        found = absence(given, index, leaves, twice) or read.get(index, Reason.WITHHELD)
+        if isinstance(found, Reason):
+            refused[index] = found
     return Examined(entries, refused)
+
+
+def _out_of_bounds(
+    given: RoundInput, terms: Terms, rules: SumRules | None, entries: Mapping[int, Entry]
+) -> dict[int, Reason]:
+    """Return the reason for each entry that is not shown to be within its member's bounds."""
+    before = BatchStart.of(given.config, given.base, given.last)
+    refused: dict[int, Reason] = {}
+    alike: dict[Terms, dict[int, bytes]] = {}
+    for index, entry in entries.items():
+        try:
+            own = terms if rules is None else own_terms(terms, rules, before, index, entry.votes)
+        except InvalidValueError:
+            refused[index] = Reason.UNDECODABLE
+        else:
+            alike.setdefault(own, {})[index] = entry.public
+    for own, publics in alike.items():
+        if given.config.privacy is None:
+            refused |= {i: reason for i, public in publics.items() if (reason := _open_refusal(own, public))}
+        else:
+            refused |= dict.fromkeys(publics.keys() - valid_proofs(own, publics), Reason.FALSE_PROOF)
+    return refused
+
+
+def _open_refusal(terms: Terms, public: bytes) -> Reason | None:
+    try:
+        values = read_open_values(public)
+    except InvalidValueError:
+        return Reason.UNDECODABLE
+    if len(values) != terms.size:
+        return Reason.UNDECODABLE
+    return None if is_within(terms.blocks, values) else Reason.OUT_OF_RANGE
 
 
 def _read(given: RoundInput, terms: Terms, opening: Opening) -> Entry | Reason:
@@ -88,6 +135,10 @@ def _read(given: RoundInput, terms: Terms, opening: Opening) -> Entry | Reason:
         return Reason.WRONG_SCHEMA
     if (entry.base_model, entry.terms) != (given.base.hash(), terms.hash()):
         return Reason.WRONG_BASE
+    if config.roster:
+        if not (size := config.size_of(opening.index)):
+            return Reason.OFF_ROSTER
+        return entry if entry.n_samples == size else Reason.TOO_FEW_SAMPLES
     if entry.n_samples < BatchStart.of(config, given.base, given.last).privacy.min_cases:
         return Reason.TOO_FEW_SAMPLES
     return entry

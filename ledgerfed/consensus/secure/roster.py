@@ -14,13 +14,15 @@ def roster_of(config: FederationConfig, reveals: Iterable[ScoreVector]) -> tuple
     """Return the most members whose shares the same 2f + 1 holders have; none if they are too few.
 
     They must be more than half of those that an honest holder has receipted. Otherwise a faulty relayer could
-    choose a few members by its own receipts.
+    choose a few members by its own receipts. A fixed roster is returned whole, or not at all.
     """
     receipts = {
         config.committee.index(reveal.index): frozenset(i for i, s in enumerate(reveal.scores) if s == ONE)
         for reveal in reveals
     }
     roster = choose_roster(len(config.committee), receipts)
+    if config.roster:
+        return roster if roster == config.summands else ()
     held = ((seat, member) for seat, members in receipts.items() for member in members)
     offered = one_honest(range(len(config.committee))).agreed(held)
     enough = at_least(max(config.min_updates, len(offered) // 2 + 1), offered)

@@ -65,10 +65,16 @@ class BatchResult:
 
 @dataclass(frozen=True, slots=True)
 class SumRules:
-    """`advance` never raises, whatever the bounded updates were: their values cannot be summed again."""
+    """`advance` never raises, whatever the bounded updates were: their values cannot be summed again.
+
+    With a fixed roster, `own_blocks` returns the bounds of one member, from its index and votes, and raises
+    InvalidValueError for votes that the sum does not take. They have the sizes of `blocks`, and other radii.
+    If nothing is asked, `advance` raises RoundAbortedError.
+    """
 
     blocks: Callable[[BatchStart], tuple[Block, ...]]
     advance: Callable[[BatchStart, OpenedTotal], BatchResult]
+    own_blocks: Callable[[BatchStart, int, tuple[int, ...]], tuple[Block, ...]] | None = None
 
 
 keep_released(__name__)

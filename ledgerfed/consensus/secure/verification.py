@@ -1,7 +1,8 @@
 """Verifies the sum in a round's evidence, from public data alone.
 
 Rules; a failure names the one that does not hold:
-1. the roster has at least `min_updates` members, each with a valid entry that f + 1 holders have receipted;
+1. the roster has at least `min_updates` members, each with a valid entry that f + 1 holders have receipted.
+   A fixed roster has exactly the configuration's `summands`;
 2. a quorum of the holders has signed this roster for this batch;
 3. the total and its blinding open the sum of the roster's commitments;
 4. every accusation holds: a second signed roster, or a signed share of the sum that is false.
@@ -17,7 +18,7 @@ from collections.abc import Callable, Mapping
 from ledgerfed.consensus.round_input import RoundInput
 from ledgerfed.consensus.secure.entries import Examined, examine
 from ledgerfed.consensus.secure.outcome import VerifiedSum
-from ledgerfed.consensus.secure.rules import OpenedTotal
+from ledgerfed.consensus.secure.rules import OpenedTotal, SumRules
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.opened_sum import OpenedSum, part_digest, roster_digest, roster_hash
@@ -39,14 +40,20 @@ class TotalError(VerificationError):
     """The total is not the sum over the roster, or a right share of it is called false."""
 
 
-def verify(given: RoundInput, opened: OpenedSum, terms: Terms, shown: Mapping[int, bytes]) -> VerifiedSum:
+def verify(
+    given: RoundInput,
+    opened: OpenedSum,
+    terms: Terms,
+    shown: Mapping[int, bytes],
+    rules: SumRules | None = None,
+) -> VerifiedSum:
     """Return the `opened` sum of a batch with these `terms`, once all rules hold.
 
-    `shown` has the hashes of the entries that pass gate V3, by index.
+    `shown` has the hashes of the entries that pass gate V3, by index. A fixed roster needs the `rules`.
     Raises:
         BoundError, RosterError or TotalError: a rule does not hold.
     """
-    examined = examine(given, terms, shown)
+    examined = examine(given, terms, shown, rules)
     _fail_as(BoundError, lambda: _check_entries(given, opened, examined))
     roster = roster_hash([(index, shown[index]) for index in opened.roster])
     _fail_as(RosterError, lambda: _check_roster(given, opened))
@@ -94,6 +101,8 @@ def _check_entries(given: RoundInput, opened: OpenedSum, examined: Examined) -> 
 def _check_roster(given: RoundInput, opened: OpenedSum) -> None:
     config = given.config
     size = len(opened.roster)
+    is_agreed = not config.roster or opened.roster == config.summands
+    _require(given, is_agreed, f"the roster is {list(opened.roster)}, and must be {list(config.summands)}")
     is_full = given.enough_updates.is_met(opened.roster)
     _require(given, is_full, f"the roster has {size} members, {config.min_updates} are needed")
     for index in opened.roster:

@@ -1,0 +1,4 @@
+"""The scheme `sum`: bounded integer vectors whose total is certified, again and again over one roster.
+
+Internal: it may change in any release.
+"""

@@ -1,0 +1,111 @@
+"""The next question and the tables, as a pure function of plan, roster and totals.
+
+Rules:
+- analyses advance side by side: a sum carries the next ask of each that is still running, in the plan's
+  order;
+- there is no state but the totals, so every round replays the plan from its start;
+- all sums of a plan are over one roster. If a member leaves while asks remain, the plan begins again if that
+  member allows it, and is halted otherwise: the difference of two sums would be its own figures;
+- a finished plan never begins again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import lru_cache
+from itertools import islice
+from typing import Any
+
+from ledgerfed.consensus.totals.quantities import decode, votes_in
+from ledgerfed.consensus.totals.steps import Reply, Steps, fixed_steps
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.totals import Answered, Ask, FixedPlan, Progress, progress_of, sizes_of
+
+_Table = Mapping[str, Any]
+
+
+def replay(config: FederationConfig, sums: tuple[Answered, ...]) -> Progress:
+    """Return how far these sums over the configuration's roster take its plan.
+
+    Raises:
+        InvalidValueError: a sum does not have the shape that the plan asked for.
+    """
+    return _replayed(config.basis, sizes_of(config.roster), sums)
+
+
+def standing(config: FederationConfig, model: GlobalModel) -> Progress:
+    """Return the progress that the next sum continues; it has no asks if the plan is finished or halted."""
+    progress = progress_of(model)
+    if not progress.sums:
+        return replay(config, ())
+    if not _leavers(config, progress):
+        return progress
+    return replace(progress, asks=()) if blocking_leavers(config, model) else replay(config, ())
+
+
+def blocking_leavers(config: FederationConfig, model: GlobalModel) -> tuple[int, ...]:
+    """Return the members that have left an unfinished plan and do not allow a restart; they halt it."""
+    leavers = _leavers(config, progress_of(model))
+    return tuple(index for index in leavers if not config.roster[index].allows_restart)
+
+
+def _leavers(config: FederationConfig, progress: Progress) -> tuple[int, ...]:
+    if not progress.asks:
+        return ()
+    sizes = zip(progress.sizes, config.roster, strict=False)
+    return tuple(index for index, (size, stake) in enumerate(sizes) if size != stake.size)
+
+
+@lru_cache(maxsize=16)
+def _replayed(basis: bytes, sizes: tuple[int, ...], sums: tuple[Answered, ...]) -> Progress:
+    analyses, running = _analyses(basis)
+    reached = [_advanced(steps, None) for steps in analyses]
+    for answered in sums:
+        replies = iter(_replies(_asks(reached), answered, sizes))
+        reached = [
+            _advanced(steps, next(replies)) if isinstance(last, Ask) else last
+            for steps, last in zip(analyses, reached, strict=True)
+        ]
+    tables = (table if isinstance(last, Ask) else last for table, last in zip(running, reached, strict=True))
+    progress = Progress(sizes, sums, _asks(reached), tuple(tables))
+    return Progress.from_bytes(progress.to_bytes())  # the tables as every reader of a model has them
+
+
+def _analyses(basis: bytes) -> tuple[Sequence[Steps], Sequence[_Table]]:
+    """Return the plan's analyses, and the table that each has while it runs."""
+    return [fixed_steps(FixedPlan.from_bytes(basis))], [{}]
+
+
+def _advanced(steps: Steps, reply: Reply | None) -> Ask | _Table:
+    """Return an analysis's next ask, or its table if it has ended."""
+    try:
+        return next(steps) if reply is None else steps.send(reply)
+    except StopIteration as end:
+        table: _Table = end.value
+        return table
+
+
+def _asks(reached: Sequence[Ask | _Table]) -> tuple[Ask, ...]:
+    return tuple(last for last in reached if isinstance(last, Ask))
+
+
+def _replies(asks: Sequence[Ask], answered: Answered, sizes: tuple[int, ...]) -> list[Reply]:
+    """Return each ask's part of a sum."""
+    quantities = [quantity for ask in asks for quantity in ask.quantities]
+    if not quantities:
+        raise InvalidValueError("there are more sums than the plan asks for")
+    needed = [votes_in(quantities) if size else 0 for size in sizes]
+    if (found := [len(votes) for votes in answered.declared]) != needed:
+        raise InvalidValueError(f"the members declare {found} votes, and the sum takes {needed}")
+    values = iter(decode(quantities, answered.total, largest=max(sizes)))
+    declared = [iter(votes) for votes in answered.declared]
+    return [
+        Reply(
+            values=tuple(islice(values, len(ask.quantities))),
+            declared=tuple(tuple(islice(votes, votes_in(ask.quantities))) for votes in declared),
+        )
+        for ask in asks
+    ]

@@ -1,0 +1,33 @@
+"""An analysis as a generator: it yields an ask, receives that ask's totals, and returns its table.
+
+A generator never raises, whatever bounded totals it receives, because an opened sum cannot be taken back.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from dataclasses import dataclass
+from typing import Any
+
+from ledgerfed.protocol.totals import Ask, FixedPlan
+
+
+@dataclass(frozen=True, slots=True)
+class Reply:
+    """The decoded totals of one ask: `values` has a tuple for each quantity (`quantities.decode`).
+
+    `declared` has, by registry index, each member's votes on the ask's pulls; none if its size is 0.
+    """
+
+    values: tuple[tuple[int, ...], ...]
+    declared: tuple[tuple[int, ...], ...] = ()
+
+
+Steps = Generator[Ask, Reply, dict[str, Any]]
+
+
+def fixed_steps(plan: FixedPlan) -> Steps:
+    """Ask for the sums of a fixed plan in turn; its table is empty."""
+    for number, quantities in enumerate(plan.sums):
+        yield Ask(0, "fixed", quantities, (str(number),))
+    return {}
