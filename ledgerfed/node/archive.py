@@ -7,7 +7,6 @@ from functools import lru_cache
 
 from ledgerfed.consensus import PastUpdate
 from ledgerfed.consensus.history import authors_of_copies, held_openings, past_updates
-from ledgerfed.node.privacy import mode_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest
@@ -68,7 +67,7 @@ class Archive:
 
     def history(self, config: FederationConfig, view: FederationState) -> tuple[PastUpdate, ...]:
         """Return the updates of earlier rounds that gate V6 compares the current round's with."""
-        if mode_of(config).hides_updates:
+        if config.has_sums:
             return ()
         if self._history is None or self._history[0] != view.opened_at:
             self._history = view.opened_at, self._remember(config, view)

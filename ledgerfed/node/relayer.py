@@ -130,11 +130,20 @@ class Relayer:
             or self._would_break_a_receipt()
         ):
             return
-        if patient and len(leaves) < sum(member != VACANT for member in view.members):
+        if not self._are_all_in({leaf.index for leaf in leaves}, is_patient=patient):
             return
         fragment = RoundEvidence.from_bytes(self._signing.remembered(SEAL, view.opened_at, self._all_leaves))
         self._show(SEAL, view.opened_at, "sealed set")
         self._reporter.sent("seal", self._seal(fragment))
+
+    def _are_all_in(self, committed: set[int], *, is_patient: bool) -> bool:
+        """Return whether no further leaf is awaited; a fixed roster is awaited whole, and nobody else."""
+        config = self._chain.config
+        if config.roster:
+            return committed.issuperset(config.summands)
+        return not is_patient or len(committed) >= sum(
+            member != VACANT for member in self._chain.view.members
+        )
 
     def _is_patient(self) -> bool:
         """Return whether to wait for more leaves: for a quarter of the window since more than f members,

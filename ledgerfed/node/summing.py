@@ -8,11 +8,20 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from ledgerfed.node.context import NodeContext
-from ledgerfed.node.task import Summands, TaskMaker
+from ledgerfed.node.privacy import mode_of
+from ledgerfed.node.task import NodeTask, Summands, TaskMaker
 
 
 def summing(summands: Callable[[NodeContext], Summands]) -> TaskMaker:
-    """Return what makes the task of a node that hides these summands in secure sums."""
-    from ledgerfed.node.secure.sums import NodeSums
+    """Return what makes the task of a node that adds these summands to sums, in its privacy mode."""
 
-    return lambda node: NodeSums(node, summands(node))
+    def make_task(node: NodeContext) -> NodeTask:
+        if mode_of(node.chain.config).hides_updates:
+            from ledgerfed.node.secure.sums import NodeSums
+
+            return NodeSums(node, summands(node))
+        from ledgerfed.node.open_sums import OpenSums
+
+        return OpenSums(node, summands(node))
+
+    return make_task

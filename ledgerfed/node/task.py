@@ -1,7 +1,7 @@
 """What the roles of a node ask of its task: updates, scores, and when a round is due.
 
 With open updates a task subclasses `NodeTask`. For secure sums it gives `Summands`, and `node.secure.sums`
-is the `NodeTask` that hides them.
+is the `NodeTask` that hides them. The scheme `sum` takes `Summands` in both modes (`node.open_sums`).
 """
 
 from __future__ import annotations
@@ -96,12 +96,25 @@ TaskMaker = Callable[["NodeContext"], NodeTask]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class OwnRows:
+    """The rows with this `digest`, from which a member answers all sums of a fixed roster.
+
+    The member may agree to a restart without it, and state that its rows `are_as_before`.
+    """
+
+    digest: bytes
+    allows_restart: bool = False
+    are_as_before: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Summands:
     """A member's part in secure sums: `task` cuts its data into batches of bounded vectors.
 
     `renew` and `has_changed` are those of a `NodeTask`. `has_withdrawn` says whether one of these subjects
     has withdrawn consent; a batch with such a subject is not sent. A task that `ends_without_batch` is
-    finished once too few members offer another batch; any other waits for new data.
+    finished once too few members offer another batch; any other waits for new data. With a fixed roster, the
+    journal holds the member to its `rows`.
     """
 
     task: SumTask
@@ -109,6 +122,7 @@ class Summands:
     has_changed: Callable[[], bool] = lambda: False
     has_withdrawn: Callable[[Sequence[str]], bool] = lambda _subjects: False
     ends_without_batch: bool = False
+    rows: OwnRows | None = None
 
 
 @dataclass(frozen=True, slots=True)

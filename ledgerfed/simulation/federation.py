@@ -68,8 +68,8 @@ class TaskMember:
     silent: bool = False
 
     def node_task(self, node: NodeContext) -> NodeTask:
-        """Return the task as a node runs it; it is a `SumTask` where updates are hidden."""
-        if node.chain.config.privacy is not None:
+        """Return the task as a node runs it; it is a `SumTask` where rounds are sums."""
+        if node.chain.config.has_sums:
             make_task = summing(lambda _: Summands(task=cast("SumTask", self.task)))
             return make_task(node)
         if self.silent:

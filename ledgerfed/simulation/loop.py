@@ -74,7 +74,7 @@ def play_task(
     from ledgerfed.simulation.chain_run import on_chain
 
     rehearsal = None
-    if run.config.privacy is not None:
+    if run.config.has_sums:
         rehearsal = play_rounds(run, until, lambda *_: None)
         check_rehearsal(rehearsal)
         until = Until(rounds=len(rehearsal.decided))

@@ -1,4 +1,4 @@
-"""Runs secure sums without a chain and without cryptography: the same integers, so the same models.
+"""Runs sums, hidden or open, without a chain and without cryptography: the same integers, so the same models.
 
 What the proofs enforce on real nodes is checked here directly.
 """

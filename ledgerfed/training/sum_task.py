@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from itertools import islice
 from typing import Protocol
 
+from ledgerfed.consensus.scheme import sum_rules
 from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.entry import Block
+from ledgerfed.protocol.entry import Block, is_within
 from ledgerfed.training.spent import Span, Spent
 
 Earlier = Callable[[], Sequence[tuple[BatchStart, tuple[int, ...], int]]]
@@ -61,11 +61,19 @@ def checked(start: SumStart, summand: Summand) -> Summand:
         raise InvalidValueError(
             "the batch holds a value that has been in a sum; no value enters a second one"
         )
-    if summand.cases < (least := start.before.privacy.min_cases):
+    privacy = start.before.config.privacy
+    if privacy is not None and summand.cases < (least := privacy.min_cases):
         raise InvalidValueError(f"the batch has {summand.cases} cases and needs {least}; give more rows")
     if len(summand.values) != (size := sum(block.size for block in start.blocks)):
         raise InvalidValueError(f"the batch has {len(summand.values)} numbers, and the sum takes {size}")
-    rest = iter(summand.values)
-    if any(sum(x * x for x in islice(rest, block.size)) > block.radius**2 for block in start.blocks):
+    if not is_within(own_blocks(start, summand.votes), summand.values):
         raise InvalidValueError("the batch exceeds its bound; clip it, and round towards zero")
     return summand
+
+
+def own_blocks(start: SumStart, votes: tuple[int, ...]) -> tuple[Block, ...]:
+    """Return the bounds of the member's update; on a fixed roster they follow from its size and `votes`."""
+    if not start.before.config.roster:
+        return start.blocks
+    of_member = sum_rules(start.before).own_blocks
+    return start.blocks if of_member is None else of_member(start.before, start.index, votes)

@@ -6,10 +6,12 @@ from dataclasses import dataclass
 
 from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.consensus.summed_round import batch_terms
+from ledgerfed.errors import NotFoundError
 from ledgerfed.node.archive import Archive
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.secagg import Terms
+from ledgerfed.training.answers import is_complete
 from ledgerfed.training.spent import Spent
 from ledgerfed.training.sum_task import SumStart
 
@@ -63,6 +65,13 @@ class Batches:
             spent=spent,
             earlier=self._earlier,
         )
+
+    def are_over(self) -> bool:
+        """Return whether a fixed roster has had all sums of its plan; False while a document is missing."""
+        try:
+            return bool(self._chain.config.roster) and is_complete(self.current().before)
+        except NotFoundError:
+            return False
 
     def _earlier(self) -> list[tuple[BatchStart, tuple[int, ...], int]]:
         """Return each certified sum as `training.sum_task.Earlier` describes it."""

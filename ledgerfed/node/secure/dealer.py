@@ -4,6 +4,7 @@ Rules:
 - a batch has one dealing, which is on disk before its leaf is signed: a retry sends the same bytes;
 - nothing is dealt to holders that the member has not accepted (`node.consenting`);
 - no share leaves before other members confirm the seal, nor before its values count as spent;
+- with a fixed roster, the journal holds the member to its `rows` and to that roster (`node.secure.cohort`);
 - a share is encrypted to a key that its holder has signed for this batch. It is never published or stored as
   a blob, and the dealing is erased when the batch is over.
 """
@@ -12,14 +13,16 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.messages import SHARE, ShareRequest
 from ledgerfed.node.secure.batches import Batch, Batches
+from ledgerfed.node.secure.cohort import Cohort
 from ledgerfed.node.secure.spending import Spending, Spendings
+from ledgerfed.node.task import OwnRows
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.entry import Entry, encode_entry
 from ledgerfed.protocol.hashing import keccak
@@ -29,7 +32,7 @@ from ledgerfed.protocol.sums import Signed
 from ledgerfed.secagg import deal
 from ledgerfed.secagg.hpke import seal
 from ledgerfed.store.shares import ShareStore
-from ledgerfed.training.sum_task import SumTask, checked
+from ledgerfed.training.sum_task import SumTask, checked, own_blocks
 
 DEALING: Final = "dealing"
 
@@ -81,7 +84,9 @@ class Dealer:
         spendings: Spendings,
         task: SumTask,
         has_withdrawn: Callable[[Sequence[str]], bool] = lambda _subjects: False,
+        rows: OwnRows | None = None,
     ) -> None:
+        self._cohort = Cohort(node.chain, node.signing, rows)
         self._has_withdrawn = has_withdrawn
         self._node = node
         self._chain = node.chain
@@ -100,13 +105,14 @@ class Dealer:
         if not self._node.consenting.is_given:
             return "this epoch discloses more than the member has accepted; see `ledgerfed terms`"
         until = self._node.archive.reputations(self._chain.config, view)[self._chain.index].quarantined_until
-        if until >= view.round or self._chain.index in view.faulted:
+        is_convicted = until >= view.round or self._chain.index in view.faulted
+        if is_convicted and not self._chain.config.roster:  # no sum of a fixed roster can do without it
             return "this member is left out after a proven fault; its values wait until it may send again"
         if dealt is None:
-            return self._task.lacks(self._batches.start(self._spendings.spent()))
+            return self._task.lacks(self._batches.start(self._spendings.spent())) or self._cohort.refusal()
         if not self._spendings.allows(dealt.spending):
             return "the values of this batch may have been in a sum; this member goes on with the next batch"
-        return None
+        return self._cohort.refusal()
 
     def entry(self) -> Entry:
         """Return the entry for the present batch; FitError or InvalidValueError: there is none, and why."""
@@ -115,6 +121,7 @@ class Dealer:
         batch = self._batches.current()
         if (dealt := self._recalled()) is None:
             data = self._deal(batch)
+            self._cohort.bind_rows()
             self._shares.put(DEALING, batch.number, batch.name, data)
             dealt = _Dealt.from_bytes(batch, data)
         return dealt.entry
@@ -122,7 +129,9 @@ class Dealer:
     def show(self) -> None:
         """Spend the values of the sealed entry, and from now on answer requests for its shares."""
         dealt = self._recalled()
-        if dealt is not None and dealt is not self._shown and self._spendings.allows(dealt.spending):
+        if dealt is None or dealt is self._shown:
+            return
+        if self._spendings.allows(dealt.spending) and self._cohort.bind_roster():
             self._spendings.add(dealt.spending)
             self._shown = dealt
 
@@ -160,7 +169,8 @@ class Dealer:
     def _deal(self, batch: Batch) -> bytes:
         start = self._batches.start(self._spendings.spent())
         summand = checked(start, self._task.summand(start))
-        dealing = deal(batch.terms, start.index, summand.values, secrets.token_bytes(32))
+        terms = replace(batch.terms, blocks=own_blocks(start, summand.votes))
+        dealing = deal(terms, start.index, summand.values, secrets.token_bytes(32))
         entry = Entry(
             base_model=batch.before.base.hash(),
             n_samples=summand.cases,

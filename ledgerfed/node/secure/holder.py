@@ -15,7 +15,7 @@ from itertools import chain
 from typing import Final
 
 from ledgerfed.consensus import RoundInput
-from ledgerfed.consensus.secure.entries import examine
+from ledgerfed.consensus.summed_round import examined
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.node.context import NodeContext
 from ledgerfed.node.messages import SHARE, ShareRequest
@@ -74,8 +74,8 @@ class Holder:
         """Return ONE at each position whose share is right and on disk, as a score vector."""
         batch = self._batches.current()
         received = self._inbox().shares
-        examined = examine(given, batch.terms, held)
-        publics = {i: entry.public for i, entry in examined.entries.items() if i not in examined.refused}
+        found = examined(given, held)
+        publics = {i: entry.public for i, entry in found.entries.items() if i not in found.refused}
         hashes = {o.index: o.update_hash for o in given.evidence.openings if o.index in publics}
         new = {i: received[i] for i in publics if i in received and not self._has(batch, i, hashes[i])}
         seat = batch.seat(self._chain.index)

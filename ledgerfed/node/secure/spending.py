@@ -125,8 +125,8 @@ class Spendings:
 
     def _note_doubt(self) -> None:
         """Let the node say why it has no batch, until it has sent one again."""
-        entries = [record.entry for record in self._records if record.entry != _UNKNOWN]
-        if entries[-1:] == [EMPTY]:
+        known = [record for record in self._records if record.entry != _UNKNOWN]
+        if known and known[-1].entry == EMPTY and known[-1].subjects:
             why = "its directory was restored or replaced, so all its earlier values count as spent"
             self._reporter.hindered(ALL_SPENT, why)
         else:
@@ -166,7 +166,10 @@ class Spendings:
         return False
 
     def _spend_everything(self, batch: int, restores: int, why: str) -> None:
-        self.add(Spending.of(batch, EMPTY, self._everything(), restores))
+        spans = self._everything()
+        self.add(Spending.of(batch, EMPTY, spans, restores))
+        if not spans:
+            return
         self._reporter.report(
             "note",
             f"this node's directory {why}, so it cannot tell which values have been in a sum; none of the "

@@ -46,7 +46,13 @@ class NodeSums(NodeTask, ModeSteps):
                 "a node of a secure federation keeps shares; give its `Ports` a `shares` store"
             )
         self.dealer = Dealer(
-            node, shares, batches, spendings, task=task, has_withdrawn=summands.has_withdrawn
+            node,
+            shares,
+            batches,
+            spendings,
+            task=task,
+            has_withdrawn=summands.has_withdrawn,
+            rows=summands.rows,
         )
         self.holder = Holder(node, shares, batches, self.dealer.answer)
         self.opener = Opener(node, shares, batches, spendings, holder=self.holder)
@@ -93,7 +99,9 @@ class NodeSums(NodeTask, ModeSteps):
         return self._batches.current().name
 
     def is_finished(self) -> bool:
-        """Return whether a task that ends has had its sums: too few members offer another batch."""
+        """Return whether a task that ends has had its sums: all of a plan, or too few offer another batch."""
+        if self._batches.are_over():
+            return True
         node = self._node
         view = self._chain.view
         if not self._summands.ends_without_batch or view.phase is not Phase.OPEN or not view.certified:
