@@ -47,6 +47,9 @@ def approve(
         "key": [fingerprint(g.address) if g.address else "has not asked yet" for g in guests.values()],
         "approved": ["yes" if g.approved else "no" for g in guests.values()],
     }
+    stakes = [guest.node and guest.node.stake for guest in guests.values()]
+    if any(stakes):
+        shown["size"] = [str(stake.size) if stake else "" for stake in stakes]
     lines = [*map(in_words, votes)] or (aligned(shown) if guests else ["nobody was invited yet"])
     emit({"guests": shown, "motions": votes}, as_json=as_json, lines=lines)
 

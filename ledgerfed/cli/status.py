@@ -46,11 +46,15 @@ def status(directory: options.NodeDirectory = options.DEFAULT_NODE, as_json: opt
             {"kind": point.kind, "what": point.what, "remedy": point.remedy} for point in found.weak_points
         ],
     }
+    if roster := found.file.config.roster:
+        pairs = zip(found.file.names, roster, strict=False)
+        document["roster"] = [{"member": name, **stake.document()} for name, stake in pairs]
     emit(document, as_json=as_json, lines=_lines(found))
 
 
 def _lines(found: Status) -> Iterator[str]:
     from ledgerfed.membership.secure_settings import promises
+    from ledgerfed.membership.stakes import sizes_in_words
     from ledgerfed.network.peers_note import awaits_batch, sitting_out
     from ledgerfed.replay.words import namer
     from ledgerfed.runtime.health.concerns import listed
@@ -62,7 +66,9 @@ def _lines(found: Status) -> Iterator[str]:
         yield f"It runs the plug-in task {task.name!r}, version {task.version}."
     elif file.config.network is not None:
         yield f"It trains {model_in_words(file.config.network)}, by the rule {file.config.aggregation.rule}."
-    if file.config.privacy is not None:
+    if file.config.roster:
+        yield f"The members' sizes: {sizes_in_words(file.config, file.names)}."
+    if file.config.has_sums:
         yield f"Privacy is {'; '.join(promises(file.config))}."
     if node is None:
         yield "No node has noted down its state here; `ledgerfed up` starts it."

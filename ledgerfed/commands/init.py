@@ -53,7 +53,7 @@ def write_task_settings(
         name=name,
         members=members,
         modalities=wanted.modalities,
-        privacy=_secure_settings(wanted),
+        privacy=_secure_settings(wanted, task.USUAL_PRIVACY),
         client=wanted.client,
         options=options,
         tell=tell,
@@ -101,9 +101,9 @@ def _network_task(wanted: InitOptions, options: Mapping[str, Any]) -> str:
     return NETWORK
 
 
-def _secure_settings(wanted: InitOptions) -> SecureSettings | None:
+def _secure_settings(wanted: InitOptions, usual_mode: str = OPEN) -> SecureSettings | None:
     """Return the settings of secure sums, None for open updates; an epsilon alone asks for them too."""
-    usual = OPEN if wanted.epsilon is None else SECURE_SUM
+    usual = usual_mode if wanted.epsilon is None else SECURE_SUM
     if require_mode(usual if wanted.privacy is None else wanted.privacy) == SECURE_SUM:
         return SecureSettings(epsilon=None if wanted.epsilon is None else str(wanted.epsilon))
     if wanted.epsilon is not None:

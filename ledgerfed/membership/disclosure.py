@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Final
 
+from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import read_network_basis
 from ledgerfed.protocol.risk_basis import read_risk_basis
@@ -56,9 +57,25 @@ def _about_vectors(config: FederationConfig) -> Iterator[str]:
         yield "neighbours also see the member's model after each gossip step, which no audit covers"
 
 
+def _least_cells(config: FederationConfig) -> dict[str, int]:
+    plan = config.plan
+    if not isinstance(plan, AnalysisPlan):
+        return {}
+    return {"min_cell": plan.min_cell, "rows_per_column": plan.rows_per_column}
+
+
+def _about_answers(config: FederationConfig) -> Iterator[str]:
+    del config
+    yield (
+        "it holds the member's own counts and sums, however few rows stand behind them, so every site's own "
+        "figures are public"
+    )
+
+
 DISCLOSURES: Final[Mapping[Exchange, Disclosure]] = {
     Exchange.INFORMATION: Disclosure(terms=_least_series),
     Exchange.PREDICTIONS: Disclosure(terms=_least_series),
     Exchange.NEWTON: Disclosure(terms=_least_events, cases="patients or machines"),
     Exchange.VECTOR: Disclosure(terms=_gossip, when_open=_about_vectors),
+    Exchange.SUM: Disclosure(terms=_least_cells, when_open=_about_answers),
 }

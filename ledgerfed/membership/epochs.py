@@ -4,6 +4,7 @@ Rules:
 - the first 13 members form the committee, with the thresholds of a new federation of their number;
 - with secure sums, up to seven members are all holders. Among more the committee keeps its size, and the
   least number of members in a sum never falls by itself;
+- under the scheme `sum` stakes follow `membership.stakes`, and f stays below half the members in a sum;
 - a committee that was picked by hand stays when a member joins, and gates that were set by hand always do;
 - a name belongs to a place in the registry: a new key keeps it, and so does a place that was left;
 - every node derives the same rules from the same members, so votes for a change add up.
@@ -20,11 +21,13 @@ from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError
 from ledgerfed.membership.defaults import MAX_COMMITTEE
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.secure_defaults import HOLDERS
+from ledgerfed.membership.stakes import stakes_among, with_roster
 from ledgerfed.membership.task import task_of_federation
 from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import FEWEST_HOLDERS
+from ledgerfed.protocol.quorum import faults_among
 from ledgerfed.released import keep_released
 
 
@@ -32,11 +35,17 @@ def resized(config: FederationConfig, members: Sequence[bytes]) -> FederationCon
     """Return the configuration with committee and thresholds for these addresses by registry index."""
     present = _present(members)
     committee = present[: _seats(config, len(present))]
+    if config.roster:
+        stakes = stakes_among(config, members)
+        summands = sum(stake.size > 0 for stake in stakes)
+        while 2 * faults_among(len(committee)) >= summands and len(committee) > FEWEST_HOLDERS:
+            committee = committee[:-1]
+        return with_roster(config, stakes, committee)
     return task_of_federation(config).resized(config, committee, members=len(present), places=len(members))
 
 
 def _seats(config: FederationConfig, members: int) -> int:
-    if config.privacy is None:
+    if not config.has_sums:
         return MAX_COMMITTEE
     return members if members <= HOLDERS else len(config.committee)
 
@@ -77,6 +86,9 @@ def without_place(file: FederationFile, index: int) -> FederationFile:
     """Return the file without the member at a registry index; ConflictError: too few would be left."""
     members = [VACANT if place == index else address for place, address in enumerate(file.addresses)]
     staying = len(_present(members))
+    if file.config.roster:
+        _require_roster_goes_on(staying, len({*file.config.summands} - {index}))
+        return as_registered(file, members, resized(file.config, members))
     if file.config.privacy is not None:
         _require_sums_go_on(staying, file.config.min_updates)
     config = resized(file.config, members) if staying > 1 else file.config
@@ -86,6 +98,19 @@ def without_place(file: FederationFile, index: int) -> FederationFile:
             "one join first (`ledgerfed invite`)"
         )
     return as_registered(file, members, config)
+
+
+def _require_roster_goes_on(staying: int, summands: int) -> None:
+    if staying < FEWEST_HOLDERS:
+        raise ConflictError(
+            f"{staying} members would be left, and the committee needs {FEWEST_HOLDERS}; let another one "
+            "join first (`ledgerfed invite`)"
+        )
+    if summands < (least := 2 * faults_among(FEWEST_HOLDERS) + 1):
+        raise ConflictError(
+            f"{summands} members with rows would be left, and a sum needs {least}; later members bring no "
+            "rows, so found a new federation"
+        )
 
 
 def _require_sums_go_on(staying: int, least: int) -> None:
@@ -114,8 +139,12 @@ def with_newcomer(file: FederationFile, peer: Peer) -> FederationFile:
         )
     committee = file.config.committee
     is_picked = committee != _present(file.addresses)[: len(committee)]
-    config = file.config if is_picked else resized(file.config, (*file.addresses, peer.address))
-    return replace(file, configuration=config, members=(*file.members, peer))
+    config, members = file.config, (*file.addresses, peer.address)
+    if not is_picked:
+        config = resized(config, members)
+    elif config.roster:
+        config = with_roster(config, stakes_among(config, members), committee)
+    return replace(file, configuration=config, members=(*file.members, replace(peer, stake=None)))
 
 
 def with_new_key(file: FederationFile, index: int, peer: Peer) -> FederationFile:
@@ -123,7 +152,7 @@ def with_new_key(file: FederationFile, index: int, peer: Peer) -> FederationFile
     _require_unused(file, peer)
     if index >= len(file.members):
         raise ConflictError(f"there is no member {index}")
-    renewed = replace(peer, name=file.members[index].name)
+    renewed = replace(peer, name=file.members[index].name, stake=None)
     return replace(file, members=(*file.members[:index], renewed, *file.members[index + 1 :]))
 
 

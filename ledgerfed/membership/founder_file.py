@@ -89,12 +89,16 @@ class Chosen:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Lines:
-    """A task's lines of the file: on its `model`, the `least` data behind an update, `privacy`, and `own`."""
+    """A task's lines of the file: on its `model`, the `least` data behind an update, `privacy`, and `own`.
+
+    Its `tables` end the file.
+    """
 
     model: str
     least: str = ""
     privacy: str = ""
     own: str = ""
+    tables: str = ""
 
 
 def setting_lines(values: Mapping[str, Any], comments: Mapping[str, str] | None = None) -> str:

@@ -25,6 +25,7 @@ from ledgerfed.errors import InvalidValueError, NewerVersionError, VerificationE
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.network import Peer
 from ledgerfed.protocol.canonical import canonical_json, fields, parse_canonical
+from ledgerfed.protocol.document import unset
 from ledgerfed.protocol.federation import require_address
 from ledgerfed.protocol.hashing import from_hex, keccak
 from ledgerfed.protocol.privacy import SECURE_SUM
@@ -155,7 +156,7 @@ def node_document(node: Peer) -> dict[str, Any]:
 
 def read_node(document: Mapping[str, Any]) -> Peer:
     """Read the document of `node_document` back; InvalidValueError: it is malformed."""
-    return Peer.completed(dict(document), name=None)
+    return Peer.completed(dict(document), name=None, **unset(document, ("stake",)))
 
 
 def write_question(invitation: Invitation, body: Mapping[str, Any]) -> bytes:

@@ -44,7 +44,7 @@ class Guest:
         return None if self.node is None else self.node.address
 
     def with_node(self, node: Peer) -> Guest:
-        """Return the guest with `node` as the node that asks to join."""
+        """Return the guest with `node` as the node that asks to join; a new stake needs a new approval."""
         if self.approved and self.address != node.address:
             raise ConflictError(
                 f"this invitation was used with the key {to_hex(self.address or b'')}; start with that key's "
@@ -55,7 +55,10 @@ class Guest:
                 "this invitation is for a new key, and the directory has the old one; join in a new "
                 "directory (--dir), or go on with the old key by `ledgerfed up`"
             )
-        return replace(self, node=node)
+        stated = None if self.node is None else self.node.stake
+        if node.stake is None:  # the roster is fixed by now, or there is none
+            return replace(self, node=replace(node, stake=stated))
+        return replace(self, node=node, approved=self.approved and node.stake == stated)
 
 
 class GuestBook:

@@ -23,6 +23,7 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import Invitation, read_answer, write_question
 from ledgerfed.membership.join_server import (
     ANSWER_KEYS,
+    FIXED,
     LISTS_HEADER,
     NO_ANCHOR_CHAIN,
     NO_CHAIN,
@@ -30,6 +31,7 @@ from ledgerfed.membership.join_server import (
     TOKEN_HEADER,
 )
 from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.stakes import FixedStake
 from ledgerfed.membership.task import settings_class
 from ledgerfed.network import MAX_MESSAGE_BYTES
 from ledgerfed.pins import session_for, split_pin
@@ -43,13 +45,15 @@ ANSWER_SECONDS: Final = 10.0
 @dataclass(frozen=True, slots=True)
 class Welcome:
     """A door's answer: the state of the request, the decisions, the chain's URLs (empty if it names none),
-    and the federation file once the partner is a member. `keeper` is the address of who has answered."""
+    and the federation file once the partner is a member. `keeper` is the address of who has answered.
+    `fixed` is set once the roster of a federation on the scheme `sum` is."""
 
     state: str
     decisions: Settings
     chain_url: str
     federation: FederationFile | None
     keeper: bytes = b""
+    fixed: FixedStake | None = None
 
     @property
     def anchor_url(self) -> str:
@@ -97,6 +101,7 @@ def _ask_at(
     said = read_answer(answer, question, invitation.founder)
     require_named(task_in_settings(said.get("decisions")), task)
     decided = settings_class(said.get("decisions"))
+    fixed = FixedStake.from_document(said.pop(FIXED)) if FIXED in said else None
     if unknown := [*sorted(said.keys() - {*ANSWER_KEYS}), *decided.unknown_keys(said.get("decisions"))]:
         raise NewerVersionError(
             f"the inviter runs a later release, whose answer has {', '.join(unknown)}; upgrade ledgerfed"
@@ -105,7 +110,7 @@ def _ask_at(
     chain = "" if said["chain"] == NO_CHAIN else str(said["chain"])
     file = None if said["federation"] is None else FederationFile.from_text(json.dumps(said["federation"]))
     decisions = decided.from_document(said["decisions"])
-    return Welcome(str(said["state"]), decisions, chain, file, invitation.founder)
+    return Welcome(str(said["state"]), decisions, chain, file, invitation.founder, fixed)
 
 
 def require_named(task: object, named: str | None) -> None:

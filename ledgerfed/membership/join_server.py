@@ -27,6 +27,7 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import SECRET_BYTES, read_node, read_question, write_answer
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.stakes import FixedStake
 from ledgerfed.network.peer import twin_at
 from ledgerfed.network.web_server import listen, web_server
 from ledgerfed.pins import session_for, split_pin
@@ -41,6 +42,8 @@ CONNECT_SECONDS: Final = 3.0
 MAX_QUESTION_BYTES: Final = 1 << 14
 INVITED, ASKED, APPROVED, MEMBER = "invited", "asked", "approved", "member"
 ANSWER_KEYS: Final = ("state", "decisions", "chain", "federation")
+FIXED: Final = "fixed"
+"""A further key, once a federation on the scheme `sum` is founded; no release without it can join one."""
 NO_CHAIN, NO_ANCHOR_CHAIN = "none; give your own with --rpc", "http://"
 """What an answer says in place of a URL. Released partners refuse any further key, quote the first of these
 in their error, and demand that the second begins as a URL does."""
@@ -93,6 +96,8 @@ class Host:
             "chain": chain or NO_CHAIN,
             "federation": file.document() if seated and file is not None else None,
         }
+        if (fixed := FixedStake.of(file, name)) is not None:
+            said[FIXED] = fixed.document()
         return write_answer(self.signer, question, said)
 
     def presence(self) -> bytes:

@@ -72,9 +72,9 @@ class SecureSettings(Record):
                 raise InvalidValueError(f"with epsilon, no count may shape a sum; remove {name}")
 
     @classmethod
-    def taken_from(cls, document: dict[str, Any]) -> SecureSettings | None:
+    def taken_from(cls, document: dict[str, Any], usual_mode: str = OPEN) -> SecureSettings | None:
         """Return the settings in a founder's file, None if updates are open; remove their keys."""
-        mode = require_mode(document.pop("privacy", OPEN))
+        mode = require_mode(document.pop("privacy", usual_mode))
         given = {name: document.pop(name) for name in field_names(cls) if name in document}
         chosen = {name: value for name, value in given.items() if value != AUTO}
         chosen |= {name: str(chosen[name]) for name in ("epsilon", "delta") if name in chosen}
@@ -137,9 +137,12 @@ def promises(config: FederationConfig) -> Iterator[str]:
     holders, least, faults = len(config.committee), config.min_updates, config.faults
     budget, summed = budget_of(config), f"the sum of {least} or more members' updates"
     cases = f"{config.privacy.min_cases} or more {disclosure.cases}"
-    learned = (
-        f", with how many cases, and {summed}, each from {cases}" if budget is None else f", and {summed}"
-    )
+    if config.roster:
+        learned = f", each member's size, and totals over all {least} members"
+    elif budget is None:
+        learned = f", with how many cases, and {summed}, each from {cases}"
+    else:
+        learned = f", and {summed}"
     yield f"{SECURE_SUM}: no update is published. Others learn who took part{learned}"
     yield (
         f"any {faults + 1} of the {holders} holders together can read every update; {faults} can narrow a "
@@ -168,6 +171,11 @@ def require_as_shown(shown: FederationConfig, config: FederationConfig) -> None:
         raise ConfigurationError(
             f"{config.name!r} runs another task than its inviter said: {config.task_name!r}. Nothing was "
             "sent; ask the inviter"
+        )
+    if config.roster and config.basis != shown.basis:
+        raise ConfigurationError(
+            f"{config.name!r} was founded with another plan than its inviter showed. Nothing was sent; "
+            "repeat the command, which prints that plan, and stop it if you do not agree"
         )
     if shown.privacy is not None and config.privacy is None:
         raise refusal_of_open(config, "its inviter said")

@@ -92,6 +92,7 @@ def write_founder(
     text += "".join(modality_text(one, founder.modalities[one.name].data) for one in encodings)
     known = {encoding.name for encoding in encodings}
     text += "".join(file_text(name, place) for name, place in founder.places.items() if name not in known)
+    text += lines.tables
     has_url = any("://" in place for place in (source.place, *founder.places.values()))
     try:
         write_whole(path, text.encode(), private=has_url)  # a URL may hold a password
@@ -106,12 +107,12 @@ def read_founder(path: Path) -> Founder:
     try:
         task = load_task(task_in_settings(document))
         unknown = document.keys() - {*task.known_keys(), *_OF_EVERY_TASK}
-        return _founder(task, _parts(path, document))
+        return _founder(task, _parts(path, document, task.USUAL_PRIVACY))
     except InvalidValueError as error:
         raise ConfigurationError(f"{path}: {error}{_LATER if unknown else ''}") from error
 
 
-def _parts(path: Path, document: Mapping[str, Any]) -> FounderFile:
+def _parts(path: Path, document: Mapping[str, Any], usual_privacy: str) -> FounderFile:
     """Return the parts of a file, once no key is in the wrong one."""
     own = document.get("own", {})
     shared = {key: value for key, value in document.items() if key not in ("task", "own", "modalities")}
@@ -121,7 +122,7 @@ def _parts(path: Path, document: Mapping[str, Any]) -> FounderFile:
         raise InvalidValueError(f"{misplaced[0]} concerns all members; move it above [own]")
     written = frozenset(shared)
     modalities = read_modalities(document.get("modalities", {}), path)
-    privacy = SecureSettings.taken_from(shared)
+    privacy = SecureSettings.taken_from(shared, usual_privacy)
     return FounderFile(
         path=path, shared=shared, written=written, own=own, modalities=modalities, privacy=privacy
     )

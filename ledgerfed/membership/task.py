@@ -19,6 +19,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.defaults import fewest_updates, hostile_bound
 from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines, privacy_lines, setting_lines
 from ledgerfed.protocol.document import field_names
+from ledgerfed.protocol.privacy import OPEN
 from ledgerfed.protocol.task import BUILT_IN, task_in_settings
 
 if TYPE_CHECKING:
@@ -36,6 +37,8 @@ class TaskSettings(ABC):
     """
 
     settings: ClassVar[type[Settings]]
+    USUAL_PRIVACY: ClassVar[str] = OPEN
+    """The privacy mode of a founder who names none."""
 
     def read(self, file: FounderFile) -> Chosen:
         """Return what the founder's file says for this task; InvalidValueError: a key is wrong."""

@@ -24,8 +24,12 @@ _FLOORS: Final = {
     "min_cases": "the least number of cases behind a hidden update (min_cases)",
     "min_members": "the least number of members in a sum (min_members)",
     "readers": "the number of holders who together can read every update",
+    "min_cell": "the least count in a cell of a table (min_cell)",
+    "rows_per_column": "the least number of rows for each term of a model (rows_per_column)",
 }
 """The terms that disclose more when they fall."""
+_LATER: Final = ("min_cell", "rows_per_column")
+"""The terms that are written only when set, so that the others' files and the ids of offers stay."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,6 +48,17 @@ class MemberTerms(Record):
     readers: int = 0
     noise: Noise | None = None
     gossip_steps: int = 0
+    min_cell: int = 0
+    rows_per_column: int = 0
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object."""
+        return {key: value for key, value in Record.document(self).items() if value or key not in _LATER}
+
+    @classmethod
+    def from_document(cls, document: object) -> MemberTerms:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        return cls.completed(dict.fromkeys(_LATER, 0) | document if isinstance(document, dict) else document)
 
     @classmethod
     def of(cls, config: FederationConfig) -> MemberTerms:

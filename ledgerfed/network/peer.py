@@ -8,15 +8,16 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import dataclass
 from ipaddress import ip_address
-from typing import Annotated, Final, Protocol
+from typing import Annotated, Any, Final, Protocol, Self
 from urllib.parse import urlsplit
 
 from ledgerfed.errors import ConflictError, InvalidValueError
 from ledgerfed.protocol.change import VACANT
-from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.document import Record, unset, without_unset
 from ledgerfed.protocol.federation import require_address
 from ledgerfed.protocol.hashing import Address, keccak
 from ledgerfed.protocol.signature import SIGNATURE_BYTES, require_signer
+from ledgerfed.protocol.totals import Stake
 
 MAX_URL: Final = 300
 """Characters; a host name has at most 253 (RFC 1035)."""
@@ -37,13 +38,15 @@ class Peer(Record):
     """A member: its 20-byte address, and the URL where its node listens, None if others cannot connect to it.
 
     The address is VACANT where a node has left: nobody can sign as it. `name` is the member's name; `tls` is
-    the pass of its TLS key, None where links are not encrypted.
+    the pass of its TLS key, None where links are not encrypted. `stake` is what it states when it asks to join
+    a federation on the scheme `sum`; afterwards the configuration's roster has it.
     """
 
     address: Address
     url: str | None = None
     name: str | None = None
     tls: Annotated[bytes, PASS_BYTES] | None = None
+    stake: Stake | None = None
 
     def __post_init__(self) -> None:
         if self.address != VACANT:
@@ -55,6 +58,15 @@ class Peer(Record):
         if self.tls is not None:
             public, signature = self.tls[:PUBLIC_BYTES], self.tls[PUBLIC_BYTES:]
             require_signer(pass_digest(public), signature, self.address, "a TLS pass")
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object; earlier releases refuse the key `stake`, so it is there only when set."""
+        return without_unset(Record.document(self), ("stake",))
+
+    @classmethod
+    def from_document(cls, document: object) -> Self:
+        """Read the JSON object; InvalidValueError: it is malformed."""
+        return cls.completed(document, **unset(document, ("stake",)))
 
 
 def twin_at(place: str) -> ConflictError:

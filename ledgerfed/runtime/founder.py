@@ -14,6 +14,7 @@ from ledgerfed.membership.invitees import GuestBook
 from ledgerfed.membership.secure_settings import NEW_FEDERATION, hides_less, mode_of
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.settings_file import public_url, read_founder
+from ledgerfed.membership.stakes import own_stake_in_words
 from ledgerfed.membership.task import of_another_task
 from ledgerfed.runtime.chain.access import ChainAccess, await_chain, block_seconds_in
 from ledgerfed.runtime.control import Control
@@ -22,6 +23,7 @@ from ledgerfed.runtime.members.door import await_partners, founders_door, requir
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.progress import Reporter, tell_privacy
+from ledgerfed.runtime.site import founders_site
 from ledgerfed.runtime.storage.directory import (
     BLOCK_SECONDS,
     NODE_PORT,
@@ -57,8 +59,11 @@ def run_founder(
     founder = replace(founder, source=replace(founder.source, keep_unusual=keep_unusual))
     founder = task.found(home, founder, tell)
     decisions = founder.decisions
-    if decisions.privacy is not None or founder.client is not None:
+    stake = task.stake(founders_site(home, founder, tell), decisions) if founded(home) is None else None
+    if decisions.privacy is not None or founder.client is not None or stake is not None:
         _tell_terms(home, decisions, tell)
+    if stake is not None:
+        tell("size", own_stake_in_words(stake), **stake.document())
     require_only_founder(home, founder)  # before a copy of the chain runs beside the chain
     with control.running(control.stop), pausing_by(pause), ChainAccess(home, control) as chain:
         if by_url is None:
@@ -73,7 +78,7 @@ def run_founder(
                     require_fit(JsonRpc(rpc), trial_payload(decisions.members))
                 guests = await_partners(GuestBook(home), decisions.members - 1, tell, pause)
                 pace = block_seconds_in(home) if by_url is None else block_seconds(home, JsonRpc(rpc), pause)
-                found(home, founder, rpc, pace, guests, tell, pause)
+                found(home, founder, rpc, pace, guests, tell, pause, stake)
             startup = startup_of(decisions, rpc, founder.at(NODE_PORT), founder.source, founder.links)
             startup = replace(
                 startup, family=founder.family, modalities=founder.places, client=founder.client

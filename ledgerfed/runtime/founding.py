@@ -35,6 +35,7 @@ from ledgerfed.membership.federation_file import (
 )
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.stakes import founding_roster, sizes_in_words
 from ledgerfed.network import Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
@@ -43,6 +44,7 @@ from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig, Windows
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.reputation import Reputation, reputation_tree
+from ledgerfed.protocol.totals import Stake
 from ledgerfed.runtime.chain.access import chain_host
 from ledgerfed.runtime.control import Pause
 from ledgerfed.runtime.progress import Reporter
@@ -67,15 +69,17 @@ def found(
     guests: Sequence[Peer],
     tell: Reporter,
     pause: Pause = time.sleep,
+    stake: Stake | None = None,
 ) -> None:
     """Deploy the contract, and write the federation file into the founder's directory.
 
-    `pace` is the chain's time between blocks in seconds.
+    `pace` is the chain's time between blocks in seconds. `stake` is the founder's own under the scheme `sum`.
     """
     signer, chain, decisions = own_signer(home), JsonRpc(rpc), founder.decisions
     url = peer_url(founder.at(NODE_PORT))
-    members = (Peer(signer.address, url, founder.member, TlsKey(signer).vouched), *guests)
-    config = decisions.configuration(len(members), pace)
+    members = (Peer(signer.address, url, founder.member, TlsKey(signer).vouched, stake), *guests)
+    config = founding_roster(decisions.configuration(len(members), pace), members)
+    members = tuple(replace(peer, stake=None) for peer in members)
     if chain_host(home) is not None:
         config = replace(config, windows=with_time_to_object(config.windows, pace))
     addresses = tuple(peer.address for peer in members)
@@ -94,6 +98,8 @@ def found(
     contract = f"0x{made.federation.contract.hex()}"
     said = f"founded {config.name!r} with {len(members)} members: contract {contract}"
     tell("founded", said, contract=contract, gas=made.transaction.gas_used)
+    if config.roster:
+        tell("sizes", f"the members' sizes are {sizes_in_words(config, file.names)}")
 
 
 def with_time_to_object(windows: Windows, pace: float) -> Windows:

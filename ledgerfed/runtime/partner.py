@@ -20,6 +20,7 @@ from ledgerfed.membership.join_server import APPROVED
 from ledgerfed.membership.modality_tables import Places, resolved_places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.secure_settings import refusal_of_open, require_as_shown
+from ledgerfed.membership.stakes import own_stake_in_words, require_as_stated, stake_at
 from ledgerfed.membership.table_options import valid_source
 from ledgerfed.membership.terms import MemberTerms
 from ledgerfed.network import Links, Peer
@@ -27,6 +28,7 @@ from ledgerfed.network.links import contact
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.totals import Stake
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.node_setup import Run
@@ -128,15 +130,20 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     invitation, listen, tell = partner.invitation, partner.listen, control.tell
     welcome = _patiently(partial(join_client.ask, invitation, task=partner.task), control)
     rpc, anchor_chain = _endpoints(welcome, partner.rpc, partner.anchor_chain)
-    promised = welcome.decisions.configuration(welcome.decisions.members, BLOCK_SECONDS)
+    promised = _promised(welcome)
     _require_as_invited(invitation, promised)
     tell_privacy(tell, promised)
     task = task_for(promised)
     require_table_spared(home, partner.source.place, *partner.modalities.values(), task=task)
-    task.check(_newcomers_site(home, partner, tell), welcome.decisions)
+    site = _newcomers_site(home, partner, tell)
+    task.check(site, welcome.decisions)
+    asked = task.stake(site, welcome.decisions) if welcome.fixed is None else None
+    stake = asked if welcome.fixed is None else welcome.fixed.stake
+    if stake is not None:
+        tell("size", own_stake_in_words(stake), **stake.document())
     signer = own_signer(home)
     url = None if listen is None else peer_url(listen)
-    node = Peer(signer.address, url, tls=TlsKey(signer).vouched)
+    node = Peer(signer.address, url, tls=TlsKey(signer).vouched, stake=asked)
     ask_to_join = partial(join_client.ask, invitation, node_document(node), partner.task)
     decisions = _patiently(ask_to_join, control).decisions
     shown = fingerprint(signer.address)
@@ -144,6 +151,8 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     tell("key", f"tell the member who invited you that your key is {shown}", key=shown)
     welcome, file = _await_seat(ask_to_join, invitation.founder, control)
     require_as_shown(promised, file.config)
+    if stake is not None:
+        _require_stake(stake, file, signer.address, tell)
     TermsFile(home).join(MemberTerms.of(promised).stricter(MemberTerms.of(file.config)))
     write_federation_file(home / FOUNDED, file)
     rpc, anchor_chain = _endpoints(welcome, partner.rpc, partner.anchor_chain)  # the chain may have moved
@@ -152,6 +161,28 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
         keep_private(home)
     startup = startup_of(decisions, rpc, listen, partner.source, Links(decisions.topology, decisions.degree))
     return replace(startup, anchor_chain=anchor_chain)
+
+
+def _promised(welcome: Welcome) -> FederationConfig:
+    """Return the configuration that an inviter's answer stands for."""
+    planned = welcome.decisions.configuration(welcome.decisions.members, BLOCK_SECONDS)
+    if welcome.fixed is None:
+        return planned
+    in_force = welcome.fixed.configuration
+    if (in_force.task, in_force.basis) != (planned.task, planned.basis):
+        raise ConfigurationError(
+            f"the inviter shows another plan than {in_force.name!r} was founded with; it must set that again "
+            "in its settings"
+        )
+    return in_force
+
+
+def _require_stake(stated: Stake, file: FederationFile, address: bytes, tell: Reporter) -> None:
+    """Hold the member's stake in the roster against the one shown; say if the founding was without it."""
+    found = stake_at(file.config, file.addresses.index(address) if address in file.addresses else None)
+    require_as_stated(stated, found, file.config.name)
+    if found != stated:
+        tell("size", own_stake_in_words(found), **found.document())
 
 
 def _require_as_invited(invitation: Invitation, config: FederationConfig) -> None:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from ledgerfed.membership.own_client import OwnClient
 
 if TYPE_CHECKING:
+    from ledgerfed.membership.founder_file import Founder
     from ledgerfed.membership.modality_tables import Places
     from ledgerfed.runtime.progress import Reporter
     from ledgerfed.tables.source import Source
@@ -32,3 +33,9 @@ class Site:
     modalities: Places = field(default_factory=dict)
     client: OwnClient = field(default_factory=OwnClient)
     options: Mapping[str, Any] = field(default_factory=dict)
+
+
+def founders_site(home: Path, founder: Founder, tell: Reporter) -> Site:
+    """Return what a founder's settings say of its own files and options."""
+    client = founder.client or OwnClient()
+    return Site(home=home, source=founder.source, tell=tell, modalities=founder.places, client=client)

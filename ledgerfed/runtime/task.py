@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from ledgerfed.node.task import Summands, TaskMaker
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.manifest import Manifest
+    from ledgerfed.protocol.totals import Stake
     from ledgerfed.runtime.progress import Reporter
     from ledgerfed.runtime.proposal import Proposal, Request
     from ledgerfed.runtime.site import Site
@@ -87,6 +88,11 @@ class Task(TaskSettings):
     def check(self, site: Site, settings: Any) -> None:
         """Hold a newcomer's files and options against the founder's settings, before it asks to join."""
         refuse_options(site.options, settings.task_name())
+
+    def stake(self, site: Site, settings: Any) -> Stake | None:
+        """Return what a founding member states of itself under the scheme `sum`; None under any other."""
+        del site, settings
+        return None
 
     def check_again(self, site: Site, config: FederationConfig) -> None:
         """Hold the modalities and options that a partner names for a later start against its federation."""

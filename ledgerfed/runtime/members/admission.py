@@ -18,6 +18,7 @@ from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import fingerprint
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.motions import Admission, NewKey, label
+from ledgerfed.membership.stakes import stake_in_words
 from ledgerfed.network import Peer
 from ledgerfed.runtime.members.governance import unless_running
 from ledgerfed.runtime.members.inviting import require_joinable
@@ -61,9 +62,12 @@ def approve_partners(
         before = _motion(founded(directory), peer)
         if isinstance(before, NewKey):
             tell(f"{name} is a member: this key would take the place of its present one")
+        elif (stated := _stake_note(founded(directory), peer)) is not None:
+            tell(stated)
         compare(name, fingerprint(peer.address))
         guest = book.read().get(name)
         if guest is not None and (guest.address == peer.address or before is None):
+            _require_same_stake(guest, peer)
             book.approve(name, peer.address, [approver])
         if (motion := _motion(founded(directory), peer)) is not None:
             BallotBox(directory).cast(motion)
@@ -73,6 +77,20 @@ def approve_partners(
     for note in unless_running(directory):
         tell(note)
     return [one for one in open_motions(directory) if one["id"] in cast]
+
+
+def _stake_note(file: FederationFile | None, peer: Peer) -> str | None:
+    """Return the size that an invitee would have; None if it needs none, or is a member."""
+    if file is None:
+        return None if peer.stake is None else f"{peer.name} states {stake_in_words(peer.stake)}"
+    if not file.config.roster or peer.name in file.places:
+        return None
+    return f"{peer.name} gets the size 0: it reads the results, and none of its rows enters a sum"
+
+
+def _require_same_stake(guest: Guest, shown: Peer) -> None:
+    if guest.node is not None and guest.node.stake != shown.stake:
+        raise ConflictError(f"{shown.name} states another size by now; run the command again to see it")
 
 
 def _motion(file: FederationFile | None, peer: Peer) -> Admission | NewKey | None:

@@ -85,8 +85,8 @@ def await_partners(book: GuestBook, wanted: int, tell: Reporter, pause: Pause) -
         remedy = "; `ledgerfed invite NAME` invites one" if len(guests) < wanted else ""
         tell.once("partners", f"{len(approved)} partners are approved, {wanted} are needed{remedy}")
         for name, guest in guests.items():
-            if guest.address and not guest.approved:
-                tell_request(tell, name, guest.address)
+            if guest.node is not None and not guest.approved:
+                tell_request(tell, name, guest.node.address, guest.node.stake)
         if len(approved) >= wanted:
             return approved[:wanted]
         pause(LOOK_SECONDS)

@@ -26,9 +26,11 @@ from ledgerfed.membership.invitation import fingerprint, token_of
 from ledgerfed.membership.invitees import FILE as GUESTS
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.join_server import NO_ANCHOR_CHAIN, Host, reception
+from ledgerfed.membership.stakes import stake_in_words
 from ledgerfed.network.in_process import ASIDE
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.protocol.totals import Stake
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.access import chain_host, endpoints_for_partners
 from ledgerfed.runtime.members.inviting import door_address
@@ -70,10 +72,11 @@ def host_of(home: Path, signer: Signer, note: DoorNote) -> Host:
     )
 
 
-def tell_request(tell: Reporter, name: str, address: bytes) -> None:
+def tell_request(tell: Reporter, name: str, address: bytes, stake: Stake | None = None) -> None:
     """Say once that an invitee asks to join with the key of this address, and what lets it in."""
     remedy = f"`ledgerfed approve {name}` lets it in"
-    tell.once("partners", f"{name} asks to join, its key is {fingerprint(address)}; {remedy}")
+    stated = "" if stake is None else f", and it states {stake_in_words(stake)}"
+    tell.once("partners", f"{name} asks to join, its key is {fingerprint(address)}{stated}; {remedy}")
 
 
 def _told(door: str, public: str, *, private: str) -> str:
