@@ -131,7 +131,7 @@ def _opened(name: str, data: Data, texts: Collection[str | None], time_col: str,
         return _checked(Source(f"the table {name!r}", _pandas(name, data)), keys)
     place = os.fspath(data)
     if "://" in place:
-        return _from_table(read_table(place, query or name), Path(), texts, time_col)
+        return source_of(read_table(place, query or name), Path(), texts, time_col)
     path = Path(place).expanduser()
     if query is None and path.is_dir():
         from ledgerfed.modalities.folder import folder_table, has_files
@@ -142,7 +142,7 @@ def _opened(name: str, data: Data, texts: Collection[str | None], time_col: str,
         return Source(str(path), frame, path, notes)
     if query is None and path.is_file() and (frame := _directly(path, keys)) is not None:
         return _checked(Source(str(path), frame, path.parent), keys)
-    return _from_table(read_table(str(path), query), path.parent, texts, time_col)
+    return source_of(read_table(str(path), query), path.parent, texts, time_col)
 
 
 def _of_shards(folder: Path, shards: Collection[Path]) -> Source:
@@ -215,8 +215,11 @@ def _pandas(name: str, data: Any) -> pd.DataFrame:
     return pd.DataFrame(columns | zoned)
 
 
-def _from_table(table: Table, folder: Path, texts: Collection[str | None], time_col: str) -> Source:
-    """Return a table with its dates as text: `read_table` drops time zones and fractions of a second."""
+def source_of(table: Table, folder: Path, texts: Collection[str | None], time_col: str) -> Source:
+    """Return a table that was read, with the columns `texts` as they are written.
+
+    So are the dates of `time_col`: `read_table` drops time zones and fractions of a second.
+    """
     import pandas as pd
 
     kept = {find_name(table.columns, name) for name in texts if name}

@@ -1,0 +1,165 @@
+"""A regression as its formula and the codebook define it, and its design matrix on a site's rows.
+
+Rules:
+- a row is complete if it has a value in every column of the model, the outcome and the event included;
+- a term that is no indicator is scaled from its range to [-1, 1], and so is a gaussian outcome.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Final
+
+import numpy as np
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, MILLION, POISSON, Describe, Term
+from ledgerfed.series.arrays import Booleans, Floats
+from ledgerfed.tasks.statistics.formula import CATEGORY, Factor, Formula, parse
+from ledgerfed.tasks.statistics.guards import Guard, guards_of
+from ledgerfed.tasks.statistics.levels import no_and_yes
+from ledgerfed.tasks.statistics.rows import Rows, numbers_of
+from ledgerfed.tasks.statistics.terms import DesignColumn, design_columns, indicator, numeric_term
+from ledgerfed.tasks.statistics.variables import Codebook, find, range_from_zero, require_binary
+
+_TRANSFORMS: Final = {
+    "": np.positive,
+    "log": np.log,
+    "log1p": np.log1p,
+    "sqrt": np.sqrt,
+    "square": np.square,
+    "cube": lambda values: values**3,
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Model:
+    """A regression's columns and guards. `response` is the `outcome`, but in a Cox model the event.
+
+    `uses` names the columns of the table that a complete row has.
+    """
+
+    family: str
+    outcome: DesignColumn
+    response: DesignColumn
+    columns: tuple[DesignColumn, ...]
+    guards: tuple[Guard, ...]
+    uses: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Design:
+    """A site's n complete rows: the scaled matrix `z` [n, d], the response `y` [n], and the `outcome` [n].
+
+    The outcome is in the user's units. `guarded` counts the rows of each guard.
+    """
+
+    z: Floats
+    y: Floats
+    outcome: Floats
+    guarded: tuple[int, ...]
+    left_out: int
+
+
+def model_of(
+    text: str, family: str, event: str | None, *, codebook: Codebook, described: Sequence[Describe]
+) -> Model:
+    """Return the model of a formula; InvalidValueError: it is none, or does not fit the codebook."""
+    formula = parse(text)
+    outcome = _outcome(formula, family, codebook)
+    if event in formula.columns:
+        raise InvalidValueError(
+            f"the event {event!r} also stands in the formula; write the time before the ~, and only "
+            "covariates after it"
+        )
+    response = outcome if event is None else event_column(event, codebook, "an event")
+    columns = design_columns(formula, codebook, intercept=family != COX)
+    guards = guards_of(family, formula, response, columns, codebook=codebook, described=described)
+    return Model(family, outcome, response, columns, guards, (*formula.columns, *filter(None, [event])))
+
+
+def event_column(name: str, codebook: Codebook, role: str) -> DesignColumn:
+    """Return the column that is 1 for an event; InvalidValueError: the variable cannot say that."""
+    variable = find(codebook, name)
+    require_binary(variable, role)
+    if variable.levels:
+        return DesignColumn(indicator(name), levels=((name, 1),))
+    return DesignColumn(indicator(name), numbers=(Factor(name, name),))
+
+
+def design_of(model: Model, rows: Rows, codebook: Codebook) -> Design:
+    """Return a model's design on those of a site's rows that are complete."""
+    complete = _Complete(rows.complete(model.uses), codebook)
+    z = np.column_stack([_scaled(complete.column(column), column.term) for column in model.columns])
+    y = complete.column(model.response)
+    return Design(
+        z=z,
+        y=_scaled(y, model.response.term) if model.family == GAUSSIAN else y,
+        outcome=complete.column(model.outcome),
+        guarded=tuple(map(complete.count, model.guards)),
+        left_out=len(rows) - len(z),
+    )
+
+
+def _outcome(formula: Formula, family: str, codebook: Codebook) -> DesignColumn:
+    factor = formula.outcome
+    variable = find(codebook, factor.column)
+    if factor.transform == CATEGORY or (factor.transform and family != GAUSSIAN):
+        raise InvalidValueError(
+            f"the outcome of a {family} model cannot be {factor.name}; write the column's name before the ~"
+        )
+    if family == BINOMIAL:
+        return _named(event_column(factor.column, codebook, "a binomial outcome"), factor.name)
+    is_answer = not variable.is_numeric and no_and_yes(variable.levels) and not factor.transform
+    if is_answer and family != COX:  # risk differences and risk ratios
+        column = event_column(factor.column, codebook, "an outcome with levels")
+        return replace(column, term=Term(factor.name, 0, MILLION, is_indicator=False))
+    if family == GAUSSIAN:
+        return DesignColumn(numeric_term(factor.name, (factor,), codebook), (factor,))
+    _, high = range_from_zero(variable, "a Poisson outcome" if family == POISSON else "a time")
+    return DesignColumn(Term(factor.name, 0, high, is_indicator=False), (factor,))
+
+
+def _named(column: DesignColumn, name: str) -> DesignColumn:
+    return replace(column, term=replace(column.term, name=name))
+
+
+def _scaled(values: Floats, term: Term) -> Floats:
+    if term.is_indicator:
+        return values
+    return (values - (term.low + term.high) / (2 * MILLION)) / ((term.high - term.low) / (2 * MILLION))
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class _Complete:
+    """The `values` of the complete rows, by the table's columns."""
+
+    values: Mapping[str, Floats]
+    codebook: Codebook
+
+    def column(self, column: DesignColumn) -> Floats:
+        found = self._having(column.levels).astype(np.float64)
+        for factor in column.numbers:
+            numbers = numbers_of(self.values[factor.column], self.codebook[factor.column])
+            found *= _TRANSFORMS[factor.transform](numbers)
+        return found
+
+    def count(self, guard: Guard) -> int:
+        chosen = self._having(tuple(guard.levels))
+        # The range of a transform is rounded outwards, so a value within a millionth of an end is at it.
+        if guard.above is not None:
+            chosen &= self.column(guard.above) > (guard.above.term.low + _slack(guard.above)) / MILLION
+        if guard.below is not None:
+            chosen &= self.column(guard.below) < (guard.below.term.high - _slack(guard.below)) / MILLION
+        return int(chosen.sum())
+
+    def _having(self, levels: Sequence[tuple[str, int]]) -> Booleans:
+        chosen = np.ones(len(next(iter(self.values.values()))), np.bool_)
+        for name, level in levels:
+            chosen &= self.values[name] == level
+        return chosen
+
+
+def _slack(column: DesignColumn) -> int:
+    return len(column.numbers) > 1 or any(factor.transform for factor in column.numbers)

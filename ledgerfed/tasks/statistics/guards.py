@@ -1,0 +1,95 @@
+"""The sets of rows whose sizes a regression's matrices would open, and that must not be small.
+
+In their order:
+1. the events and the rows without one; of a numeric outcome, the rows off each end of its range;
+2. each level of each category, and each cell of an interaction of categories;
+3. for each numeric term, the rows above its low and those below its high, since a term may have two values;
+4. each cell of a cross table that the plan describes, if both of its columns are in the model.
+
+Censored patients are not guarded (docs/privacy.md).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from itertools import product
+
+from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, MILLION, Describe, Term, Variable
+from ledgerfed.tasks.statistics.formula import Factor, Formula
+from ledgerfed.tasks.statistics.terms import DesignColumn, is_category
+from ledgerfed.tasks.statistics.variables import Codebook, written
+
+
+@dataclass(frozen=True, slots=True)
+class Guard:
+    """The complete rows that have all `levels`, and in which a column is `above` its low or `below` its high.
+
+    `name` reads after "too few".
+    """
+
+    name: str = field(compare=False)
+    levels: frozenset[tuple[str, int]] = frozenset()
+    above: DesignColumn | None = None
+    below: DesignColumn | None = None
+
+
+def guards_of(
+    family: str,
+    formula: Formula,
+    response: DesignColumn,
+    columns: Sequence[DesignColumn],
+    *,
+    codebook: Codebook,
+    described: Sequence[Describe],
+) -> tuple[Guard, ...]:
+    """Return a model's guards, each once; the `response` is its outcome, or a Cox model's event."""
+    guards = [*_of_response(family, response)]
+    for term in sorted(formula.terms, key=len):
+        if all(is_category(factor, codebook) for factor in term):
+            guards += _cells([codebook[factor.column] for factor in term])
+    guards += [guard for column in columns if column.numbers for guard in _off_ends(column)]
+    used = {*formula.columns, *(name for name, _ in response.levels), *(f.column for f in response.numbers)}
+    for table in described:
+        for name in table.columns:
+            if table.by is not None and table.by != name and {table.by, name} <= used:
+                guards += _cross_table(codebook[name], codebook[table.by])
+    return tuple(dict.fromkeys(guards))
+
+
+def _of_response(family: str, response: DesignColumn) -> Iterator[Guard]:
+    is_binary = (response.term.low, response.term.high) == (0, MILLION)
+    if family not in (BINOMIAL, COX) and not is_binary:
+        above, below = _off_ends(response)
+        yield from (above, below) if family == GAUSSIAN else (above,)
+        return
+    yield Guard("events", above=response)
+    if family != COX:
+        yield Guard("rows without an event", below=response)
+
+
+def _cells(variables: Sequence[Variable]) -> Iterator[Guard]:
+    for chosen in product(*(range(len(variable.levels)) for variable in variables)):
+        pairs = list(zip(variables, chosen, strict=True))
+        name = " and ".join(f"{variable.name} = {variable.levels[level]}" for variable, level in pairs)
+        yield Guard(f"rows with {name}", frozenset((variable.name, level) for variable, level in pairs))
+
+
+def _off_ends(column: DesignColumn) -> tuple[Guard, Guard]:
+    term = column.term
+    return (
+        Guard(f"rows with {term.name} above {written(term.low)}", above=column),
+        Guard(f"rows with {term.name} below {written(term.high)}", below=column),
+    )
+
+
+def _cross_table(variable: Variable, by: Variable) -> Iterator[Guard]:
+    """Yield the cells of a described column in each group; numbers from 0 to 1 may be two levels."""
+    if variable.levels:
+        yield from _cells([variable, by])
+    elif (variable.low, variable.high) == (0, MILLION):
+        term = Term(variable.name, 0, MILLION, is_indicator=False)
+        ends = _off_ends(DesignColumn(term, (Factor(variable.name, variable.name),)))
+        for end, group in product(ends, _cells([by])):
+            name = f"{end.name} and {group.name.removeprefix('rows with ')}"
+            yield Guard(name, group.levels, end.above, end.below)

@@ -1,0 +1,60 @@
+"""Finds the level of the codebook that a text means, however it was saved.
+
+Rules:
+- a level matches by its label (1, 1.0 and "1" are one), else without regard to letter case and spaces, else
+  by its number (01, 1,5);
+- two levels that say no and yes, such as 0 and 1, also match every other way to say so: N and Y, False and
+  True. Which of two other words is meant is never guessed;
+- a way of matching counts only if it finds exactly one level.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from math import isnan, nan
+
+from ledgerfed.modalities.labels import label
+from ledgerfed.tables.answers import answers_of
+
+
+def level_of(text: str, levels: Sequence[str], number: float = nan, answer: float = nan) -> int | None:
+    """Return the index of the level that a cell means, None if there is none.
+
+    `number` is the cell's value if it has one, and `answer` 0 or 1 if it says no or yes.
+    """
+    ways = (
+        [label(level) == label(text) for level in levels],
+        [_plain(level) == _plain(text) for level in levels],
+        [number_of(level) == number for level in levels],
+        [meaning == answer for meaning in no_and_yes(levels)],
+    )
+    return next((matches.index(True) for matches in ways if sum(matches) == 1), None)
+
+
+def no_and_yes(levels: Sequence[str]) -> tuple[float, ...]:
+    """Return (0, 1) or (1, 0) if there are two levels and they say no and yes; otherwise ()."""
+    answers = meanings([*map(label, levels)])
+    said = tuple(answers.get(label(level), nan) for level in levels)
+    return said if said in ((0, 1), (1, 0)) else ()
+
+
+def meanings(texts: Collection[str]) -> dict[str, float]:
+    """Return those of a column's different labels that say no (0), yes (1) or unknown (NaN)."""
+    return answers_of(texts) | {text: number_of(text) for text in texts if number_of(text) in (0, 1)}
+
+
+def number_of(level: str) -> float:
+    """Return the number that a level of the codebook spells, NaN if it is none."""
+    try:
+        return float(level)
+    except ValueError:
+        return nan
+
+
+def are_numbers(levels: Sequence[str]) -> bool:
+    """Return whether every level spells a number."""
+    return not any(isnan(number_of(level)) for level in levels)
+
+
+def _plain(text: str) -> str:
+    return " ".join(label(text).casefold().split())

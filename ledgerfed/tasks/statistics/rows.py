@@ -1,0 +1,148 @@
+"""A site's rows as the numbers that a plan's analyses need, and the snapshot that a node answers from.
+
+Every row of the table is kept. An analysis leaves out, and counts, the rows that are incomplete for it.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import json
+import zipfile
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
+from ledgerfed.files import write_whole
+from ledgerfed.modalities.labels import listed
+from ledgerfed.modalities.other_names import similar_name
+from ledgerfed.modalities.source import find_name
+from ledgerfed.protocol.analysis_plan import BINOMIAL, AnalysisPlan, Variable
+from ledgerfed.series.arrays import Floats
+from ledgerfed.tasks.statistics.columns import SiteColumn, read_column
+from ledgerfed.tasks.statistics.formula import parse
+from ledgerfed.tasks.statistics.levels import number_of
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Rows:
+    """The `values` float64 [n] of each variable: its number, or the index of its level; NaN if missing.
+
+    `notes` say how cells were read. They hold the site's own values and counts, so they stay at the site.
+    """
+
+    values: Mapping[str, Floats]
+    notes: tuple[str, ...] = ()
+
+    def __len__(self) -> int:
+        return len(next(iter(self.values.values())))
+
+    def __getitem__(self, chosen: NDArray[np.bool_] | NDArray[np.integer[Any]]) -> Rows:
+        """Return some of the rows, without notes."""
+        return Rows({name: values[chosen] for name, values in self.values.items()})
+
+    @property
+    def digest(self) -> bytes:
+        """The SHA-256 of names and values; the order of rows and columns does not matter, as in a sum."""
+        names = sorted(self.values)
+        table = np.array([self.values[name] for name in names], dtype="<f8")
+        table[np.isnan(table)] = np.inf  # a NaN has many bit patterns, and no value is infinite
+        return hashlib.sha256(json.dumps(names).encode() + table[:, np.lexsort(table)].tobytes()).digest()
+
+    def complete(self, names: Iterable[str]) -> dict[str, Floats]:
+        """Return these columns in the rows that have a value in all of them."""
+        columns = {name: self.values[name] for name in names}
+        known = ~np.isnan([*columns.values()]).any(axis=0)
+        return {name: values[known] for name, values in columns.items()}
+
+    def save(self, path: Path, secret: bytes) -> None:
+        """Write the rows and the secret of their flags in one step, to a file that only its owner reads."""
+        about = json.dumps({"names": [*self.values], "notes": self.notes, "secret": secret.hex()})
+        file = io.BytesIO()  # names come from the plan, so none becomes the name of an entry
+        np.savez(file, about=np.frombuffer(about.encode(), np.uint8), values=[*self.values.values()])
+        write_whole(path, file.getvalue(), private=True)
+
+    @classmethod
+    def load(cls, path: Path) -> tuple[Rows, bytes]:
+        """Return the rows and the secret that `save` wrote; StoreError: the file is missing or damaged."""
+        try:
+            with path.open("rb") as file, np.load(file, allow_pickle=False) as stored:
+                about = json.loads(stored["about"].tobytes())
+                values = dict(zip(about["names"], stored["values"], strict=True))
+            return cls(values, tuple(about["notes"])), bytes.fromhex(about["secret"])
+        except (OSError, ValueError, KeyError, TypeError, EOFError, zipfile.BadZipFile) as error:
+            raise StoreError(
+                f"{path} cannot be read as this member's rows ({error}); restore it from a backup"
+            ) from error
+
+
+def rows_of(
+    cells: Mapping[str, Any] | pd.DataFrame,
+    plan: AnalysisPlan,
+    *,
+    place: str,
+    doubts: Mapping[str, str] | None = None,
+) -> Rows:
+    """Return the rows of a table, given by its columns; `place` names it in messages.
+
+    `doubts` say why the numbers of some columns of a file cannot be trusted.
+    Raises:
+        NotFoundError: the table lacks a column of the plan.
+        InvalidValueError: a cell is outside the codebook, or the columns differ in length.
+    """
+    import pandas as pd
+
+    given, events = {str(name): name for name in cells}, _events(plan)
+    values, notes = dict[str, Floats](), list[str]()
+    for variable, name in zip(plan.variables, _own_names(given, plan, place), strict=True):
+        column = SiteColumn(
+            place=f"{place}, {name!r}",
+            cells=pd.Series(cells[given[name]]),
+            variable=variable,
+            is_event=variable.name in events,
+            doubt=(doubts or {}).get(name),
+        )
+        values[variable.name], said = read_column(column)
+        if name != variable.name:
+            notes.append(f"{column.place}: taken for the plan's column {variable.name!r}")
+        notes += said
+    if len(lengths := {len(column) for column in values.values()}) > 1:
+        raise InvalidValueError(f"{place} has columns of {listed(sorted(lengths))} rows; give one length")
+    return Rows(values, tuple(notes))
+
+
+def numbers_of(values: Floats, variable: Variable) -> Floats:
+    """Return a numeric variable's numbers; if it has levels too, its `values` are their indices."""
+    if not variable.levels:
+        return values
+    numbers = np.array([*map(number_of, variable.levels), np.nan])
+    return numbers[np.nan_to_num(values, nan=-1).astype(np.intp)]
+
+
+def _own_names(names: Iterable[str], plan: AnalysisPlan, place: str) -> list[str]:
+    """Return the table's name of each variable; one column never stands for two."""
+    wanted = [variable.name for variable in plan.variables]
+    spare = [name for name in names if name not in wanted]
+    found = {name: name if name in names else find_name(spare, name) for name in wanted}
+    taken = [*found.values()]
+    if lacking := [name for name, own in found.items() if own is None or taken.count(own) > 1]:
+        similar = similar_name(lacking[0], spare)
+        has = f"only {listed(names)}" if similar is None else f"but it has {similar!r}"
+        raise NotFoundError(
+            f"{place} has no column {listed(lacking)}, {has}; name the columns as the plan does, and add an "
+            "empty one for what was not recorded"
+        )
+    return [*filter(None, taken)]
+
+
+def _events(plan: AnalysisPlan) -> set[str | None]:
+    outcomes = (parse(fit.formula).outcome.column for fit in plan.regressions if fit.family == BINOMIAL)
+    return {*outcomes, *(one.event for one in plan.curves), *(fit.event for fit in plan.regressions)}

@@ -1,0 +1,66 @@
+"""Reads a site's rows from its file or database.
+
+A site whose names, units or codes differ from the plan's need not edit its table: `site.columns.toml` beside
+`site.csv` has its column settings (`modalities.column_settings`) under `[statistics]`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.files import read_toml
+from ledgerfed.modalities.column_settings import ColumnSettings, column_settings, with_settings
+from ledgerfed.modalities.source import find_name, open_source, source_of
+from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.tables.read import read_table, settings_beside
+from ledgerfed.tables.source import Source
+from ledgerfed.tables.table import UNNAMED, Kind, Table
+from ledgerfed.tasks.statistics.rows import Rows, rows_of
+
+_SECTION: Final = "statistics"
+
+
+def read_rows(source: Source, plan: AnalysisPlan) -> Rows:
+    """Return the rows for a plan, with notes on every line and cell that was not read as it stands.
+
+    Raises:
+        NotFoundError: there is no such table, or it lacks a column of the plan.
+        InvalidValueError: it is no table, or a cell is outside the codebook.
+    """
+    table = _table(source)
+    settings, whose, unused = _settings(source)
+    own = {
+        variable.name: [variable.name, *(name for name, one in settings.items() if one.name == variable.name)]
+        for variable in plan.variables
+    }
+    used = {find_name(table.columns, name) for name in (*own, *settings)}
+    texts = [name for variable in plan.variables if variable.levels for name in own[variable.name]]
+    texts += table.of(Kind.TIME)  # a code such as 20240131 is what the codebook says
+    unused_notes = table.notes_on(name for name in table.columns if name not in used)
+    opened = source_of(table, Path(), texts, time_col="")
+    opened = open_source(_SECTION, with_settings(opened, settings, whose), [_SECTION], time_col="")
+    rows = rows_of(opened.frame, plan, place=opened.origin, doubts=opened.doubts)
+    notes = (note for note in opened.notes if note not in unused_notes)
+    return replace(rows, notes=(*unused, *notes, *rows.notes))
+
+
+def column_names(source: Source) -> list[str]:
+    """Return the names of a table's columns; it raises what `read_table` raises."""
+    return [name for name in _table(source).columns if not name.lower().startswith(UNNAMED)]
+
+
+def _table(source: Source) -> Table:
+    return read_table(source.place, source.query, sheet=source.sheet)
+
+
+def _settings(source: Source) -> tuple[ColumnSettings, str, tuple[str, ...]]:
+    """Return the column settings beside a table, their file's name, and a note if it has none."""
+    file = None if "://" in source.place else settings_beside(Path(source.place))
+    if file is None:
+        return {}, "", ()
+    written = read_toml(file, "correct it")
+    if _SECTION not in written:
+        return {}, "", (f"{file} is not used: it has no settings under [{_SECTION}]",)
+    return column_settings(written[_SECTION], f"{file}, [{_SECTION}]"), file.name, ()
