@@ -77,7 +77,7 @@ def make_plan(
     used = {name for table in describe for name in (*table.columns, table.by)}
     used |= {name for one in curves for name in (one.time, one.event, one.by)}
     used |= {name for fit in regressions for name in (*parse(fit.formula).columns, fit.event)}
-    plan = AnalysisPlan(
+    return AnalysisPlan(
         variables=tuple(variable for name, variable in codebook.items() if name in used),
         min_cell=_whole("min_cell", min_cell, MAX_MIN_CELL),
         rows_per_column=_whole("rows_per_column", rows_per_column, _MOST_ROWS_PER_COLUMN),
@@ -85,7 +85,6 @@ def make_plan(
         curves=tuple(curves),
         regressions=tuple(regressions),
     )
-    return plan
 
 
 def require_derivable(plan: AnalysisPlan) -> None:
