@@ -31,6 +31,7 @@ MAX_TERMS: Final = 40
 MAX_GROUPS: Final = 8
 MAX_LEVELS: Final = 32
 MAX_TIME_BINS: Final = 64
+HISTOGRAM_BINS: Final = 32
 MAX_MIN_CELL: Final = 100
 MAX_COUNT: Final = 10**9
 """The largest outcome of a Poisson regression."""
@@ -48,12 +49,16 @@ Millionths = Annotated[int, -LARGEST, LARGEST]
 
 @dataclass(frozen=True, slots=True)
 class Variable(Record):
-    """A column of the codebook: numeric with a range from `low` to `high`, or categorical with `levels`."""
+    """A column of the codebook: numeric with a range from `low` to `high`, or categorical with `levels`.
+
+    The histogram of a `skewed` column has narrow bins near `low`, where most of its values are.
+    """
 
     name: str
     low: Millionths | None = None
     high: Millionths | None = None
     levels: tuple[str, ...] = ()
+    skewed: bool = False
 
     def __post_init__(self) -> None:
         Record.__post_init__(self)
@@ -63,7 +68,7 @@ class Variable(Record):
             raise InvalidValueError(f"the column {self.name!r} needs a range or levels")
         if len(self.levels) > MAX_LEVELS:
             raise InvalidValueError(
-                f"the column {self.name!r} has {len(self.levels)} levels; merge them into at most {MAX_LEVELS}"
+                f"the column {self.name!r} has {len(self.levels)} levels; merge them to at most {MAX_LEVELS}"
             )
         _require_distinct(f"the levels of {self.name!r}", self.levels)
 
@@ -85,6 +90,13 @@ class Variable(Record):
     def span(self) -> int:
         """The length of the range in millionths; 0 without one."""
         return (self.high or 0) - (self.low or 0)
+
+    @property
+    def edges(self) -> tuple[int, ...]:
+        """The edges of the histogram's bins [a, b), in millionths; the last bin includes `high`."""
+        power = 3 if self.skewed else 1
+        shares = (edge**power for edge in range(HISTOGRAM_BINS + 1))
+        return tuple((self.low or 0) + self.span * share // HISTOGRAM_BINS**power for share in shares)
 
     @property
     def unit(self) -> int:
@@ -143,7 +155,7 @@ class Describe(Record):
 
 @dataclass(frozen=True, slots=True)
 class Curves(Record):
-    """Kaplan-Meier curves for each level of `by`, on the bins (a, b] between `edges`; the first includes 0."""
+    """Kaplan-Meier curves for each level of `by`, on the bins (a, b] of `edges`; the first includes 0."""
 
     name: str
     time: str
@@ -273,6 +285,10 @@ class AnalysisPlan(Document):
     def groups(self, by: str | None) -> int:
         """Return the number of groups of an analysis: the levels of `by`, or 1 without."""
         return 1 if by is None else len(self.variable(by).levels)
+
+    def group_name(self, by: str | None, group: int) -> str:
+        """Return a group as "arm = treated"; empty without `by`."""
+        return "" if by is None else f"{by} = {self.variable(by).levels[group]}"
 
     def _require_groups(self, by: str | None) -> None:
         if not 1 <= self.groups(by) <= MAX_GROUPS:

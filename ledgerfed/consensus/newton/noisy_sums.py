@@ -21,6 +21,7 @@ from itertools import pairwise
 from math import isqrt
 from typing import Final
 
+from ledgerfed.aggregation.logarithm import LOG_2, natural_log
 from ledgerfed.consensus.secure.rules import BatchResult, BatchStart, OpenedTotal, SumRules
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.entry import Block
@@ -37,7 +38,6 @@ PLACES: Final = 32
 UNIT: Final = 1 << PLACES
 FOLLOWED: Final = 4
 """With a horizon, a patient's time without an event counts as 1 if it lasts so many horizons."""
-_LOG_2: Final = 2977044472
 _LARGEST: Final = 16 * UNIT
 """No coefficient, centre or variance is larger, whatever was sent."""
 
@@ -196,7 +196,11 @@ def _discriminant(sums: Sequence[int], noises: Sequence[int], exposure: int) -> 
     # Correlated features would count many times: the classes start at most one standard deviation apart.
     gain = min(_over(signal, distance), _over(UNIT, signal))
     rate = _over(events, events + exposure * others)
-    level = _log(events) - _log(exposure * others) - _times(UNIT - 2 * rate, _times(gain, signal)) * 2 // 5
+    level = (
+        natural_log(events)
+        - natural_log(exposure * others)
+        - _times(UNIT - 2 * rate, _times(gain, signal)) * 2 // 5
+    )
     return Estimate(
         level=level,
         information=max(_over(events, UNIT + _over(_square(noises[0]), events)), UNIT),
@@ -276,7 +280,7 @@ def _by_time(found: Estimate, sums: Sequence[int], noise: int) -> Estimate:
     for seen, due, old in zip(observed, expected, found.offsets or (0,) * knots, strict=True):
         if seen + due > 3 * prior:
             ratio = max(_over(seen + _times(prior, ratio), due + prior), UNIT >> 8)
-        offsets.append(_within(old + _log(ratio << 8) - 8 * _LOG_2, _LARGEST))
+        offsets.append(_within(old + natural_log(ratio << 8) - 8 * LOG_2, _LARGEST))
     return replace(found, offsets=tuple(offsets))
 
 
@@ -333,14 +337,6 @@ def _root(value: int) -> int:
 
 def _within(value: int, limit: int) -> int:
     return min(max(value, -limit), limit)
-
-
-def _log(value: int) -> int:
-    """Return the natural logarithm of a value from 1 on: of its mantissa m, 2 artanh((m - 1) / (m + 1))."""
-    doublings = value.bit_length() - 1 - PLACES
-    mantissa = value >> doublings
-    ratio = _over(mantissa - UNIT, mantissa + UNIT)
-    return doublings * _LOG_2 + 2 * sum((ratio**k >> PLACES * (k - 1)) // k for k in (1, 3, 5, 7))
 
 
 NOISY_STEPS: Final = SumRules(_blocks, _advance)

@@ -18,9 +18,10 @@ from itertools import islice
 from typing import Any
 
 from ledgerfed.consensus.totals.quantities import decode, votes_in
+from ledgerfed.consensus.totals.statistics.analyses import running_tables, steps_of
 from ledgerfed.consensus.totals.steps import Reply, Steps, fixed_steps
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.configuration import FederationConfig, plan_in
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.totals import Answered, Ask, FixedPlan, Progress, progress_of, sizes_of
 
@@ -76,7 +77,10 @@ def _replayed(basis: bytes, sizes: tuple[int, ...], sums: tuple[Answered, ...]) 
 
 def _analyses(basis: bytes) -> tuple[Sequence[Steps], Sequence[_Table]]:
     """Return the plan's analyses, and the table that each has while it runs."""
-    return [fixed_steps(FixedPlan.from_bytes(basis))], [{}]
+    plan = plan_in(basis)
+    if isinstance(plan, FixedPlan):
+        return [fixed_steps(plan)], [{}]
+    return steps_of(plan), running_tables(plan)
 
 
 def _advanced(steps: Steps, reply: Reply | None) -> Ask | _Table:

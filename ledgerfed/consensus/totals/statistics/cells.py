@@ -1,0 +1,60 @@
+"""Which levels and bins are merged, so that no count below the least cell size is asked for.
+
+Rules:
+- a level or a window of bins passes if its flag is raised in every group;
+- what fails is merged with what passes, never blanked, so no margin gives its count back.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import accumulate, pairwise
+
+Window = tuple[int, int]
+"""The bins from the first up to, but not including, the second."""
+
+
+def windows(bins: int, *, aligned: bool) -> tuple[Window, ...]:
+    """Return the windows whose length is a power of two, and the whole, by length and then by start.
+
+    An `aligned` window starts at a multiple of its length.
+    """
+    lengths = sorted({bins, *(1 << power for power in range(bins.bit_length()))})
+    return tuple(
+        (start, start + length)
+        for length in lengths
+        for start in range(0, bins - length + 1, length if aligned else 1)
+    )
+
+
+def passing_in_all(flags: Sequence[int], groups: int) -> tuple[bool, ...]:
+    """Return for each cell whether it is raised in every group; `flags` run by group first."""
+    cells = len(flags) // groups
+    return tuple(all(flags[cell::cells]) for cell in range(cells))
+
+
+def cuts(windows: Sequence[Window], passing: Sequence[bool], bins: int) -> tuple[int, ...]:
+    """Return the cuts from 0 to `bins` between which a passing window lies; none if no window passes.
+
+    The next cut is the first end of a passing window that starts at or after the cut before.
+    """
+    found = [0]
+    for end, start in sorted((b, a) for (a, b), passes in zip(windows, passing, strict=True) if passes):
+        if start >= found[-1]:
+            found.append(end)
+    return (*found[:-1], bins) if found[1:] else ()
+
+
+def cells_of_bins(found: Sequence[int]) -> tuple[int, ...]:
+    """Return the cell of each bin, given the cuts."""
+    return tuple(cell for cell, (start, end) in enumerate(pairwise(found)) for _ in range(start, end))
+
+
+def cells_of_levels(passing: Sequence[bool]) -> tuple[int, ...]:
+    """Return the cell of each level; none if no level passes.
+
+    A failed level joins the nearest passing one before it, or else the first, so that grades stay in order.
+    """
+    if not any(passing):
+        return ()
+    return tuple(max(passed - 1, 0) for passed in accumulate(map(int, passing)))

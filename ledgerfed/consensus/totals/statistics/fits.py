@@ -1,0 +1,182 @@
+"""A regression from its guards to its table: linear, logistic, Poisson, or Cox stratified by member.
+
+Rules:
+- no matrix is asked for unless every guard is raised, and there are enough complete rows for the terms;
+- a linear model is solved from the sum of products; the others start there, or at 0, and climb (`newton`);
+- a fit that stands closes with every member's pull on each slope, in standard errors;
+- members work in units that scale each range to [-1, 1]; the table is in the user's units.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from dataclasses import replace
+from math import isqrt
+
+from ledgerfed.aggregation.logarithm import LOG_PLACES, natural_log
+from ledgerfed.consensus.totals.quantities import UNIT_BITS
+from ledgerfed.consensus.totals.statistics.figures import (
+    COLLINEAR,
+    DONE,
+    INCONSISTENT,
+    NO_CONVERGENCE,
+    TOO_FEW,
+    TOO_MANY_COLUMNS,
+    Table,
+    figure,
+    table_of,
+)
+from ledgerfed.consensus.totals.statistics.linear import (
+    ONE,
+    PLACES,
+    Matrix,
+    Vector,
+    applied,
+    inner,
+    inverse_of,
+    least_pivot,
+    over,
+    root,
+    symmetric,
+    times,
+    triangle_size,
+    widened,
+)
+from ledgerfed.consensus.totals.statistics.newton import Found, Point, Search, is_plausible, step_from
+from ledgerfed.consensus.totals.statistics.user_units import in_user_units
+from ledgerfed.consensus.totals.steps import Reply, Steps
+from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, AnalysisPlan, Regression
+from ledgerfed.protocol.hashing import MAX_NUMBER
+from ledgerfed.protocol.totals import COUNT, FLAG, PULL, REAL, Ask, Quantity
+
+_Finding = Generator[Ask, Reply, Found]
+
+
+def fit_steps(plan: AnalysisPlan, analysis: Regression, index: int) -> Steps:
+    """Ask for the sums of a regression, at most ten, and return its table."""
+    search = Search(analysis, index)
+    guards = [Quantity(FLAG, len(analysis.guards), max(1, plan.min_cell))] if analysis.guards else []
+    reply = yield from search.ask("guards", *guards, Quantity(COUNT, 2))
+    raised, (rows, left_out) = reply.values[0] if guards else (), reply.values[-1]
+    if min(rows, left_out) < 0:
+        return _table(search, INCONSISTENT)
+    counted = {"rows": rows, "left_out": left_out}
+    if not all(raised):
+        return _table(search, TOO_FEW, analysis.guards[raised.index(0)]) | counted
+    width = len(analysis.terms)
+    if rows < max(plan.rows_per_column * width, width + 1):
+        return _table(search, TOO_MANY_COLUMNS) | counted
+
+    found = yield from (_cox(search) if analysis.family == COX else _glm(search, rows))
+    about = "" if found.term is None else (*analysis.terms, analysis.outcome)[found.term].name
+    closed = (yield from _closed(search, found)) if found.theta else {}
+    return _table(search, found.status, about) | counted | closed
+
+
+def _table(search: Search, status: str, about: str = "") -> Table:
+    return table_of(search.analysis, status, about=about) | {
+        "family": search.analysis.family,
+        "terms": [term.name for term in search.analysis.terms],
+        "sums": search.sums,
+        "matrices": search.matrices,
+    }
+
+
+def _cox(search: Search) -> _Finding:
+    terms = search.analysis.terms
+    zero = [0] * len(terms)
+    reply = yield from search.derivatives(zero, has_matrix=True)
+    (events,), matrix, point = reply.values[2], search.matrix_in(reply), search.point_in(reply, zero)
+    if events < 1:
+        return Found(INCONSISTENT)
+    if isinstance(point, int):
+        return Found(COLLINEAR, point)
+    units = [ONE if term.is_indicator else root(matrix[j][j] // events) for j, term in enumerate(terms)]
+    return replace((yield from search.climb(point, units)), events=events)
+
+
+def _glm(search: Search, rows: int) -> _Finding:
+    analysis, width = search.analysis, len(search.analysis.terms)
+    quantity = Quantity(REAL, triangle_size(width + 1), width + 1)
+    reply = yield from search.ask("products", quantity, has_matrix=True)
+    *of_terms, (*with_outcome, squares) = symmetric(widened(reply.values[0]), width + 1)
+    products = [row[:width] for row in of_terms]
+    inverse = inverse_of(products)
+    if isinstance(inverse, int):
+        return Found(COLLINEAR, inverse)
+    if analysis.family == GAUSSIAN:
+        return _least_squares(inverse, with_outcome, squares, rows)
+
+    if analysis.family == POISSON:
+        with_outcome = [value * analysis.outcome.ceiling for value in with_outcome]
+    events = (with_outcome[0] + ONE // 2) // ONE
+    if not 1 <= events <= (rows - 1 if analysis.family == BINOMIAL else MAX_NUMBER):
+        return Found(INCONSISTENT)
+    others = rows - events if analysis.family == BINOMIAL else rows
+    point = Point(
+        theta=[_log(events) - _log(others)] + [0] * (width - 1),
+        gradient=[both - one * events // rows for both, one in zip(with_outcome, products[0], strict=True)],
+        inverse=[[value * rows * rows // (events * others) for value in row] for row in inverse],
+    )
+    units = _units(analysis, products, rows)
+    is_steep = analysis.family == POISSON and step_from(point, units).move > ONE >> 1
+    start = (yield from _start_at_the_counts(search, ONE * events // (10 * rows))) if is_steep else point
+    if isinstance(start, int):
+        return Found(NO_CONVERGENCE, start)
+    return replace((yield from search.climb(start, units)), events=events)
+
+
+def _least_squares(inverse: Matrix, with_outcome: Vector, squares: int, rows: int) -> Found:
+    theta = applied(inverse, with_outcome)
+    residual = squares - inner(theta, with_outcome)
+    if residual <= least_pivot(squares):
+        return Found(COLLINEAR, len(theta))  # the terms explain the outcome itself
+    return Found(DONE, theta=theta, inverse=inverse, dispersion=residual // (rows - len(theta)))
+
+
+def _units(analysis: Regression, products: Matrix, rows: int) -> list[int]:
+    """Return 0 for the intercept, 1 for an indicator, and the standard deviation of any other term."""
+    means = [total // rows for total in products[0]]
+    deviations = [root(products[j][j] // rows - times(mean, mean)) for j, mean in enumerate(means)]
+    slopes = zip(analysis.slopes, deviations[1:], strict=True)
+    return [0, *(ONE if term.is_indicator else deviation for term, deviation in slopes)]
+
+
+def _start_at_the_counts(search: Search, added: int) -> Generator[Ask, Reply, Point | int]:
+    """Return the point after one step of IRLS from the means y + `added`, or a term for which there is none.
+
+    From the common mean, Newton's step overshoots large counts by far, and comes back by only 1 a sum.
+    """
+    width, largest = len(search.analysis.terms), search.analysis.outcome.ceiling
+    right = Quantity(REAL, width, 2 * largest * (largest.bit_length() + 2) * (isqrt(width) + 1))
+    left = Quantity(REAL, triangle_size(width), 2 * largest * width)
+    reply = yield from search.ask("start", right, left, at=[min(added, largest * ONE)], has_matrix=True)
+    inverse = inverse_of(search.matrix_in(reply))
+    if isinstance(inverse, int):
+        return inverse
+    theta = applied(inverse, widened(reply.values[0]))
+    if not is_plausible(theta):
+        return 0
+    return search.point_in((yield from search.derivatives(theta, has_matrix=True)), theta)
+
+
+def _closed(search: Search, found: Found) -> Steps:
+    """Ask for the pulls, and return the keys of a fit that stands."""
+    slopes = len(search.analysis.slopes)
+    whitening: list[int] = []
+    for j, row in [*enumerate(found.inverse)][-slopes:]:
+        error = max(1, isqrt(found.dispersion * row[j]))
+        whitening += (over(value, error) for value in row)
+    reply = yield from search.ask("pull", Quantity(PULL, slopes), at=[*found.theta, *whitening])
+    params, covariance = in_user_units(search.analysis, found)
+    return {
+        "params": params,
+        "covariance": covariance,
+        "events": found.events,
+        "pulls": [max(votes, default=0) for votes in reply.declared],
+        "unexplained": figure(max(map(abs, reply.values[0])), 1 << UNIT_BITS),
+    }
+
+
+def _log(count: int) -> int:
+    return natural_log(count << LOG_PLACES) << (PLACES - LOG_PLACES)

@@ -1,0 +1,115 @@
+"""Vectors and symmetric matrices with 128 binary places; every product and quotient is rounded down.
+
+Totals have 64 places. The other 64 keep the digits of an inverse, whose entries can be as small as 2^-60.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from math import isqrt
+from typing import Final
+
+from ledgerfed.consensus.totals.quantities import UNIT_BITS
+from ledgerfed.protocol.fixedpoint import dot
+
+PLACES: Final = 128
+ONE: Final = 1 << PLACES
+_LEAST_PIVOT: Final = ONE >> 24
+_LEAST_SHARE_BITS: Final = 36
+
+Vector = Sequence[int]
+Matrix = Sequence[Vector]
+
+
+def widened(totals: Vector) -> list[int]:
+    """Return decoded totals with these places."""
+    return [total << (PLACES - UNIT_BITS) for total in totals]
+
+
+def as_numbers(values: Vector) -> tuple[str, ...]:
+    """Return values as an ask carries them, with the places of totals."""
+    return tuple(str(value >> (PLACES - UNIT_BITS)) for value in values)
+
+
+def times(left: int, right: int) -> int:
+    """Return the product."""
+    return left * right >> PLACES
+
+
+def over(above: int, below: int) -> int:
+    """Return the quotient."""
+    return (above << PLACES) // below
+
+
+def root(value: int) -> int:
+    """Return the square root, and 0 for a negative value."""
+    return isqrt(max(0, value) << PLACES)
+
+
+def inner(left: Vector, right: Vector) -> int:
+    """Return the inner product, rounded once."""
+    return dot(left, right) >> PLACES
+
+
+def applied(matrix: Matrix, vector: Vector) -> list[int]:
+    """Return the matrix times the vector."""
+    return [inner(row, vector) for row in matrix]
+
+
+def triangle_size(width: int) -> int:
+    """Return the number of entries on and above the diagonal."""
+    return width * (width + 1) // 2
+
+
+def symmetric(triangle: Vector, width: int) -> Matrix:
+    """Return the matrix with this upper triangle, which runs by rows."""
+    rest = iter(triangle)
+    upper = {(i, j): next(rest) for i in range(width) for j in range(i, width)}
+    return [[upper[min(i, j), max(i, j)] for j in range(width)] for i in range(width)]
+
+
+def least_pivot(diagonal: int) -> int:
+    """Return the part of a sum of squares that cannot be told from the rounding of the totals."""
+    return max(_LEAST_PIVOT, diagonal >> _LEAST_SHARE_BITS)
+
+
+def inverse_of(matrix: Matrix) -> Matrix | int:
+    """Return the inverse of a positive definite matrix, or else a column that the others explain.
+
+    It sweeps the columns in order (the sweep operator). A column is explained if its pivot is at most
+    `least_pivot`, or would be if it were swept last. The second test also bounds the inverse.
+    """
+    floors = [least_pivot(row[j]) for j, row in enumerate(matrix)]
+    swept = [[*row] for row in matrix]
+    for k, floor in enumerate(floors):
+        head, pivot = swept[k], swept[k][k]
+        if pivot <= floor:
+            return k
+        for i, factor in enumerate(head):
+            swept[i] = [old - factor * above // pivot for old, above in zip(swept[i], head, strict=True)]
+        swept[k] = [over(value, pivot) for value in head]
+        swept[k][k] = over(-ONE, pivot)
+        for row, value in zip(swept, swept[k], strict=True):
+            row[k] = value
+    explained = [j for j, floor in enumerate(floors) if not 0 < -swept[j][j] * floor < ONE * ONE]
+    return explained[-1] if explained else [[-value for value in row] for row in swept]
+
+
+def updated_inverse(inverse: Matrix, step: Vector, fall: Vector) -> Matrix:
+    """Return the BFGS update of an inverse, after the gradient has fallen by `fall` over a `step`.
+
+    Without curvature along the step, it is the inverse as it was.
+    """
+    curvature = inner(fall, step)
+    if curvature <= 0:
+        return inverse
+    expected = applied(inverse, fall)
+    weight = ONE + over(inner(fall, expected), curvature)
+    pairs = [*zip(step, expected, strict=True)]
+    return [
+        [
+            old + (times(weight, s * t) - s * f - e * t) // curvature
+            for old, (t, f) in zip(row, pairs, strict=True)
+        ]
+        for row, (s, e) in zip(inverse, pairs, strict=True)
+    ]

@@ -1,0 +1,232 @@
+"""The maximum of a likelihood by Newton and BFGS steps, in at most nine sums of a plan.
+
+A matrix shows more about single rows than a gradient does, so most fits open only a first and a last one.
+
+Rules:
+- a sum has the matrix only if the fit is about to end, or is too far from its end for the sums that remain;
+- a step moves no term by more than 2 of its units. One that lands where the likelihood falls faster than it
+  rose at the start is taken back, and tried again shorter;
+- a fit is `done` only at a matrix, and only if the step from there is too short to change that matrix.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator
+from dataclasses import dataclass
+from math import isqrt
+from typing import Final
+
+from ledgerfed.consensus.totals.statistics.figures import DONE, NO_CONVERGENCE, ROUGH, SEPARATION
+from ledgerfed.consensus.totals.statistics.linear import (
+    ONE,
+    Matrix,
+    Vector,
+    applied,
+    as_numbers,
+    inner,
+    inverse_of,
+    over,
+    symmetric,
+    times,
+    triangle_size,
+    updated_inverse,
+    widened,
+)
+from ledgerfed.consensus.totals.steps import Reply
+from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, POISSON, Regression
+from ledgerfed.protocol.totals import COUNT, FLAG, REAL, Ask, Quantity
+
+LAST_SUM: Final = 9
+"""The tenth is for the pulls."""
+HELD_AT: Final = 16
+"""Members hold a Poisson mean at so many times the largest outcome, and say so."""
+_LONGEST_MOVE: Final = 2 * ONE
+_LARGEST: Final = ONE << 32
+"""No honest coefficient comes near it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Point:
+    """Coefficients `theta` in scaled units, with the gradient and the `inverse` information there.
+
+    The inverse `is_exact` if it is that of a matrix at `theta`, in which no mean was held.
+    """
+
+    theta: Vector
+    gradient: Vector
+    inverse: Matrix
+    is_exact: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """Newton's step from a point, with its `decrement`, the squared length in standard errors.
+
+    `move` is its largest change of a term, in that term's unit, and `term` the first with that change.
+    """
+
+    change: Vector
+    decrement: int
+    move: int
+    term: int
+
+    @property
+    def reach(self) -> int:
+        """The most by which it changes the linear predictor of any row within the ranges."""
+        return sum(map(abs, self.change))
+
+    @property
+    def is_negligible(self) -> bool:
+        """Whether the matrix at its start stands for the one at its end."""
+        is_proved = self.reach < ONE >> 6 and self.decrement * self.reach**2 < ONE**3 >> 14
+        return is_proved or (self.move < ONE >> 8 and self.decrement < ONE >> 11)
+
+    @property
+    def is_on_a_plateau(self) -> bool:
+        """Whether it is long and gains almost nothing, as steps towards an infinite coefficient are."""
+        return self.move >= ONE >> 1 and self.decrement < ONE >> 2
+
+
+@dataclass(frozen=True, slots=True)
+class Found:
+    """How a fit ended; `term` is the one to which a failure is due.
+
+    If it stands, the covariance of `theta` is `dispersion` times `inverse`.
+    """
+
+    status: str
+    term: int | None = None
+    theta: Vector = ()
+    inverse: Matrix = ()
+    dispersion: int = ONE
+    events: int | None = None
+
+
+@dataclass(slots=True)
+class Search:
+    """Asks the questions of one regression, and counts its `sums` and the `matrices` among them."""
+
+    analysis: Regression
+    index: int
+    sums: int = 0
+    matrices: int = 0
+
+    def ask(
+        self, step: str, *quantities: Quantity, at: Vector = (), has_matrix: bool = False
+    ) -> Generator[Ask, Reply, Reply]:
+        """Return the reply to one more sum."""
+        self.sums += 1
+        self.matrices += has_matrix
+        return (yield Ask(self.index, step, quantities, as_numbers(at)))
+
+    def derivatives(self, theta: Vector, *, has_matrix: bool) -> Generator[Ask, Reply, Reply]:
+        """Return the gradient at `theta`, and with it the matrix and the family's further number."""
+        quantities = _derivatives(self.analysis)
+        if has_matrix:
+            return (yield from self.ask("matrix", *quantities, at=theta, has_matrix=True))
+        return (yield from self.ask("gradient", quantities[0], at=theta))
+
+    def matrix_in(self, reply: Reply) -> Matrix:
+        """Return the matrix of a reply that has one."""
+        return symmetric(widened(reply.values[1]), len(self.analysis.terms))
+
+    def point_in(self, reply: Reply, theta: Vector) -> Point | int:
+        """Return the point of a reply with a matrix, or a term that the others explain there."""
+        inverse = inverse_of(self.matrix_in(reply))
+        if isinstance(inverse, int):
+            return inverse
+        was_held = self.analysis.family == POISSON and bool(reply.values[2][0])
+        return Point(theta, widened(reply.values[0]), inverse, is_exact=not was_held)
+
+    def climb(self, point: Point, units: Vector) -> Generator[Ask, Reply, Found]:
+        """Step from a first point until the fit ends; a term's unit is its usual spread."""
+        was_on_a_plateau = has_turned = False
+        while True:
+            step = step_from(point, units)
+            theta = _moved(point.theta, step.change)
+            is_first = self.matrices == 1 and point.is_exact
+            if point.is_exact and step.is_negligible and not is_first:
+                return Found(DONE, theta=theta, inverse=point.inverse)
+            is_on_a_plateau = point.is_exact and step.is_on_a_plateau and not is_first
+            if is_on_a_plateau and was_on_a_plateau:
+                return Found(SEPARATION, step.term)
+            if self.sums == LAST_SUM:
+                return _last(point, step, has_turned=has_turned)
+            was_on_a_plateau = is_on_a_plateau
+            after = yield from self._advance(point, step)
+            if isinstance(after, int):
+                return Found(NO_CONVERGENCE, after)
+            point, has_turned = after, inner(after.gradient, step.change) < 0
+
+    def _advance(self, point: Point, step: Step) -> Generator[Ask, Reply, Point | int]:
+        """Return the next point, or the term for which there is none."""
+        change, has_matrix = self._shortened(step), self._needs_matrix(step)
+        while True:
+            theta = _moved(point.theta, change)
+            if not is_plausible(theta):
+                return step.term
+            reply = yield from self.derivatives(theta, has_matrix=has_matrix)
+            gradient = widened(reply.values[0])
+            rise, fall = inner(point.gradient, change), -inner(gradient, change)
+            if not 0 < rise < fall or self.sums >= LAST_SUM - 1:
+                break
+            share = max(ONE >> 2, over(rise, rise + fall))
+            change = [times(share, value) for value in change]
+            has_matrix = has_matrix or self.sums >= LAST_SUM - 2
+        if has_matrix:
+            return self.point_in(reply, theta)
+        fallen = [old - new for old, new in zip(point.gradient, gradient, strict=True)]
+        return Point(theta, gradient, updated_inverse(point.inverse, change, fallen), is_exact=False)
+
+    def _shortened(self, step: Step) -> list[int]:
+        if self.analysis.family == COX and self.sums == 2:
+            # At 0 the matrix has not yet met the far tail of a skewed covariate, and the step is too long.
+            return [over(value, ONE + step.move) for value in step.change]
+        return [value * _LONGEST_MOVE // max(step.move, _LONGEST_MOVE) for value in step.change]
+
+    def _needs_matrix(self, step: Step) -> bool:
+        """Return whether the next sum has the matrix."""
+        if step.reach < ONE >> 5 or (step.move < ONE >> 7 and step.decrement < ONE >> 9):
+            return True
+        if self.sums == 2 and self.analysis.family != COX:
+            return False
+        is_far = step.move > 8 * ONE >> self.sums
+        is_late = self.sums >= LAST_SUM - 2 or (self.sums == LAST_SUM - 3 and step.decrement > ONE >> 2)
+        return is_far or is_late
+
+
+def step_from(point: Point, units: Vector) -> Step:
+    """Return Newton's step."""
+    change = applied(point.inverse, point.gradient)
+    moves = [times(abs(value), unit) for value, unit in zip(change, units, strict=True)]
+    return Step(change, inner(point.gradient, change), max(moves), moves.index(max(moves)))
+
+
+def is_plausible(theta: Vector) -> bool:
+    """Return whether members may be asked at these coefficients."""
+    return max(map(abs, theta)) < _LARGEST
+
+
+def _last(point: Point, step: Step, *, has_turned: bool) -> Found:
+    """Return how a fit ends whose sums have run out; it `has_turned` if its last step went too far."""
+    if point.is_exact and step.decrement < ONE and step.move < ONE >> 3:
+        return Found(ROUGH, step.term, _moved(point.theta, step.change), point.inverse)
+    keeps_growing = step.move >= ONE >> 1 and not has_turned
+    return Found(SEPARATION if keeps_growing else NO_CONVERGENCE, step.term)
+
+
+def _moved(theta: Vector, change: Vector) -> list[int]:
+    return [old + value for old, value in zip(theta, change, strict=True)]
+
+
+def _derivatives(analysis: Regression) -> tuple[Quantity, ...]:
+    """Return the quantities of a `matrix`; a row of d scaled terms is at most isqrt(d) + 1 long."""
+    width = len(analysis.terms)
+    length, triangle = isqrt(width) + 1, triangle_size(width)
+    if analysis.family == BINOMIAL:
+        return Quantity(REAL, width, length), Quantity(REAL, triangle, width)
+    if analysis.family == COX:
+        return Quantity(REAL, width, 2 * length), Quantity(REAL, triangle, width), Quantity(COUNT, 1)
+    largest = analysis.outcome.ceiling
+    gradient = Quantity(REAL, width, (HELD_AT + 1) * largest * length)
+    return gradient, Quantity(REAL, triangle, HELD_AT * largest * width), Quantity(FLAG, 1)
