@@ -30,7 +30,8 @@ def in_user_units(analysis: Regression, found: Found) -> tuple[list[str], list[s
         _Combination([span * weight for weight in one.weights], 2 * MILLION * one.divisor)
         for one in _combinations(analysis)
     ]
-    params, covariance = [], []
+    params: list[str] = []
+    covariance: list[str] = []
     for i, one in enumerate(combinations):
         centre = ends * ONE * one.divisor // (2 * MILLION) if i == 0 else 0
         params.append(figure(dot(one.weights, found.theta) + centre, one.divisor * ONE))
