@@ -26,7 +26,7 @@ import tempfile
 import zipfile
 from fractions import Fraction
 from functools import cache, lru_cache
-from itertools import accumulate, count, groupby, pairwise
+from itertools import accumulate, count, groupby, islice, pairwise
 from math import isqrt, log, prod, sqrt
 from operator import mul
 from pathlib import Path
@@ -78,7 +78,7 @@ WINDOWS = ("commit", "force", "score", "certify", "challenge")
 FIXED = ("name", "basis", "width", "depth", "windows", "prior", "theta_scale", "precision_scale")
 FIXED += ("leaves_on_chain", "exchange", "privacy", "rules", "task")
 UNNAMED_TASKS = ("forecast", "risk", "network", "transformer")
-FIRST_RULES = {"forecasts": (2, 3), "risks": (4,), "secure sums": (5,), "networks": (6,)}
+FIRST_RULES = {"forecasts": (2, 3), "risks": (4,), "secure sums": (5,), "networks": (6,), "plans": ()}
 FORMATS = [(f"ledgerfed-audit-bundle-{version}", "LFR-2") for version in (1, 2, 3)]
 FIRST_CONTRACT = bytes.fromhex("81b83affc3d5e038a95f836574782f861634169b12b026b5d4db0daa5ac8b8c3")  # H(code)
 LEFT_OPEN = (
@@ -89,6 +89,7 @@ LEFT_OPEN = (
 LEFT_OPEN_OF_SUMS = "the proofs of members outside a roster, and so whether they deserved their verdicts"
 LEFT_OPEN_OF_NETWORKS = "how members trained and gossiped, and whether scores are true: these are only signed"
 LEFT_OPEN_OF_FORECASTS = "whether scores are true: they come from private rows, so they are only signed"
+LEFT_OPEN_OF_PLANS = "whether members answered from true rows, and always from the same: no bundle shows it"
 LEFT_OPEN_OF_NOISE = "whether members added their noise: no bundle shows it, and no verifier tells"
 # What Python raises where bytes have another form than they should; `need` raises a ValueError, too.
 BROKEN = (ArithmeticError, AttributeError, LookupError, OSError, RuntimeError, TypeError, ValueError)
@@ -1079,6 +1080,8 @@ def network_model(config, contributors, shards):
 
 def first_model(config):
     """Return the hash of a federation's first model, and those of its shards if it is a network."""
+    if config["exchange"] == "sum":
+        return H(model_of_plan(config, 0, {"sizes": [], "sums": [], "asks": [], "tables": []})), []
     d, is_network = config["width"], config["exchange"] == "vector"
     if "predecessor" in config:
         model = config["predecessor"]["model"]
@@ -1180,24 +1183,46 @@ def check_roster(turn, evidence, roster, terms, home):
         same(f"who signed {what}", who, turn["members"][vote["index"]])
 
 
-def check_sum(turn, config, blocks, evidence, openings, blobs, home):
-    """Check that a total is the sum of bounded updates over a signed roster; return their declared cases."""
+def named_terms(context, holders, blocks):
+    return shake(32, "terms", context, words(holders, *(value for block in blocks for value in block)))
+
+
+def batch_context(turn, home):
+    holders = b"".join(turn["members"][index] for index in turn["committee"])
+    return H(
+        b"\x02LF1B" + home + words(turn["batch"]) + turn["rules"] + turn["base"] + turn["last"] + holders
+    )
+
+
+def read_entry(turn, config, terms, opening, blobs):
+    """Return the votes of an entry for these terms, and what follows them: a proof, or open values."""
+    entry, whose = (
+        blobs[opening["update_hash"]],
+        f"member {opening['index']}'s entry in round {turn['number']}",
+    )
+    magic, told, votes = struct.unpack_from("<4s32sH", entry)
+    found = [magic, told, opening["base_model"], opening["schema"]]
+    same(f"the batch of {whose}", found, [b"LFH1", terms, turn["base"], H(canonical(config["basis"]))])
+    return [*struct.unpack_from(f"<{votes}q", entry, 38)], entry[38 + 8 * votes :]
+
+
+def check_sum(turn, config, blocks, evidence, openings, blobs, home, own_blocks=None):
+    """Check that a total is the sum of bounded updates over a signed roster; return their declared cases.
+
+    Members of a fixed roster prove their `own_blocks`, by index.
+    """
     opened, committee, at = evidence["opened"], turn["committee"], f"round {turn['number']}"
-    holders, faults = [turn["members"][index] for index in committee], faults_of(committee)
-    standing = words(turn["batch"]) + turn["rules"] + turn["base"] + turn["last"] + b"".join(holders)
-    shape = words(len(holders), *(value for block in blocks for value in block))
-    terms = shake(32, "terms", H(b"\x02LF1B" + home + standing), shape)
+    context, faults = batch_context(turn, home), faults_of(committee)
+    terms = named_terms(context, len(committee), blocks)
     roster = H(b"\x02LF1O" + b"".join(words(i, openings[i]["update_hash"]) for i in opened["roster"]))
     check_roster(turn, evidence, roster, terms, home)
     commitments, equations = [], []
     for member in opened["roster"]:
-        opening, entry = openings[member], blobs[openings[member]["update_hash"]]
-        magic, told, votes = struct.unpack_from("<4s32sH", entry)
-        found = [magic, told, opening["base_model"], opening["schema"]]
-        expected = [b"LFH1", terms, turn["base"], H(canonical(config["basis"]))]
-        same(f"the batch of member {member}'s entry in {at}", found, expected)
-        need(opening["n_samples"] >= config["privacy"]["min_cases"], f"member {member} has too few cases")
-        own, more = equations_of(terms, blocks, faults, member, entry[38 + 8 * votes :])
+        _, public = read_entry(turn, config, terms, openings[member], blobs)
+        has_cases = own_blocks or openings[member]["n_samples"] >= config["privacy"]["min_cases"]
+        need(has_cases, f"member {member} has too few cases")
+        bounds = own_blocks[member] if own_blocks else blocks
+        own, more = equations_of(named_terms(context, len(committee), bounds), bounds, faults, member, public)
         commitments, equations = [*commitments, own], equations + more
     need(all_hold(equations), f"a member on the roster of {at} has a false proof")
     total, blinding = opened["total"], number(opened["blinding"])
@@ -1672,6 +1697,177 @@ def task_of(config, sums):
     )
 
 
+# --- the scheme sum: totals over a fixed roster, and the plan that asks for them -------------------------
+
+
+def roster_sizes(config):
+    """Return the sizes by registry index, without trailing zeros."""
+    sizes = [stake["size"] for stake in config["roster"]]
+    return sizes[: max(index for index, size in enumerate(sizes) if size) + 1]
+
+
+def check_stakes(configs):
+    """Check the rosters of a federation's configurations, oldest first."""
+    for config in configs:
+        sizes, holders = roster_sizes(config), len(config["committee"])
+        need(min(sizes) >= 0 and max(sizes) <= 1 << 20, f"the sizes {sizes} are out of range")
+        same("min_updates of a fixed roster", config["min_updates"], sum(map(bool, sizes)))
+        need(4 <= holders <= 13, f"the scheme sum has no committee of {holders}")
+    for before, after in pairwise(config["roster"] for config in configs):
+        joined = [stake | {"size": 0} for stake in after[len(before) :]]
+        need(len(after) >= len(before), "an epoch shortens the roster")
+        for old, new in zip(before + joined, after, strict=True):
+            need(new in (old, old | {"size": 0}), f"an epoch changes the stake {old} to {new}")
+
+
+def real_bits(quantity, largest):
+    return 53 - (quantity["bound"] * largest).bit_length()
+
+
+def member_blocks(quantities, size, largest, votes):
+    """Return the sizes and radii within which a member of that size and with these votes must stay."""
+    same("the number of a member's votes", len(votes), sum(one["kind"] == "pull" for one in quantities))
+    need(all(1 <= vote <= 1 << 18 for vote in votes), f"the votes {votes} are out of range")
+    blocks, left = [], iter(votes)
+    for one in quantities:
+        n, r, reach = one["size"], isqrt(one["size"]) + 1, one["bound"] * size
+        if one["kind"] == "real":
+            high = int(reach * Fraction(2) ** (real_bits(one, largest) - 23))
+            blocks += [(n, high + r + 1), (n, r << 22)]
+        elif one["kind"] == "pull":
+            blocks += [(1, next(left) << 12)] * n
+        else:
+            blocks.append((n, {"count": reach, "flag": r << 20}[one["kind"]]))
+    need(all(radius < 1 << 31 for _, radius in blocks), "a radius reaches 2^31")
+    return blocks
+
+
+def read_totals(quantities, total, largest):
+    """Take each quantity's totals from an iterator: counts, flags as 0 or 1, the others at scale 2^-64."""
+    values = []
+    for one in quantities:
+        found = [next(total) for _ in range(one["size"])]
+        if one["kind"] == "real":
+            found = [(high * (1 << 23) + next(total)) << (64 - real_bits(one, largest)) for high in found]
+        elif one["kind"] == "pull":
+            found = [value << 52 for value in found]
+        elif one["kind"] == "flag":
+            found = [int(value >= one["bound"] or one["bound"] == 0) for value in found]
+        values.append(found)
+    return values
+
+
+def fixed_steps(plan):
+    for k, quantities in enumerate(plan["sums"]):
+        yield {"analysis": 0, "step": "fixed", "quantities": quantities, "numbers": [str(k)]}
+    return {}
+
+
+class PlanRun:
+    """A plan's analyses, side by side over one roster; `progress` is what a model holds of them."""
+
+    def __init__(self, config):
+        plan, self.sizes, self.sums = json.loads(canonical(config["basis"])), roster_sizes(config), []
+        need(plan["plan"] in ("totals", "statistics"), f"this verifier knows no plan {plan['plan']!r:.80}")
+        is_fixed = plan["plan"] == "totals"
+        self.steps = [fixed_steps(plan)] if is_fixed else statistics_steps(plan)
+        self.tables, self.asks = [{}] if is_fixed else [*running_tables(plan)], {}
+        for k in range(len(self.steps)):
+            self.answer(k, None)
+
+    def answer(self, k, reply):
+        try:
+            self.asks[k] = self.steps[k].send(reply)
+        except StopIteration as end:
+            self.asks.pop(k, None)
+            self.tables[k] = end.value
+
+    def add(self, total, declared):
+        """Give each running analysis its part of a sum; `declared` has votes by registry index."""
+        self.sums.append({"total": total, "declared": declared})
+        rest, votes = iter(total), [*map(iter, declared)]
+        for k, ask in [*self.asks.items()]:
+            pulls = sum(one["kind"] == "pull" for one in ask["quantities"])
+            values = read_totals(ask["quantities"], rest, max(self.sizes))
+            self.answer(k, (values, [[*islice(own, pulls)] for own in votes]))
+
+    def progress(self):
+        return {"sizes": self.sizes, "sums": self.sums, "asks": [*self.asks.values()], "tables": self.tables}
+
+
+def continued(run, config, at):
+    """Return the run that the next sum continues: a new one at first, and after a member has left."""
+    if run is not None:
+        need(run.asks, f"{at} has a sum after the plan's end")
+        left = [i for i, size in enumerate(run.sizes) if config["roster"][i]["size"] != size]
+        if not left:
+            return run
+        is_allowed = all(config["roster"][index]["allows_restart"] for index in left)
+        need(is_allowed, f"{at} begins the plan again, and not all of the members {left} allow that")
+    return PlanRun(config)
+
+
+def model_of_plan(config, contributors, progress):
+    return b"LFT1" + H(canonical(config["basis"])) + struct.pack("<I", contributors) + canonical(progress)
+
+
+def added_up(publics, own_blocks, at):
+    """Return the sum of open entries, once each is within its member's bounds."""
+    updates = []
+    for member, blocks in own_blocks.items():
+        n = sum(size for size, _ in blocks)
+        same(f"the length of member {member}'s values in {at}", len(publics[member]), 4 * n)
+        updates.append(struct.unpack(f"<{n}i", publics[member]))
+        rest = iter(updates[-1])
+        is_bounded = all(sum(x * x for x in islice(rest, size)) <= radius**2 for size, radius in blocks)
+        need(is_bounded, f"member {member} exceeds its bounds in {at}")
+    return [*map(sum, zip(*updates, strict=True))]
+
+
+def planned_sum(turn, config, evidence, manifest, openings, blobs, home):
+    """Check a round's sum over the whole roster, advance the plan by it, and return the model's hash."""
+    at = f"round {turn['number']}"
+    run = turn["run"] = continued(turn["run"], config, at)
+    quantities, largest = [one for ask in run.asks.values() for one in ask["quantities"]], max(run.sizes)
+    need(quantities, f"{at} has a sum that the plan does not ask for")
+    roster = [index for index, size in enumerate(run.sizes) if size]
+    same(f"the roster of {at}", evidence["opened"]["roster"] if "opened" in evidence else roster, roster)
+    need({*roster} <= {*openings}, f"{at} lacks the entries of {sorted({*roster} - {*openings})}")
+    blocks = member_blocks(quantities, largest, largest, [1 for one in quantities if one["kind"] == "pull"])
+    terms = named_terms(batch_context(turn, home), len(turn["committee"]), blocks)
+    votes, publics, own_blocks = {}, {}, {}
+    for member in roster:
+        votes[member], publics[member] = read_entry(turn, config, terms, openings[member], blobs)
+        same(f"the size that member {member} declares", openings[member]["n_samples"], run.sizes[member])
+        own_blocks[member] = member_blocks(quantities, run.sizes[member], largest, votes[member])
+    if "privacy" in config:
+        check_sum(turn, config, blocks, evidence, openings, blobs, home, own_blocks)
+    total = evidence["opened"]["total"] if "privacy" in config else added_up(publics, own_blocks, at)
+    run.add(total, [votes.get(index, []) for index in range(len(run.sizes))])
+    before = document(blobs[turn["last"]])["sums"]["opened"] if any(turn["last"]) else 0
+    found = {"batch": turn["batch"], "roster": roster, "cases": sum(run.sizes), "opened": before + 1}
+    same(f"what {at} remembers of its sums", found | {"totals": [], "state": []}, manifest["sums"])
+    weights = [(v["index"], v["weight"]) for v in manifest["verdicts"] if v["reason"] == "admitted"]
+    same("the admitted members", weights, [(member, ONE) for member in roster])
+    told = json.loads(blobs[turn["end"]["model"]][40:])
+    for part, found in run.progress().items():
+        need(canonical(found) == canonical(told[part]), f"the {part} in the model of {at} do not replay")
+    return H(model_of_plan(config, len(roster), run.progress()))
+
+
+def told_of_plan(config, run):
+    """Yield what has been checked of a plan; `run` is None before its first sum."""
+    how = "proved" if "privacy" in config else "found"
+    yield "PASS", "signatures and openings hold, and each sum has the whole roster"
+    yield "PASS", f"each update is {how} to be within its member's bounds, and each total is their sum"
+    state = "has not begun" if run is None else "is not finished" if run.asks else "is finished"
+    yield "PASS", f"each step and each table is what the totals give, bit for bit; the plan {state}"
+    yield "SKIPPED", LEFT_OPEN_OF_PLANS
+
+
+# --- outcomes, and the whole bundle ----------------------------------------------------------------------
+
+
 def reputation_root(rows, results, depth):
     return root({i: H(b"\x00LF1R" + words(i, *row) + results[i]) for i, row in enumerate(rows)}, depth)
 
@@ -1688,9 +1884,12 @@ def check_outcome(turn, config, evidence, manifest, openings, blobs, home):
         results.append(H(b"\x02LF1M" + score.to_bytes(32, "big", signed=True) + numbers) if heard else EMPTY)
     found = reputation_root(manifest["reputations"], results, config["depth"])
     same("the root of the reputations", found, end["reputations"])
-    hidden = ["privacy" in config] * 2
+    hidden = ["privacy" in config, "privacy" in config or config["exchange"] == "sum"]
     same("whether a round has a secure sum", ["opened" in evidence, "sums" in manifest], hidden)
-    if "privacy" in config:
+    if config["exchange"] == "sum":
+        model, fit = planned_sum(turn, config, evidence, manifest, openings, blobs, home), None
+        found = model, None, {"flagged": 0, "of": 0, "declared": False}
+    elif "privacy" in config:
         model, fit = secure_sum(turn, config, evidence, manifest, openings, blobs, home)
         found = model, None, {"flagged": 0, "of": 0, "declared": False}
     elif config["exchange"] == "vector":
@@ -1744,6 +1943,11 @@ def from_hex(option, text):
 def kind_of_rounds(config):
     """Return what the rounds of a configuration do, as a key of FIRST_RULES."""
     exchange = config["exchange"]
+    same("whether the configuration has a roster", "roster" in config, exchange == "sum")
+    if exchange == "sum":
+        need("task" in config and "predecessor" not in config, "a plan has a task, and no predecessor")
+        need("noise" not in config.get("privacy", {}), "the totals of a plan have no noise")
+        return "plans"
     if "privacy" in config:
         due = "newton" if config["basis"].get("task") == "risk" else "information"
         same("what members exchange", exchange, due)
@@ -1754,7 +1958,7 @@ def kind_of_rounds(config):
 
 
 def plug_in_of(config):
-    """Return the name and the version of the task that a configuration names, or None."""
+    """Return the name and the version of the plug-in task that a configuration names, or None."""
     if "task" not in config:
         return None
     named = config["task"]
@@ -1764,6 +1968,13 @@ def plug_in_of(config):
     need(re.fullmatch("[a-z][a-z0-9_-]{0,39}", name), f"{name!r:.80} is no name of a task")
     need(name not in UNNAMED_TASKS, f"the task {name} is never named")
     need(re.fullmatch("[0-9][0-9A-Za-z.]{0,19}", version), f"{version!r:.80} is no version of a task")
+    if name == "statistics":
+        same(
+            "the basis of the task statistics",
+            [config["exchange"], config["basis"].get("plan")],
+            ["sum", name],
+        )
+        return None
     return f"{name} {version}"
 
 
@@ -1831,10 +2042,12 @@ def verify(path, genesis="", block="", code="", transcript=""):
             configs[name] = now = document(documents[name])
             same("what no epoch changes", *([one.get(key) for key in FIXED] for one in (now, config)))
             same("the committee of an epoch", [now["committee"], now["min_updates"]], seats)
+    if task == "plans":
+        check_stakes([configs[name] for name, *_ in epochs if name in configs])
     if "noise" in config.get("privacy", {}):
         yield "PASS", check_epsilon(config["privacy"]["noise"])
         yield "SKIPPED", LEFT_OPEN_OF_NOISE
-    known, last, scored = {base, *(name for name, *_ in epochs)}, EMPTY, {}
+    known, last, scored, run = {base, *(name for name, *_ in epochs)}, EMPTY, {}, None
     for turn in rounds:
         end, now = turn["end"], configs[turn["rules"]]
         manifest = document(blobs[end["manifest"]])
@@ -1843,17 +2056,19 @@ def verify(path, genesis="", block="", code="", transcript=""):
         same("what a manifest is about", words(*about), home + words(turn["number"], base, end["model"]))
         turn["silenced"] = turn["removed"] | (set() if is_first else turn["faulted"])
         openings = check_evidence(turn, evidence, config["depth"], home, blobs)
-        turn |= {"base": base, "last": last, "network": network, "reputations": rows}
+        turn |= {"base": base, "last": last, "network": network, "reputations": rows, "run": run}
         check_outcome(turn, now, evidence, manifest, openings, blobs, home)
         if task == "risks":
             scored[turn["number"]] = check_scores(turn, now, evidence, manifest, openings, blobs)
-        last, rows = end["manifest"], manifest["reputations"]
+        last, rows, run = end["manifest"], manifest["reputations"], turn["run"]
         base, salts = end["model"], {item["salt"] for item in evidence["openings"]} & {*blobs}
         known |= {end["manifest"], manifest["evidence"], base, *salts, *(blobs[salt][:32] for salt in salts)}
         known |= {item["update_hash"] for item in evidence["openings"]}
     same("blobs that belong to nothing", [*{*blobs} - known], [])
     same("shards that belong to nothing", [*{*shards} - (network.used if network else set())], [])
-    if task == "secure sums":
+    if task == "plans":
+        yield from told_of_plan(config, run)
+    elif task == "secure sums":
         yield "PASS", "signatures, openings and receipts hold, and a quorum signed each roster"
         yield "PASS", "each update on a roster is proved to be bounded, and each total is their sum"
         yield "PASS", "each model is what the totals make of the one before, bit for bit"
@@ -1869,7 +2084,8 @@ def verify(path, genesis="", block="", code="", transcript=""):
     if task == "networks":
         yield "SKIPPED", LEFT_OPEN_OF_NETWORKS
     if plug_in:
-        yield "SKIPPED", f"task {plug_in} is a plug-in; the meaning of its model is not verified"
+        result = "the totals" if task == "plans" else "its model"
+        yield "SKIPPED", f"task {plug_in} is a plug-in; the meaning of {result} is not verified"
     yield from (("SKIPPED", question) for question in LEFT_OPEN)
 
 

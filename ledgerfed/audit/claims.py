@@ -65,6 +65,11 @@ class Checked:
     stamp: str | None = None
 
 
+_SECRECY: Final = Claim(
+    Standing.UNCHECKABLE, "secrecy", "that the holders kept their shares apart, and opened no other sum"
+)
+
+
 def claims_of(config: FederationConfig, checked: Checked) -> tuple[Claim, ...]:
     """Return the table of a verified bundle."""
     found = chain(
@@ -92,7 +97,8 @@ def plug_in_note(config: FederationConfig | None) -> str:
     """Return what an audit says of a task from another package; empty for a built-in task."""
     if config is None or config.plug_in is None:
         return ""
-    return f"task {config.plug_in} is a plug-in; the meaning of its model is not verified"
+    result = "its model" if config.plan is None else "the totals"
+    return f"task {config.plug_in} is a plug-in; the meaning of {result} is not verified"
 
 
 def _proved(about: str, what: str, *steps: int) -> Claim:
@@ -125,6 +131,9 @@ def _of_history(checked: Checked) -> Iterator[Claim]:
 
 
 def _of_decisions(config: FederationConfig, scores: Sequence[RoundScores]) -> Iterator[Claim]:
+    if config.plan is not None:
+        yield from _of_plan(config)
+        return
     if config.privacy is not None:
         yield from _of_sums(config)
         return
@@ -157,6 +166,19 @@ def _of_risk_scores(scores: Sequence[RoundScores]) -> Iterator[Claim]:
         yield Claim(Standing.SIGNED, "scores", what)
 
 
+def _of_plan(config: FederationConfig) -> Iterator[Claim]:
+    is_hidden = config.privacy is not None
+    yield _proved("plan", "that the plan and the members' sizes were fixed before any result", 3, 5, 6)
+    what = "that every update in a sum lies within the bounds of its member's size and votes"
+    yield _proved("bounds", what, 14 if is_hidden else 11)
+    what = "that each total is the sum over the whole roster, with every member counted once"
+    yield _proved("sums", what, *((15, 16) if is_hidden else (8, 11)))
+    yield _proved("models", "that each next step and each table follow from the totals, bit for bit", 10, 11)
+    if is_hidden:
+        yield _SECRECY
+    yield Claim(Standing.UNCHECKABLE, "once", "that a member answered every sum from the same rows")
+
+
 def _of_sums(config: FederationConfig) -> Iterator[Claim]:
     yield _proved("bounds", "that every hidden update in a sum lies within its bounds", 14)
     yield _proved("sums", "that each sum is that of the updates on a roster that a quorum signed", 15, 16)
@@ -164,8 +186,7 @@ def _of_sums(config: FederationConfig) -> Iterator[Claim]:
     yield Claim(
         Standing.SIGNED, "arrival", "whose shares reached the holders in time, and so who is in a sum"
     )
-    secrecy = "that the holders kept their shares apart, and opened no other sum"
-    yield Claim(Standing.UNCHECKABLE, "secrecy", secrecy)
+    yield _SECRECY
     yield Claim(Standing.UNCHECKABLE, "once", "that a patient or a value entered only one sum")
     if config.privacy is not None and (noise := config.privacy.noise) is not None:
         what = f"that noise of the agreed scale gives epsilon {noise.epsilon} at delta {noise.delta}"
@@ -179,6 +200,8 @@ def _of_members(config: FederationConfig) -> Iterator[Claim]:
         told = "their statements, their numbers of cases and events, and how well the model predicts"
     yield Claim(Standing.SIGNED, "reports", f"what members report: {told}")
     data = "that a member trained on true data of its own"
+    if config.plan is not None:
+        data = "that a member answered from true rows of its own, which no other member has"
     if config.network is not None:
         data += ", with the agreed code, and put no backdoor into its update"
     yield Claim(Standing.UNCHECKABLE, "data", data)

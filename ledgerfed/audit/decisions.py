@@ -23,8 +23,9 @@ from ledgerfed.consensus.history import authors_of_copies, held_openings, past_u
 from ledgerfed.errors import RoundAbortedError, VerificationError
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.manifest import Manifest
-from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.model import TOTALS, GlobalModel
 from ledgerfed.protocol.reputation import NEWCOMER, Reputation
+from ledgerfed.protocol.totals import progress_of
 from ledgerfed.protocol.vector import ReadShard, no_shards
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract
 from ledgerfed.replay.rounds import RoundTrace
@@ -44,7 +45,7 @@ class Decision:
     """A certified round and the inputs of its decision.
 
     `base`, `earlier` and `reputations` are the results of the rounds before, `before` the rounds whose
-    updates are compared with this one's, `blobs` the payloads of all these. A secure sum needs the number of
+    updates are compared with this one's, `blobs` the payloads of all these. A sum needs the number of
     its `batch` and the `last` manifest before it.
     """
 
@@ -72,7 +73,8 @@ class Decision:
             except RoundAbortedError as error:
                 raise VerificationError(f"certified, but the replay aborts: {error}") from error
             if (manifest := outcome.manifest()).hash() != documents.event.manifest:
-                raise VerificationError(_difference(manifest, documents.manifest))
+                of_plan = _difference_of_plans(outcome.model, documents.model)
+                raise VerificationError(of_plan or _difference(manifest, documents.manifest))
         return outcome.shards
 
     def given(self, shard: ReadShard = no_shards) -> RoundInput:
@@ -97,6 +99,20 @@ class Decision:
             last=self.last,
             shard=shard,
         )
+
+
+def _difference_of_plans(replayed: GlobalModel, certified: GlobalModel) -> str | None:
+    """Return the first part in which two models of the scheme `sum` differ; None for any others."""
+    if not replayed.kind == certified.kind == TOTALS:
+        return None
+    ours, theirs = progress_of(replayed), progress_of(certified)
+    parts = {
+        "its sizes are not the roster's": ours.sizes == theirs.sizes,
+        "its totals are not those that were summed": ours.sums == theirs.sums,
+        "its next step does not follow from the totals": ours.asks == theirs.asks,
+        "its tables do not follow from the totals": ours.tables == theirs.tables,
+    }
+    return next((f"the model is false: {what}" for what, is_same in parts.items() if not is_same), None)
 
 
 def _difference(replayed: Manifest, certified: Manifest) -> str:
@@ -125,7 +141,7 @@ def decisions(
     models, last = [base.hash()], None
     for place, certificate in enumerate(certified):
         config, trace, documents = certificate
-        memory, batch = (0, batch_of(trace.number)) if config.privacy else (config.gates.copy_memory, 1)
+        memory, batch = (0, batch_of(trace.number)) if config.has_sums else (config.gates.copy_memory, 1)
         before = tuple(certified[max(0, place - memory) : place])
         openings = list(documents.evidence.openings)
         openings += [o for rules, _, done in before for o in held_openings(rules, done.evidence)]

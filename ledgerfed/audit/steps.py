@@ -247,7 +247,7 @@ def scores(case: Case) -> str:
     for config, trace, item in case.certified():
         with in_round(trace.number):
             found += check_reveals(config, item)
-    return f"{found} vectors of receipts" if case.config.privacy else f"{found} score vectors"
+    return f"{found} vectors of receipts" if case.config.has_sums else f"{found} score vectors"
 
 
 # 8
@@ -302,7 +302,9 @@ def decisions(case: Case) -> str:
     _require_replay(case, _REPLAY)
     used = sorted({rules_of(config, case.contract).version for config in case.configs.values()})
     shards = " with every shard of their models" * scheme_of(case.config).has_shards
-    return f"{len(case.documents)} decisions under rules {' and '.join(map(str, used))}{shards}, bit for bit"
+    totals = " with every total, step and table of the plan" * (case.config.plan is not None)
+    rules = " and ".join(map(str, used))
+    return f"{len(case.documents)} decisions under rules {rules}{shards}{totals}, bit for bit"
 
 
 # 12

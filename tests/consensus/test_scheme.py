@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 from support.network_walk import NetworkWalk
+from support.plan_walk import plan_config
 from support.risk_walk import RiskWalk
 from support.sum_walk import of_forecasts
 
@@ -19,13 +20,18 @@ CONFIGS = {
     Exchange.INFORMATION: lambda: replace(of_forecasts(), privacy=None),
     Exchange.NEWTON: lambda: RiskWalk().config,
     Exchange.VECTOR: lambda: NetworkWalk().config,
+    Exchange.SUM: lambda: plan_config(hidden=False),
 }
 
 
 @pytest.mark.parametrize("exchange", Exchange)
 def test_every_exchange_has_a_scheme_a_decoder_and_a_task(exchange):
     assert SCHEMES[exchange].is_retired == (exchange not in CONFIGS)
-    assert implied_task(exchange, has_builtin_model=False) in IMPLIED
+    if exchange is Exchange.SUM:
+        with pytest.raises(InvalidValueError, match="names its task"):
+            replace(CONFIGS[exchange](), task=None)
+    else:
+        assert implied_task(exchange, has_builtin_model=False) in IMPLIED
     opening = Opening(
         round=1,
         index=0,
@@ -47,7 +53,8 @@ def test_a_scheme_has_shards_if_its_models_have(exchange):
 
 @pytest.mark.parametrize("exchange", CONFIGS)
 def test_a_configuration_takes_secure_sums_if_its_scheme_has_them(exchange):
-    config = replace(CONFIGS[exchange](), min_updates=3)
+    config = CONFIGS[exchange]()
+    config = replace(config, min_updates=len(config.summands) or 3)
     if SCHEMES[exchange].summed is None:
         with pytest.raises(InvalidValueError, match="secure sums are for"):
             replace(config, privacy=SecureSum())
