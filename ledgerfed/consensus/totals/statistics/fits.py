@@ -42,7 +42,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
     triangle_size,
     widened,
 )
-from ledgerfed.consensus.totals.statistics.newton import Found, Point, Search, is_plausible, step_from
+from ledgerfed.consensus.totals.statistics.newton import Found, Point, Search, Step, is_plausible, step_from
 from ledgerfed.consensus.totals.statistics.user_units import in_user_units
 from ledgerfed.consensus.totals.steps import Reply, Steps
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, AnalysisPlan, Regression
@@ -119,7 +119,7 @@ def _glm(search: Search, rows: int) -> _Finding:
         inverse=[[value * rows * rows // (events * others) for value in row] for row in inverse],
     )
     units = _units(analysis, products, rows)
-    is_steep = analysis.family == POISSON and step_from(point, units).move > ONE >> 1
+    is_steep = analysis.family == POISSON and _is_steep(step_from(point, units), rows)
     start = (yield from _start_at_the_counts(search, ONE * events // (10 * rows))) if is_steep else point
     if isinstance(start, int):
         return Found(NO_CONVERGENCE, start)
@@ -140,6 +140,11 @@ def _units(analysis: Regression, products: Matrix, rows: int) -> list[int]:
     deviations = [root(products[j][j] // rows - times(mean, mean)) for j, mean in enumerate(means)]
     slopes = zip(analysis.slopes, deviations[1:], strict=True)
     return [0, *(ONE if term.is_indicator else deviation for term, deviation in slopes)]
+
+
+def _is_steep(step: Step, rows: int) -> bool:
+    """Return whether effects are strong, or moderate and larger than the noise of a single count."""
+    return step.move > ONE >> 1 or (step.move > ONE >> 3 and step.decrement > rows * ONE)
 
 
 def _start_at_the_counts(search: Search, added: int) -> Generator[Ask, Reply, Point | int]:
