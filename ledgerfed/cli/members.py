@@ -63,6 +63,9 @@ def remove(
     directory: options.NodeDirectory = options.DEFAULT_NODE,
     rpc: options.ChainFound = None,
     as_json: options.AsJson = False,
+    halt: Annotated[
+        bool, typer.Option("--halt", help="Remove it even if a plan of statistics then halts for good.")
+    ] = False,
 ) -> None:
     """Remove a member as the owner, or vote for it.
 
@@ -73,7 +76,7 @@ def remove(
     from ledgerfed.runtime.members.governance import remove_member
 
     require_spared(node_inputs(directory), [output])
-    tell_moved(remove_member(directory, name, rpc, output), as_json=as_json)
+    tell_moved(remove_member(directory, name, rpc, output, halt=halt), as_json=as_json)
 
 
 def motions(

@@ -6,7 +6,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from functools import cache, partial
@@ -17,6 +17,7 @@ from ledgerfed.consensus.totals.quantities import UNIT_BITS, decode
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.files import write_whole
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.node import reporting
 from ledgerfed.node.summing import summing
 from ledgerfed.node.task import OwnRows, Summands, TaskMaker
@@ -35,8 +36,6 @@ if TYPE_CHECKING:
     from ledgerfed.node.context import NodeContext
 
 SIZE, ALLOW_RESTART, SAME_ROWS = "size", "allow_restart", "same_rows"
-OPTIONS: Final = (SIZE, ALLOW_RESTART, SAME_ROWS)
-"""The `--option`s that a member of any such task may give."""
 SMALLEST_SIZE: Final = 4
 MODEL: Final = "model.bin"
 
@@ -50,6 +49,8 @@ class SummingTask(Task):
 
     FOLDER: ClassVar[str] = "totals"
     USUAL_PRIVACY: ClassVar[str] = SECURE_SUM
+    OPTIONS: ClassVar[tuple[str, ...]] = (SIZE, ALLOW_RESTART, SAME_ROWS)
+    """The `--option`s that a member may give; a subclass adds its own."""
 
     @abstractmethod
     def rows(self, site: Site, settings: Any) -> int:
@@ -65,11 +66,16 @@ class SummingTask(Task):
         Raises:
             InvalidValueError: an option has no meaning, or the size does not hold the rows.
         """
-        _switch(site, SAME_ROWS)
-        return Stake(_size(site, self.rows(site, settings)), _switch(site, ALLOW_RESTART))
+        options = self._valid(site.client).options
+        return Stake(_size(options, self.rows(site, settings)), options.get(ALLOW_RESTART, False))
+
+    def changed_client(self, site: Site, config: FederationConfig, changes: OwnClient) -> OwnClient | None:
+        del config
+        return self._valid(site.client.changed(changes))
 
     def summands(self, site: Site, config: FederationConfig) -> Callable[[NodeContext], Summands]:
         """Return what makes the member's part in each sum; one of size 0 needs no rows."""
+        options = self._valid(site.client).options
         read_once = cache(partial(self.answers, site, config))
 
         def of_node(node: NodeContext) -> Summands:
@@ -78,8 +84,8 @@ class SummingTask(Task):
             answers = read_once()
             rows = OwnRows(
                 digest=answers.digest,
-                allows_restart=_switch(site, ALLOW_RESTART),
-                are_as_before=_switch(site, SAME_ROWS),
+                allows_restart=options.get(ALLOW_RESTART, False),
+                are_as_before=options.get(SAME_ROWS, False),
             )
             return Summands(task=AnsweringTask(answers, node.signing.lasting_secret("flags")), rows=rows)
 
@@ -123,6 +129,16 @@ class SummingTask(Task):
         plan = FixedPlan.from_bytes(read_federation_file(home / FOUNDED).config.basis)
         return totals_of(plan, progress_of(self.kept_model(home)))
 
+    def _valid(self, client: OwnClient) -> OwnClient:
+        for name, value in client.options.items():
+            if name not in self.OPTIONS:
+                raise InvalidValueError(
+                    f"this task has no option {name!r:.80}; it takes {', '.join(self.OPTIONS)}"
+                )
+            if name in (ALLOW_RESTART, SAME_ROWS) and not isinstance(value, bool):
+                raise InvalidValueError(f"the option {name} is true or false, got {value!r:.80}")
+        return client
+
 
 def totals_of(plan: FixedPlan, progress: Progress) -> list[list[list[float]]]:
     """Return the totals so far, by sum and quantity: counts as integers, flags as 0 or 1, else floats."""
@@ -162,12 +178,12 @@ class TotalsRecord:
         self.seat.on_progress(reporting.Progress(manifest.round, self.seat.index, step, line))
 
 
-def _size(site: Site, rows: int) -> int:
+def _size(options: Mapping[str, Any], rows: int) -> int:
     if rows > MAX_SIZE:
         raise InvalidValueError(
             f"a member brings at most {MAX_SIZE} rows, got {rows}; divide them among several members"
         )
-    size = site.client.options.get(SIZE, max(SMALLEST_SIZE, 1 << (rows - 1).bit_length()))
+    size = options.get(SIZE, max(SMALLEST_SIZE, 1 << (rows - 1).bit_length()))
     least = max(1, rows)
     if type(size) is not int or not least <= size <= MAX_SIZE:
         raise InvalidValueError(
@@ -175,10 +191,3 @@ def _size(site: Site, rows: int) -> int:
             f"{MAX_SIZE}; got {size!r:.80}"
         )
     return size
-
-
-def _switch(site: Site, name: str) -> bool:
-    value = site.client.options.get(name, False)
-    if not isinstance(value, bool):
-        raise InvalidValueError(f"the option {name} is true or false, got {value!r:.80}")
-    return value

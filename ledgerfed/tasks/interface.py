@@ -2,29 +2,41 @@
 
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.sum_plan import SumSettings
 from ledgerfed.neural.learner import Evaluated, Learner, Trained
+from ledgerfed.protocol.totals import Ask, FixedPlan, Progress, Quantity
 from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.runtime.site import Site
+from ledgerfed.runtime.summing import SummingTask, totals_of
 from ledgerfed.runtime.task import Recorder, Seat, Task
 from ledgerfed.tasks.network.founding import Genesis
 from ledgerfed.tasks.network.own_learners import Learners
 from ledgerfed.tasks.network.settings import NetworkDecisions as VectorSettings
 from ledgerfed.tasks.network.vector_task import VectorTask
+from ledgerfed.training.answers import Answers
 
 __all__ = [
+    "Answers",
+    "Ask",
     "Evaluated",
+    "FixedPlan",
     "Founder",
     "Genesis",
     "Learner",
     "Learners",
+    "Progress",
     "Proposal",
+    "Quantity",
     "Recorder",
     "Request",
     "Seat",
     "Settings",
     "Site",
+    "SumSettings",
+    "SummingTask",
     "Task",
     "Trained",
     "VectorSettings",
     "VectorTask",
+    "totals_of",
 ]

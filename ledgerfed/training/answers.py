@@ -18,7 +18,6 @@ from typing import Final, Protocol
 import numpy as np
 from numpy.typing import NDArray
 
-from ledgerfed.consensus.secure.rules import BatchStart
 from ledgerfed.consensus.totals.plan import blocking_leavers, standing
 from ledgerfed.consensus.totals.quantities import MAX_VOTE, PULL_BITS, blocks_of, limbs_of, scale_of
 from ledgerfed.errors import FitError, InvalidValueError
@@ -26,6 +25,7 @@ from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.entry import is_within
 from ledgerfed.protocol.hashing import keccak, word
+from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.totals import COUNT, FLAG, PULL, Ask, Progress, Quantity
 from ledgerfed.series.arrays import Floats
 from ledgerfed.training.flags import flags_of
@@ -121,9 +121,9 @@ def why_unasked(start: SumStart) -> str | None:
     return COMPLETE
 
 
-def is_complete(before: BatchStart) -> bool:
+def is_complete(config: FederationConfig, model: GlobalModel) -> bool:
     """Return whether a plan has had all its sums; one that is halted has not."""
-    return not standing(before.config, before.base).asks and not blocking_leavers(before.config, before.base)
+    return not standing(config, model).asks and not blocking_leavers(config, model)
 
 
 def halted_by(leavers: Sequence[int]) -> str:
@@ -136,12 +136,13 @@ def halted_by(leavers: Sequence[int]) -> str:
 
 
 def _numbers(name: str, quantity: Quantity, given: Sequence[float] | NDArray[np.generic]) -> Floats:
-    numbers = np.asarray(given, dtype=np.float64)
+    wanted = f"{name} is a list of {quantity.size} numbers, and this member's task gives"
+    try:
+        numbers = np.asarray(given, dtype=np.float64)
+    except (OverflowError, TypeError, ValueError) as error:
+        raise InvalidValueError(f"{wanted} something else; mend the task") from error
     if numbers.shape != (quantity.size,):
-        raise InvalidValueError(
-            f"{name} is a list of {quantity.size} numbers, and this member's task gives the shape "
-            f"{numbers.shape}; mend the task"
-        )
+        raise InvalidValueError(f"{wanted} the shape {numbers.shape}; mend the task")
     if not np.isfinite(numbers).all():
         raise FitError(f"{name} is not finite; check this member's rows for extreme values")
     if quantity.kind in (COUNT, FLAG) and (numbers != np.abs(np.rint(numbers))).any():

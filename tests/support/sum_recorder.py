@@ -100,7 +100,7 @@ class Watched:
         for node in nodes or range(self.world.nodes):
             self.world.start(node)
             self.network.dead.discard(node)
-            self.world.agents[node].step = _until_killed(self.world.agents[node].step)
+            self.world.agents[node].step = until_killed(self.world.agents[node].step)
 
     def kill(self, *nodes: int) -> None:
         for node in nodes:
@@ -185,7 +185,7 @@ class Watched:
         return roster_hash(entries)
 
 
-def _until_killed(step: Callable[..., bool]) -> Callable[..., bool]:
+def until_killed(step: Callable[..., bool]) -> Callable[..., bool]:
     def guarded(*arguments) -> bool:
         try:
             return step(*arguments)

@@ -68,8 +68,9 @@ class Batches:
 
     def are_over(self) -> bool:
         """Return whether a fixed roster has had all sums of its plan; False while a document is missing."""
+        config = self._chain.config
         try:
-            return bool(self._chain.config.roster) and is_complete(self.current().before)
+            return bool(config.roster) and is_complete(config, self.current().before.base)
         except NotFoundError:
             return False
 

@@ -13,16 +13,19 @@ import os
 import time
 from collections.abc import Callable, Collection
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from ledgerfed.consensus.totals.plan import blocking_leavers
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.node.messages import ATTENDANCE
 from ledgerfed.node.reporting import ALL_SPENT, IN_DOUBT, NO_UPDATE, OLD_ROWS, SIT_OUT, TERMS
 from ledgerfed.protocol.manifest import Verdict
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.transcript import Phase
-from ledgerfed.runtime.health.standing import Attends, Turnout
+from ledgerfed.runtime.health.standing import Attends, RosterSummary, Turnout
 from ledgerfed.runtime.task import task_for
+from ledgerfed.training.answers import is_complete
 from ledgerfed.training.task import Awaited
 
 if TYPE_CHECKING:
@@ -79,10 +82,10 @@ class Attendance:
         )
 
     def verdicts(self) -> tuple[Verdict, ...]:
-        """Return those of the last certified round; none until it is here, and none of a secure sum."""
+        """Return those of the last certified round; none until it is here, and none of a sum."""
         node = self._node
         certified = node.chain.view.certified
-        if not certified or node.chain.config.privacy is not None:
+        if not certified or node.chain.config.has_sums:
             return ()
         digest = certified[-1].manifest
         if self._verdicts[0] != digest and node.ports.blobs.has(digest):
@@ -163,3 +166,18 @@ class Attendance:
         parts = {Phase.SEALED: notebook.commitments.keys(), Phase.SCORED: notebook.certificates.keys()}
         came = parts.get(Phase(view.aborted[-1].phase), view.active_validators)
         return tuple(index for index in view.active_validators if index not in came)
+
+
+def roster_summary(node: NodeContext) -> RosterSummary | None:
+    """Return how a fixed roster stands; its plan counts as running until the model in force is here."""
+    config, digest = node.chain.config, node.chain.view.model
+    if not config.roster:
+        return None
+    dispensable = tuple(index for index in config.summands if config.roster[index].allows_restart)
+    summary = RosterSummary(config.summands, dispensable)
+    if node.ports.blobs.has(digest):
+        with suppress(InvalidValueError, NotFoundError, StoreError):  # the roles that need it report that
+            model = node.archive.model(digest)
+            leavers = blocking_leavers(config, model)
+            return replace(summary, is_complete=is_complete(config, model), halted_by=leavers)
+    return summary

@@ -20,7 +20,15 @@ from ledgerfed.network import peers_note
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.replay.words import Names, namer
 from ledgerfed.runtime.chain.watch import ChainSight
-from ledgerfed.runtime.health.standing import Abort, Attends, LedgerSummary, NodeSight, Turnout, read_sight
+from ledgerfed.runtime.health.standing import (
+    Abort,
+    Attends,
+    LedgerSummary,
+    NodeSight,
+    RosterSummary,
+    Turnout,
+    read_sight,
+)
 from ledgerfed.runtime.health.turnout import are_too_many_held, failed_rounds, lacking_since, sitting_out
 from ledgerfed.store.names import read_names
 
@@ -103,7 +111,9 @@ def concerns_in(
     of_federation = concerns(node, chain, standing, motions, name=namer(read_names(home)), now=time.time())
     found = (*terms, *of_federation, *unread)
     if node is not None and node.runs:
-        found += tuple(_of_this_member(node.note, at_home=at_home, is_told=any(one.stops for one in terms)))
+        roster = None if node.standing is None else node.standing.roster
+        is_told = any(one.stops for one in terms) or (roster is not None and bool(roster.halted_by))
+        found += tuple(_of_this_member(node.note, at_home=at_home, is_told=is_told, is_needed=bool(roster)))
     found = tuple(sorted(found, key=lambda one: (not one.stops, [*TITLES].index(one.kind))))
     if disk_usage(home).free >= FULL_BYTES:
         return found
@@ -132,15 +142,19 @@ def concerns(
             found.append(_chain_away(seen, now))
             break
     if live is not None and live.standing is not None:
-        found += _too_few(live.standing, live.away, name)
+        roster = live.standing.roster
+        is_complete = roster is not None and roster.is_complete
+        if not is_complete:
+            found += [*_held_up(roster, live.away, name)] or _too_few(live.standing, live.away, name)
         if live.obstacle:
             remedy = "It asks the other members for them; if nobody has them, announce other rules."
             what = f"This member's node cannot follow the rules in force: {live.obstacle}."
             found.append(Concern(RULES_MISSING, what, remedy, stops=True))
         is_explained = any(one.stops for one in found)
-        found += _turnout(
-            live.standing, live.turnout, away=live.away, name=name, now=now, is_explained=is_explained
-        )
+        if roster is None or not (is_complete or roster.halted_by):
+            found += _turnout(
+                live.standing, live.turnout, away=live.away, name=name, now=now, is_explained=is_explained
+            )
     elif standing is not None:
         found += _turnout(standing, None, away=frozenset(), name=name, now=now, is_explained=False)
     noted = node.standing if node else None
@@ -177,11 +191,36 @@ def _chain_away(seen: ChainSight, now: float) -> Concern:
     return Concern(CHAIN_AWAY, what if what.endswith((".", "?")) else f"{what}.", remedy, stops=True)
 
 
+def _held_up(roster: RosterSummary | None, away: frozenset[int], name: Names) -> Iterator[Concern]:
+    """Yield why an unfinished plan cannot go on with its fixed roster."""
+    if roster is None:
+        return
+    if roster.halted_by:
+        yield Concern(
+            TOO_FEW_UPDATES,
+            f"The plan is halted: {listed(roster.halted_by, name)} left without having agreed to a restart.",
+            "The results so far stay. The same sums over the others would show the leaver's figures, so none "
+            "follows; a further study needs a new federation.",
+            stops=True,
+            members=tuple(map(name, roster.halted_by)),
+        )
+    elif silent := away.intersection(roster.summands):
+        yield Concern(
+            QUORUM_MISSING,
+            f"Every sum needs all {len(roster.summands)} members of the roster. Not heard: "
+            f"{listed(silent, name)}.",
+            "Nothing is lost: the plan goes on once they start their nodes with `ledgerfed up`. `ledgerfed "
+            "peers` shows the links to them.",
+            stops=True,
+            members=tuple(map(name, sorted(silent))),
+        )
+
+
 def _too_few(standing: LedgerSummary, away: frozenset[int], name: Names) -> Iterator[Concern]:
     remedy = "Ask them to start their nodes with `ledgerfed up`; `ledgerfed peers` shows the links to them."
     for among, needed, who, what in (
         (standing.committee, standing.quorum, "of the committee", "signatures"),
-        (standing.members, standing.min_updates, "members", "updates"),
+        (standing.senders, standing.min_updates, "members", "updates"),
     ):
         silent = away.intersection(among)
         if not at_least(needed, among).without(silent).is_met(among):
@@ -214,7 +253,7 @@ def _turnout(
         what = _too_few_updates(standing, seen, since, name)
         if out:
             what += f" Heard, but sitting out: {', '.join(names)}."
-        if silent := away & {*standing.members}:
+        if silent := away & {*standing.senders}:
             what += f" Not heard: {listed(silent, name)}."
         yield Concern(
             TOO_FEW_UPDATES,
@@ -271,8 +310,13 @@ def _given_up(failed: Sequence[Abort], unsigned: Sequence[int], name: Names) -> 
     )
 
 
-def _of_this_member(note: Mapping[str, Any], *, at_home: bool, is_told: bool) -> Iterator[Concern]:
-    """Yield what keeps this member from sending; `is_told`: the concern about its terms says that."""
+def _of_this_member(
+    note: Mapping[str, Any], *, at_home: bool, is_told: bool, is_needed: bool = False
+) -> Iterator[Concern]:
+    """Yield what keeps this member from sending; `is_told`: another concern says that.
+
+    A member `is_needed` if every sum has the whole roster.
+    """
 
     def concern(kind: str, what: str, remedy: str) -> Concern:
         if at_home:
@@ -282,6 +326,8 @@ def _of_this_member(note: Mapping[str, Any], *, at_home: bool, is_told: bool) ->
     is_excused = is_told or peers_note.awaits_batch(note)
     if not is_excused and (why := peers_note.sitting_out(note)):
         remedy = "It sends again by itself once that is over or mended; no restart is needed."
+        if is_needed:
+            remedy = "Every sum needs this member, so the plan waits for it."
         yield concern(NODE_SITS_OUT, why, remedy)
     if unread := note.get("unread"):
         remedy = "Mend the file or the database; the node reads it again by itself."

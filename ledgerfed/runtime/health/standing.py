@@ -33,12 +33,26 @@ class Abort:
 
 
 @dataclass(frozen=True, slots=True)
+class RosterSummary:
+    """A fixed roster: every sum needs all `summands`, and only the `dispensable` allow a restart.
+
+    Its plan `is_complete`, or `halted_by` members that have left, or else waits for further sums.
+    """
+
+    summands: tuple[int, ...]
+    dispensable: tuple[int, ...] = ()
+    is_complete: bool = False
+    halted_by: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class LedgerSummary:
     """A federation on its ledger. Members are registry indices; `committee` are those that may still sign.
 
     `owner` is an address, None if nobody is. `announced`: the next epoch waits for the end of the round.
     `last_certified` is the number of the newest certified round, `absent` sent no update in it, and `aborts`
-    came after it. `announced_by_owner`: no quorum has signed the announcement.
+    came after it. `announced_by_owner`: no quorum has signed the announcement. Only a node knows the
+    `roster`, and only the scheme `sum` has one.
     """
 
     contract_version: int
@@ -56,9 +70,17 @@ class LedgerSummary:
     announced_by_owner: bool = False
     aborts: tuple[Abort, ...] = ()
     absent: tuple[int, ...] = ()
+    roster: RosterSummary | None = None
+
+    @property
+    def senders(self) -> tuple[int, ...]:
+        """The members whose updates count."""
+        return self.members if self.roster is None else self.roster.summands
 
     @classmethod
-    def of(cls, state: FederationState, verdicts: Sequence[Verdict] = ()) -> LedgerSummary | None:
+    def of(
+        cls, state: FederationState, verdicts: Sequence[Verdict] = (), roster: RosterSummary | None = None
+    ) -> LedgerSummary | None:
         """Return how a state stands, with its last certified round's `verdicts`; None before the founding."""
         if state.genesis is None:
             return None
@@ -81,6 +103,7 @@ class LedgerSummary:
                 Abort(one.round, Phase(one.phase).name.lower(), one.at.timestamp) for one in state.aborted
             ),
             absent=tuple(verdict.index for verdict in verdicts if verdict.reason is Reason.ABSENT),
+            roster=roster,
         )
 
 
@@ -164,9 +187,15 @@ def read_sight(home: Path) -> NodeSight | None:
 
 
 def _standing(noted: Mapping[str, Any]) -> LedgerSummary:
-    fields: dict[str, Any] = {key: tuple(one) if isinstance(one, list) else one for key, one in noted.items()}
+    fields = _with_tuples(noted)
     fields["aborts"] = tuple(Abort(**abort) for abort in noted.get("aborts", ()))
+    if noted.get("roster"):
+        fields["roster"] = RosterSummary(**_with_tuples(noted["roster"]))
     return LedgerSummary(**fields)
+
+
+def _with_tuples(noted: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: tuple(one) if isinstance(one, list) else one for key, one in noted.items()}
 
 
 keep_released(__name__)

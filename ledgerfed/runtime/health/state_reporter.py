@@ -22,7 +22,7 @@ from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS
 from ledgerfed.runtime.chain.watch import ChainWatch
 from ledgerfed.runtime.control import Control
-from ledgerfed.runtime.health.attendance import Attendance
+from ledgerfed.runtime.health.attendance import Attendance, roster_summary
 from ledgerfed.runtime.health.standing import LedgerSummary, Turnout, read_sight
 from ledgerfed.runtime.node_setup import NodeSetup
 from ledgerfed.runtime.running import DutyStep, Running
@@ -78,7 +78,7 @@ class StateReporter:
                 self._block = agent.view.block
                 self._watch.saw(self._block)
             turnout = attendance.look()
-            standing = LedgerSummary.of(agent.view, attendance.verdicts())
+            standing = LedgerSummary.of(agent.view, attendance.verdicts(), roster_summary(agent.node))
             self._standing, self._turnout, self._wanted_since = standing, turnout, turnout.since
             self._obstacle = agent.node.chain.obstacle
             self._under_way = agent.under_way()

@@ -32,17 +32,17 @@ def lacking_since(
     if turnout.since is None or now - turnout.since < PATIENCE_SECONDS:
         return None
     counted_on = {*turnout.sent, *({*turnout.coming} - away)}
-    return None if at_least(standing.min_updates, standing.members).is_met(counted_on) else turnout.since
+    return None if at_least(standing.min_updates, standing.senders).is_met(counted_on) else turnout.since
 
 
 def are_too_many_held(standing: LedgerSummary, turnout: Turnout, away: frozenset[int]) -> bool:
     """Return whether the members that can send are too few to seal a round, or to begin one."""
     if standing.phase != "open":
         return False
-    able = {*standing.members} - (away - {*turnout.sent}) - turnout.saying(Attends.HELD)
+    able = {*standing.senders} - (away - {*turnout.sent}) - turnout.saying(Attends.HELD)
     with_news = able - turnout.saying(Attends.OLD_DATA)
     may_begin = turnout.since is not None or at_least(turnout.faults + 1, able).is_met(with_news)
-    return not (may_begin and at_least(standing.min_updates, standing.members).is_met(able))
+    return not (may_begin and at_least(standing.min_updates, standing.senders).is_met(able))
 
 
 def sitting_out(
@@ -51,13 +51,13 @@ def sitting_out(
     """Return the members that are heard and send no update, each with what is known of its reason."""
     found = {index: Attends.MISSED for index in standing.absent if index not in turnout.said}
     if is_lacking:
-        found |= {index: Attends.MISSED for index in standing.members if index not in turnout.coming}
+        found |= {index: Attends.MISSED for index in standing.senders if index not in turnout.coming}
     found |= {
         index: word
         for index, word in turnout.said.items()
         if word is not Attends.READY and (word is not Attends.WAITING or index in found)
     }
-    here = {*standing.members} - away - {*turnout.sent}
+    here = {*standing.senders} - away - {*turnout.sent}
     return {index: found[index] for index in sorted(found.keys() & here)}
 
 

@@ -10,7 +10,7 @@ from ledgerfed.protocol.quorum import at_least
 from ledgerfed.released import keep_released
 from ledgerfed.replay.words import Names
 from ledgerfed.runtime.health.concerns import Concern, listed, span
-from ledgerfed.runtime.health.standing import LedgerSummary
+from ledgerfed.runtime.health.standing import LedgerSummary, RosterSummary
 
 BACKUP_SECONDS: Final = 30 * 86_400
 """A backup that is older has few of the member's results, and may lack members and endpoints."""
@@ -124,6 +124,9 @@ def _reserves(standing: LedgerSummary, away: frozenset[int], name: Names) -> Ite
             f"{remedy} (`ledgerfed invite`, `ledgerfed config propose`).",
         )
 
+    roster = standing.roster
+    if roster is not None and (roster.is_complete or roster.halted_by):
+        return
     yield from check(
         "committee",
         among=standing.committee,
@@ -131,6 +134,9 @@ def _reserves(standing: LedgerSummary, away: frozenset[int], name: Names) -> Ite
         what="signatures",
         remedy="Enlarge the committee to at least four",
     )
+    if roster is not None:
+        yield from _indispensable(roster, name)
+        return
     yield from check(
         "min-updates",
         among=standing.members,
@@ -138,6 +144,17 @@ def _reserves(standing: LedgerSummary, away: frozenset[int], name: Names) -> Ite
         what="updates",
         remedy="Admit another member",
     )
+
+
+def _indispensable(roster: RosterSummary, name: Names) -> Iterator[Concern]:
+    if needed := {*roster.summands} - {*roster.dispensable}:
+        yield Concern(
+            "fixed-roster",
+            "Every sum needs the whole roster, and the plan may not start again without "
+            f"{listed(needed, name)}.",
+            "Let each of them keep its rows unchanged, and a backup (`ledgerfed backup`), until the plan is "
+            "complete.",
+        )
 
 
 def _directory(layout: Dependencies) -> Iterator[Concern]:

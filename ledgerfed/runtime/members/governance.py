@@ -43,6 +43,7 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.released import keep_released
 from ledgerfed.replay.epochs import require_applicable
 from ledgerfed.runtime.chain.access import chain_host
+from ledgerfed.runtime.members.leaving import effect_on_plan
 from ledgerfed.runtime.members.owner import owned, require_next_epoch
 from ledgerfed.runtime.storage.directory import founded, require_founded, require_home
 from ledgerfed.runtime.storage.inputs import file_stamp
@@ -101,13 +102,14 @@ def _connected(directory: Path, rpc: str | None) -> Iterator[tuple[_Voter, Feder
 
 
 def remove_member(
-    directory: Path, name: str, rpc: str | None = None, output: Path | None = None
+    directory: Path, name: str, rpc: str | None = None, output: Path | None = None, *, halt: bool = False
 ) -> ChangeOutcome:
     """Remove a member, or vote for it. The owner also gets the next federation file at `output`.
 
     Raises:
         NotFoundError: no member has that name, or the federation is closed.
-        ConflictError: too few would be left, the member runs the chain, or this one has no vote.
+        ConflictError: too few would be left, the member runs the chain, or this one has no vote; or a plan of
+            sums would halt, and `halt` is not set.
     """
     require_home(directory)
     if founded(directory) is None:
@@ -128,19 +130,21 @@ def remove_member(
                 f"{name} is the owner, and would stay it; it first hands that on with `ledgerfed owner "
                 "replace NAME`, and the next owner removes it"
             )
+        of_plan = effect_on_plan(directory, file, motion.index, may_halt=halt)
         if leaving == owner:
             note = f"{name} is the owner; afterwards nobody is, and a quorum of the committee decides alone"
-            return _vote(voter, motion, file, note)
+            return _vote(voter, motion, file, note, *of_plan)
         if voter.signer.address != owner or needs_quorum(file, after):
-            return _vote(voter, motion, file)
+            return _vote(voter, motion, file, *of_plan)
         if output is not None:
             write_federation_file(output, after)
         if ledger.successor() == leaving:
             ledger.propose_owner(voter.signer, NOBODY)
         is_announced = ledger.state().notice is not Notice.NONE
         if is_announced and ledger.proposal() != change_to(file.addresses, after).hash():
-            return _vote(voter, motion, file)
-        return _announce(voter, motion, after)
+            return _vote(voter, motion, file, *of_plan)
+        moved = _announce(voter, motion, after)
+        return replace(moved, notes=(*of_plan, *moved.notes))
 
 
 def propose_file(directory: Path, following: Path, rpc: str | None = None) -> ChangeOutcome:
