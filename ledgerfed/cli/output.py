@@ -15,7 +15,7 @@ from typing import Any, Final
 import typer
 
 from ledgerfed.display.numbers import format_for
-from ledgerfed.display.text import visible
+from ledgerfed.display.text import in_columns, visible
 
 _MIDNIGHT: Final = " 00:00:00"
 MOST_ROWS: Final = 200
@@ -38,18 +38,8 @@ def say(line: str, colour: str | None = None) -> None:
 
 def aligned(columns: Mapping[str, Sequence[Any]], decimal: str = ".") -> list[str]:
     """Return the columns as lines of text, the first to the left, the others to the right."""
-    from rich.cells import cell_len
-
     runs = [len(list(rows)) for _, rows in groupby(next(iter(columns.values()), ()))]
-    padded: list[list[str]] = []
-    for name, values in columns.items():
-        cells = [visible(cell) for cell in (name, *_shown(values, runs, decimal))]
-        widths = [cell_len(cell) for cell in cells]  # a letter of 東京 takes two places
-        widest, pad = max(widths), str.rjust if padded else str.ljust
-        padded.append(
-            [pad(cell, len(cell) + widest - width) for cell, width in zip(cells, widths, strict=True)]
-        )
-    return ["  ".join(row) for row in zip(*padded, strict=True)]
+    return in_columns((name, *_shown(values, runs, decimal)) for name, values in columns.items())
 
 
 def shortened(

@@ -10,6 +10,7 @@ Rules:
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 WHITESPACE: Final = "\t\n\r"
@@ -44,6 +45,27 @@ def on_page(value: object) -> object:
 def is_formula(text: str) -> bool:
     """Return whether a spreadsheet would take a cell with this text for a formula."""
     return _FORMULA.match(text) is not None and _NEGATIVE.fullmatch(text) is None
+
+
+def in_cell(text: str) -> str:
+    """Return what a CSV file holds for a text."""
+    shown = visible(text, keep="\n")
+    return f"'{shown}" if is_formula(shown) else shown
+
+
+def in_columns(columns: Iterable[Sequence[str]]) -> list[str]:
+    """Return columns of texts as `visible` lines, the first column to the left, the others to the right."""
+    from rich.cells import cell_len
+
+    padded: list[list[str]] = []
+    for column in columns:
+        cells = [*map(visible, column)]
+        widths = [cell_len(cell) for cell in cells]  # a letter of 東京 takes two places
+        widest, pad = max(widths), str.rjust if padded else str.ljust
+        padded.append(
+            [pad(cell, len(cell) + widest - width) for cell, width in zip(cells, widths, strict=True)]
+        )
+    return ["  ".join(row) for row in zip(*padded, strict=True)]
 
 
 def without_middle(text: str, longest: int) -> str:

@@ -18,7 +18,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Final
 
-from ledgerfed.display.text import is_formula, visible
+from ledgerfed.display.text import in_cell, is_formula, visible
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.files import disk_full
 from ledgerfed.limits import require_at_most
@@ -88,10 +88,7 @@ def encode_table(ending: str, columns: Columns, like: Writing = PLAIN) -> bytes:
 
 
 def _csv(like: Writing, columns: Columns) -> bytes:
-    @cache
-    def as_text(value: str) -> str:
-        shown = visible(value, keep="\n")
-        return f"'{shown}" if is_formula(shown) else shown
+    as_text = cache(in_cell)
 
     def cell(value: Any) -> Any:
         return (

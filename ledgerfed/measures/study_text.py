@@ -1,0 +1,177 @@
+"""A study's tables as journals print them: rounded, with groups side by side and intervals in one cell.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from itertools import groupby
+from typing import Any, Final
+
+from ledgerfed.display.numbers import readable
+from ledgerfed.display.text import in_columns, visible
+from ledgerfed.measures.study import RUNNING, Shown
+from ledgerfed.measures.study_fits import RATIOS
+from ledgerfed.protocol.analysis_plan import Curves, Describe, Regression
+
+NO_FIGURE: Final = "–"
+NOT_FINISHED: Final = "No result yet: its sums are not all in."
+_TIMES: Final = 5
+"""Into how many parts the times of the numbers at risk divide a curve."""
+
+Record = Mapping[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class Grid:
+    """Texts under a header; the first column names the rows."""
+
+    header: tuple[str, ...]
+    rows: tuple[tuple[str, ...], ...]
+
+    def lines(self) -> list[str]:
+        """Return it as aligned lines, which steer no terminal."""
+        return [line.rstrip() for line in in_columns(zip(self.header, *self.rows, strict=True))]
+
+
+def summary_lines(shown: Shown) -> list[str]:
+    """Return an analysis for a terminal: its title, and its table with notes, or why it has none."""
+    lines = [f"{shown.name}: {shown.title}"]
+    if shown.status == RUNNING:
+        lines.append(NOT_FINISHED)
+    elif shown.problem is not None:
+        lines.append(f"No result: {shown.problem}")
+    else:
+        lines += grid_of(shown).lines() if shown.rows else []
+        lines += [*filter(None, [basis_of(shown)]), *(f"note: {note}" for note in shown.notes)]
+    return [*map(visible, lines)]
+
+
+def without_rows(shown: Shown) -> str:
+    """Return why an analysis has no table to export."""
+    why = "its sums are not all in; try again later" if shown.status == RUNNING else shown.problem
+    return f"{shown.name!r} has no table: {why or '; '.join(shown.notes)}"
+
+
+def grid_of(shown: Shown) -> Grid:
+    """Return the readable table of an analysis that has rows."""
+    if isinstance(shown.analysis, Describe):
+        return _table_one(shown)
+    if isinstance(shown.analysis, Curves):
+        return _life_table(shown, shown.analysis)
+    if isinstance(shown.analysis, Regression):
+        return _coefficients(shown, shown.analysis)
+    return Grid(shown.header, tuple(tuple(map(str, row)) for row in shown.rows))
+
+
+def basis_of(shown: Shown) -> str:
+    """Return on how many rows and events a result rests, and its log-rank test; empty for plain totals."""
+    if shown.rows_used is None:
+        return ""
+    events = sum(row["events"] for row in shown.records()) if "events" in shown.header else None
+    events = shown.table.get("events") if events is None else events
+    has_events = events is not None and getattr(shown.analysis, "family", "") not in ("gaussian", "poisson")
+    words = f"{shown.rows_used:,} rows" + (f", {events:,} events." if has_events else ".")
+    if (test := shown.logrank) is None:
+        return words
+    freedom = f"{test.df} degree{'s' * (test.df != 1)} of freedom"
+    p = p_value(test.pvalue)
+    relation = f"p {p}" if p.startswith("<") else f"p = {p}"
+    return f"{words} Log-rank test on binned times: chi-square {test.statistic:.2f}, {freedom}, {relation}."
+
+
+def numbers_at_risk(shown: Shown) -> Grid:
+    """Return how many of each group are at risk at a few of the bins' starts, spread over the curve."""
+    groups = by_group(shown)
+    ends = [row["time"] for row in next(iter(groups.values()))]
+    starts = [0.0, *ends[:-1]]
+    wanted = (ends[-1] * part / _TIMES for part in range(_TIMES + 1))
+    bins = sorted({_nearest(starts, time) for time in wanted})
+    return Grid(
+        ("at risk after", *(readable(starts[k]) for k in bins)),
+        tuple((group, *(f"{rows[k]['at_risk']:,}" for k in bins)) for group, rows in groups.items()),
+    )
+
+
+def by_group(shown: Shown) -> dict[str, list[dict[str, Any]]]:
+    """Return the rows of each curve."""
+    return {group: [*rows] for group, rows in groupby(shown.records(), lambda row: row["group"])}
+
+
+def p_value(p: float | None) -> str:
+    """Return a p-value with three decimals, or that it is smaller."""
+    return NO_FIGURE if p is None else "< 0.001" if p < 0.001 else f"{p:.3f}"
+
+
+def _nearest(values: Sequence[float], wanted: float) -> int:
+    return min(range(len(values)), key=lambda k: abs(values[k] - wanted))
+
+
+def _table_one(shown: Shown) -> Grid:
+    lines: list[tuple[str, ...]] = []
+    for column, records in groupby(shown.records(), lambda row: row["column"]):
+        levels = [[*groups] for _, groups in groupby(records, lambda row: row["level"])]
+        for groups in levels:
+            lines += _described(column, groups)
+        if any(row["missing"] for row in levels[0]):
+            lines.append((f"{column}, missing", *(f"{row['missing']:,}" for row in levels[0])))
+    sizes = ("n", *(f"{size:,}" for size in shown.table["groups"][: len(levels[0])]))
+    return Grid(("variable", *(row["group"] for row in levels[0])), (sizes, *lines))
+
+
+def _described(column: str, groups: Sequence[Record]) -> Iterator[tuple[str, ...]]:
+    """Yield the lines of a numeric column, or the one of a level."""
+    if (level := groups[0]["level"]) is not None:
+        yield (f"{column} = {level}, n (%)", *map(_share, groups))
+        return
+    yield (f"{column}, mean (SD)", *(f"{_number(row['mean'])} ({_number(row['sd'])})" for row in groups))
+    medians = (_with_interval(row["median"], row["q25"], row["q75"]) for row in groups)
+    yield (f"{column}, median (quartiles)", *medians)
+
+
+def _share(row: Record) -> str:
+    return f"{row['count']:,}" + ("" if row["percent"] is None else f" ({row['percent']:.1f})")
+
+
+def _life_table(shown: Shown, curves: Curves) -> Grid:
+    header = (curves.by or "group", curves.time, "at risk", "events", "censored", "survival (95 % CI)")
+    rows = (
+        (
+            row["group"],
+            readable(row["time"]),
+            *(f"{row[count]:,}" for count in ("at_risk", "events", "censored")),
+            _with_interval(row["survival"], row["low"], row["high"], ".3f"),
+        )
+        for row in shown.records()
+    )
+    return Grid(header, tuple(rows))
+
+
+def _coefficients(shown: Shown, fit: Regression) -> Grid:
+    ratio = RATIOS.get(fit.family)
+    interval = ("ratio", "ratio_low", "ratio_high") if ratio else ("coef", "low", "high")
+    rows = (
+        (
+            row["term"],
+            _with_interval(*(row[name] for name in interval)),
+            p_value(row["p"]),
+            *([_number(row["coef"])] if ratio else []),
+            _number(row["se"]),
+            _number(row["z"], "z.2f"),
+        )
+        for row in shown.records()
+    )
+    first = ("term", f"{ratio or 'coefficient'} (95 % CI)", "p")
+    return Grid((*first, *(["coefficient"] if ratio else []), "SE", "z"), tuple(rows))
+
+
+def _with_interval(value: float | None, low: float | None, high: float | None, form: str = "") -> str:
+    if value is None or low is None or high is None:
+        return _number(value, form)
+    return f"{_number(value, form)} ({_number(low, form)} to {_number(high, form)})"
+
+
+def _number(value: float | None, form: str = "") -> str:
+    return NO_FIGURE if value is None else format(value, form) if form else readable(value)
