@@ -91,10 +91,8 @@ def _start(fit: Regression, design: Design, numbers: Floats) -> Sums:
     """Return a Poisson fit's first step of IRLS, from the means y + c; `numbers` is c."""
     del fit
     z, mean = design.z, design.y + numbers[0]
-    return [
-        (z.T @ (mean * np.log(np.where(mean > 0, mean, 1)) - numbers[0])).tolist(),
-        _triangle((z.T * mean) @ z),
-    ]
+    working = mean * np.log(np.where(mean > 0, mean, 1)) - numbers[0]
+    return [(z.T @ working).tolist(), _triangle((z.T * mean) @ z)]
 
 
 def _gradient(fit: Regression, design: Design, theta: Floats) -> Sums:

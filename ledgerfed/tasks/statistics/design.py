@@ -7,7 +7,7 @@ Rules:
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -23,7 +23,7 @@ from ledgerfed.tasks.statistics.rows import Rows, numbers_of
 from ledgerfed.tasks.statistics.terms import DesignColumn, design_columns, indicator, numeric_term
 from ledgerfed.tasks.statistics.variables import Codebook, find, range_from_zero, require_binary
 
-_TRANSFORMS: Final = {
+_TRANSFORMS: Final[Mapping[str, Callable[[Floats], Floats]]] = {
     "": np.positive,
     "log": np.log,
     "log1p": np.log1p,

@@ -83,7 +83,7 @@ def cox(z: Floats, time: Floats, event: Floats, theta: Floats) -> Derivatives:
     when = time_of[event > 0]
     share = (np.arange(len(when)) - np.searchsorted(when, when)) / np.bincount(when)[when]
     risk_sets = at_risk[when] - share[:, None] * tied[when]
-    hazard = np.bincount(when, 1 / risk_sets[:, 0], len(starts))
+    hazard = np.bincount(when, 1 / risk_sets[:, 0], len(starts)).astype(np.float64)
     spared = np.bincount(when, share / risk_sets[:, 0], len(starts))
     cumulative = _running_sums(hazard[::-1, None], -scales[::-1])[::-1, 0]
     expected = risk * (cumulative[time_of] - event * spared[time_of])

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from decimal import Decimal
 from fractions import Fraction
-from math import ceil, floor, isfinite
+from math import ceil, floor
 from numbers import Real
 from typing import Any, Final
 
@@ -110,11 +110,12 @@ def require_binary(variable: Variable, role: str) -> None:
 
 def millionths(number: object, what: str) -> Fraction:
     """Return a number as it was typed, times a million; InvalidValueError: `what` is no usable number."""
-    if isinstance(number, bool) or not isinstance(number, Real | Decimal):
+    if isinstance(number, bool) or not isinstance(number, int | float | np.integer | np.floating | Decimal):
         raise InvalidValueError(f"{what} takes numbers without quotes, got {number!r:.80}")
-    if not (abs(number) <= LARGEST // MILLION and isfinite(number)):
+    exact = Decimal(str(number))
+    if not exact.is_finite() or abs(exact) > LARGEST // MILLION:
         raise InvalidValueError(f"{what} takes finite numbers up to 1e30, got {number!r:.80}")
-    return Fraction(str(number)) * MILLION
+    return Fraction(exact) * MILLION
 
 
 def written(number: int | None) -> str:
