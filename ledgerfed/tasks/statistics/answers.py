@@ -11,6 +11,8 @@ from typing import Final
 
 import numpy as np
 
+from ledgerfed.consensus.totals.quantities import UNIT_BITS
+from ledgerfed.consensus.totals.statistics.newton import HELD_AT
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import (
     BINOMIAL,
@@ -28,10 +30,6 @@ from ledgerfed.tasks.statistics.counts import Sums, cell_sizes, event_windows, l
 from ledgerfed.tasks.statistics.design import Design, design_of, model_of
 from ledgerfed.tasks.statistics.planning import require_derivable
 from ledgerfed.tasks.statistics.rows import Rows
-
-_SCALE: Final = 1 << 64
-_LARGEST_MEAN: Final = 16
-"""A Poisson mean is held at so many times the outcome's largest value, which bounds a row's share."""
 
 
 class SiteAnswers:
@@ -61,7 +59,7 @@ class SiteAnswers:
             case Curves() as curves, "life":
                 return life_table(plan, curves, rows, numbers)
             case Regression() as fit, step if step in _FIT_STEPS:
-                reals = np.array([number / _SCALE for number in numbers])
+                reals = np.array([number / (1 << UNIT_BITS) for number in numbers])
                 return _FIT_STEPS[step](fit, self._design(ask.analysis, fit), reals)
         name = plan.analyses[ask.analysis].name
         raise InvalidValueError(f"the analysis {name!r} has no step {ask.step!r}; upgrade ledgerfed")
@@ -129,7 +127,7 @@ def _derivatives(fit: Regression, design: Design, theta: Floats) -> likelihoods.
     if fit.family == COX:
         return likelihoods.cox(design.z, design.outcome, design.y, theta)
     if fit.family == POISSON:
-        largest = _LARGEST_MEAN * fit.outcome.ceiling
+        largest = HELD_AT * fit.outcome.ceiling
         return likelihoods.poisson(design.z, design.y, theta, largest_mean=largest)
     family = likelihoods.binomial if fit.family == BINOMIAL else likelihoods.gaussian
     return family(design.z, design.y, theta)

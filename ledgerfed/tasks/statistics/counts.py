@@ -9,22 +9,19 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import pairwise
 from math import fsum
-from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ledgerfed.consensus.totals.statistics.cells import HISTOGRAM_BINS, windows
-from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Curves, Describe, Variable
+from ledgerfed.consensus.totals.statistics.cells import windows
+from ledgerfed.consensus.totals.statistics.curves import FATES
+from ledgerfed.protocol.analysis_plan import HISTOGRAM_BINS, MILLION, AnalysisPlan, Curves, Describe, Variable
 from ledgerfed.series.arrays import Booleans, Floats
 from ledgerfed.tasks.statistics.rows import Rows, numbers_of
 
 Sums = list[Sequence[float]]
 """A list of numbers for each quantity of an ask."""
 _Indices = NDArray[np.intp]
-_EVENT: Final = 0
-_CENSORED_EARLY: Final = 1
-_CENSORED_LATE: Final = 2
 
 
 def cell_sizes(plan: AnalysisPlan, table: Describe, rows: Rows) -> Sums:
@@ -71,14 +68,15 @@ def event_windows(plan: AnalysisPlan, curves: Curves, rows: Rows) -> Sums:
 def life_table(plan: AnalysisPlan, curves: Curves, rows: Rows, cuts: Sequence[int]) -> Sums:
     """Return the life table on the edges with the indices `cuts`, and the number of incomplete rows.
 
-    Each group and bin has its events, those censored up to its middle, and those censored later.
+    Each group and bin has its events, and those censored up to its middle, later within it, and at its end.
     """
     time, event, group = _followed(plan, curves, rows)
     edges = [curves.edges[cut] for cut in cuts]
     middles = np.array([(start + end) / (2 * MILLION) for start, end in pairwise(edges)])
     bins = _time_bins(time, edges)
-    fate = np.where(event, _EVENT, np.where(time <= middles[bins], _CENSORED_EARLY, _CENSORED_LATE))
-    counts = _counts(group, 3 * bins + fate, plan.groups(curves.by), 3 * len(middles))
+    ends = np.array([edge / MILLION for edge in edges[1:]])
+    fate = np.select([event, time <= middles[bins], time < ends[bins]], [0, 1, 2], 3)
+    counts = _counts(group, FATES * bins + fate, plan.groups(curves.by), FATES * len(ends))
     return [counts.ravel().tolist(), [len(rows) - len(time)]]
 
 
@@ -95,8 +93,7 @@ def _places(rows: Rows, variable: Variable) -> _Indices:
     values = rows.values[variable.name]
     if not variable.is_numeric:
         return np.nan_to_num(values, nan=len(variable.levels)).astype(np.intp)
-    start, scale = (variable.low or 0) * HISTOGRAM_BINS, MILLION * HISTOGRAM_BINS
-    inner = [(start + variable.span * edge) / scale for edge in range(1, HISTOGRAM_BINS)]
+    inner = [edge / MILLION for edge in variable.edges[1:-1]]
     bins = np.searchsorted(inner, numbers_of(values, variable), side="right")
     return np.where(np.isnan(values), HISTOGRAM_BINS, bins)
 

@@ -13,6 +13,8 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from math import isnan, nan
 
+import numpy as np
+
 from ledgerfed.modalities.labels import label
 from ledgerfed.tables.answers import answers_of
 
@@ -25,7 +27,7 @@ def level_of(text: str, levels: Sequence[str], number: float = nan, answer: floa
     ways = (
         [label(level) == label(text) for level in levels],
         [_plain(level) == _plain(text) for level in levels],
-        [number_of(level) == number for level in levels],
+        [_is_number(level, number) for level in levels],
         [meaning == answer for meaning in no_and_yes(levels)],
     )
     return next((matches.index(True) for matches in ways if sum(matches) == 1), None)
@@ -54,6 +56,12 @@ def number_of(level: str) -> float:
 def are_numbers(levels: Sequence[str]) -> bool:
     """Return whether every level spells a number."""
     return not any(isnan(number_of(level)) for level in levels)
+
+
+def _is_number(level: str, number: float) -> bool:
+    """Return whether a level is this number; a fraction may have been saved in single precision."""
+    meant = number_of(level)
+    return meant == number or (0 < meant % 1 < 1 and float(np.float32(meant)) == number)
 
 
 def _plain(text: str) -> str:

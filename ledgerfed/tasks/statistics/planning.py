@@ -11,6 +11,7 @@ from decimal import Context
 from numbers import Integral
 from typing import Any, Final
 
+from ledgerfed.consensus.totals.statistics.analyses import require_within_limits
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.analysis_plan import (
     BINOMIAL,
@@ -77,7 +78,7 @@ def make_plan(
     used = {name for table in describe for name in (*table.columns, table.by)}
     used |= {name for one in curves for name in (one.time, one.event, one.by)}
     used |= {name for fit in regressions for name in (*parse(fit.formula).columns, fit.event)}
-    return AnalysisPlan(
+    plan = AnalysisPlan(
         variables=tuple(variable for name, variable in codebook.items() if name in used),
         min_cell=_whole("min_cell", min_cell, MAX_MIN_CELL),
         rows_per_column=_whole("rows_per_column", rows_per_column, _MOST_ROWS_PER_COLUMN),
@@ -85,6 +86,8 @@ def make_plan(
         curves=tuple(curves),
         regressions=tuple(regressions),
     )
+    require_within_limits(plan)
+    return plan
 
 
 def require_derivable(plan: AnalysisPlan) -> None:
@@ -96,6 +99,7 @@ def require_derivable(plan: AnalysisPlan) -> None:
     Raises:
         InvalidValueError: it differs.
     """
+    require_within_limits(plan)
     codebook = {variable.name: variable for variable in plan.variables}
     for variable in plan.variables:
         require_consistent(variable)

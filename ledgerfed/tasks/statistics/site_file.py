@@ -16,7 +16,7 @@ from ledgerfed.modalities.source import find_name, open_source, source_of
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.tables.read import read_table, settings_beside
 from ledgerfed.tables.source import Source
-from ledgerfed.tables.table import UNNAMED, Kind, Table
+from ledgerfed.tables.table import Kind
 from ledgerfed.tasks.statistics.rows import Rows, rows_of
 
 _SECTION: Final = "statistics"
@@ -29,7 +29,7 @@ def read_rows(source: Source, plan: AnalysisPlan) -> Rows:
         NotFoundError: there is no such table, or it lacks a column of the plan.
         InvalidValueError: it is no table, or a cell is outside the codebook.
     """
-    table = _table(source)
+    table = read_table(source.place, source.query, sheet=source.sheet)
     settings, whose, unused = _settings(source)
     own = {
         variable.name: [variable.name, *(name for name, one in settings.items() if one.name == variable.name)]
@@ -44,15 +44,6 @@ def read_rows(source: Source, plan: AnalysisPlan) -> Rows:
     rows = rows_of(opened.frame, plan, place=opened.origin, doubts=opened.doubts)
     notes = (note for note in opened.notes if note not in unused_notes)
     return replace(rows, notes=(*unused, *notes, *rows.notes))
-
-
-def column_names(source: Source) -> list[str]:
-    """Return the names of a table's columns; it raises what `read_table` raises."""
-    return [name for name in _table(source).columns if not name.lower().startswith(UNNAMED)]
-
-
-def _table(source: Source) -> Table:
-    return read_table(source.place, source.query, sheet=source.sheet)
 
 
 def _settings(source: Source) -> tuple[ColumnSettings, str, tuple[str, ...]]:

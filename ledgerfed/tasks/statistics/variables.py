@@ -11,6 +11,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from ledgerfed.display.text import visible
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.labels import label, listed
 from ledgerfed.modalities.other_names import similar_name, toml_key
@@ -18,7 +19,7 @@ from ledgerfed.protocol.analysis_plan import LARGEST, MILLION, Variable
 from ledgerfed.tasks.statistics.levels import no_and_yes, number_of
 
 Codebook = Mapping[str, Variable]
-_KEYS: Final = ("range", "levels")
+_KEYS: Final = ("range", "levels", "skewed")
 _ENTRIES: Final = '{range = [LOW, HIGH]} or {levels = ["FIRST", "SECOND"]}'
 
 
@@ -40,8 +41,7 @@ def find(codebook: Codebook, name: str) -> Variable:
     similar = similar_name(name, codebook)
     other = "" if similar is None else f"write {similar!r} if that is meant, or "
     raise InvalidValueError(
-        f"the column {name!r} has no range or levels; {other}add under [columns]: "
-        f"{toml_key(name)} = {_ENTRIES}"
+        f"the column {name!r} has no range or levels; {other}add under [columns]: {_key(name)} = {_ENTRIES}"
     )
 
 
@@ -62,7 +62,7 @@ def require_levels(variable: Variable, role: str) -> None:
     if not variable.levels:
         raise InvalidValueError(
             f"{role} needs the levels of {variable.name!r}, which has only a range; list them under "
-            f'[columns]: {toml_key(variable.name)} = {{levels = ["FIRST", "SECOND"]}}'
+            f'[columns]: {_key(variable.name)} = {{levels = ["FIRST", "SECOND"]}}'
         )
 
 
@@ -71,7 +71,7 @@ def range_of(variable: Variable, role: str) -> tuple[int, int]:
     if variable.low is None or variable.high is None:
         raise InvalidValueError(
             f"{role} needs numbers, and {variable.name!r} has the levels {listed(variable.levels)}; choose "
-            f"another column, or give it a range: {toml_key(variable.name)} = {{range = [LOW, HIGH]}}"
+            f"another column, or give it a range: {_key(variable.name)} = {{range = [LOW, HIGH]}}"
         )
     return variable.low, variable.high
 
@@ -92,7 +92,7 @@ def require_binary(variable: Variable, role: str) -> None:
 
     That takes two levels, of which the second is the event, or a range with 0 and 1.
     """
-    key, levels = toml_key(variable.name), variable.levels
+    key, levels = _key(variable.name), variable.levels
     if no_and_yes(levels) == (1, 0):
         raise InvalidValueError(
             f"the second level is the event, and {variable.name!r} has the levels {listed(levels)}; "
@@ -145,13 +145,22 @@ def require_known(keys: Iterable[object], known: Collection[str], what: str) -> 
             raise InvalidValueError(f"{what} has no setting {key!r:.80}; it takes {', '.join(known)}")
 
 
+def _key(name: str) -> str:
+    return visible(toml_key(name))
+
+
 def _variable(name: str, entry: object) -> Variable:
     if not isinstance(entry, Mapping) or not entry.keys() & {"range", "levels"}:
         raise InvalidValueError(f"the column {name!r} takes {_ENTRIES}, got {entry!r:.80}")
     require_known(entry, _KEYS, f"the column {name!r}")
     levels = _levels(name, entry["levels"]) if "levels" in entry else ()
     low, high = _range(name, entry["range"]) if "range" in entry else (None, None)
-    variable = Variable(name, low, high, levels)
+    skewed = entry.get("skewed", False)
+    if not isinstance(skewed, bool) or (skewed and low is None):
+        raise InvalidValueError(
+            f"the column {name!r} has skewed = {skewed!r:.80}; write true beside a range, or leave it out"
+        )
+    variable = Variable(name, low, high, levels, skewed)
     require_consistent(variable)
     return variable
 

@@ -78,8 +78,20 @@ def test_what_is_outside_the_grammar_gets_one_line_with_a_remedy(text, said):
 
 @pytest.mark.parametrize(
     "place",
-    ["y ~ {}", "{} ~ x", "y ~ x + I({})", "y ~ C({})", "y ~ Q({})", "y ~ np.log({})", "y ~ x; {}"]
-    + ["y ~ C(a, Treatment({}))", "y ~ I(x ** {})", "y ~ x\n{}", "y ~ Q(f'{{{}}}')", 'y ~ Q("x" + {})'],
+    [
+        "y ~ {}",
+        "{} ~ x",
+        "y ~ x + I({})",
+        "y ~ C({})",
+        "y ~ Q({})",
+        "y ~ np.log({})",
+        "y ~ x; {}",
+        "y ~ C(a, Treatment({}))",
+        "y ~ I(x ** {})",
+        "y ~ x\n{}",
+        "y ~ Q(f'{{{}}}')",
+        'y ~ Q("x" + {})',
+    ],
 )
 def test_python_in_a_formula_is_refused_and_does_not_run(place, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

@@ -14,7 +14,7 @@ from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.rows import Rows, rows_of
-from ledgerfed.tasks.statistics.site_file import column_names, read_rows
+from ledgerfed.tasks.statistics.site_file import read_rows
 
 NAN = float("nan")
 NUMBER = {"range": [0, 2000]}
@@ -166,7 +166,6 @@ def test_every_kind_of_file_gives_the_same_rows(name, write, tmp_path):
     write(tmp_path / name)
     source = Source(str(tmp_path / name))
     np.testing.assert_array_equal([*read_rows(source, PLAN).values.values()], EXPECTED)
-    assert [name for name in column_names(source) if name != "index"] == [*FRAME]
 
 
 def test_a_query_gives_the_same_rows(tmp_path):

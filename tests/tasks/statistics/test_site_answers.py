@@ -5,8 +5,8 @@ import pandas as pd
 import pytest
 import statsmodels.api as sm
 import statsmodels.formula.api as smf
-from ledgerfed.consensus.totals.statistics.cells import windows
 
+from ledgerfed.consensus.totals.statistics.cells import windows
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.totals import Ask, Quantity
 from ledgerfed.tasks.statistics import likelihoods
@@ -210,6 +210,6 @@ def test_a_life_table_has_bins_that_end_with_their_edge():
     _, answer = site(frame, curves)
     spans = windows(3, aligned=False)
     assert answer("windows") == [[0] * len(spans) + [sum([2, 1, 1][start:end]) for start, end in spans]]
-    assert answer("life", [0, 1, 3], scale=1) == [[0] * 6 + [2, 1, 2, 2, 1, 1], [2]]
+    assert answer("life", [0, 1, 3], scale=1) == [[0] * 8 + [2, 1, 1, 1, 2, 1, 1, 0], [2]]
     with pytest.raises(InvalidValueError, match="has no step 'matrix'"):
         answer("matrix")
