@@ -1865,6 +1865,471 @@ def told_of_plan(config, run):
     yield "SKIPPED", LEFT_OPEN_OF_PLANS
 
 
+# --- statistics plans: from totals to tables; fits have 128 binary places --------------------------------
+
+FINE, MILLIONTH = 1 << 128, Fraction(1, 10**6)
+
+
+class Ended(Exception):  # noqa: N818 - an analysis's status is no error of the bundle
+    """An analysis has no result; the arguments are its status, and what that is about."""
+
+
+def ends_if(holds, status, about=""):
+    if holds:
+        raise Ended(status, about)
+
+
+def as_figure(value):
+    value = Fraction(value)
+    exponent = len(str(abs(value.numerator))) - len(str(value.denominator)) - 17
+    return f"{round(value / Fraction(10) ** exponent)}e{exponent}"
+
+
+def asked(step, quantities, numbers=()):
+    keyed = [dict(zip(("kind", "size", "bound"), one, strict=True)) for one in quantities]
+    return {"step": step, "quantities": keyed, "numbers": [str(number) for number in numbers]}
+
+
+def codebook_entry(plan, name):
+    return {variable["name"]: variable for variable in plan["variables"]}[name]
+
+
+def group_names(plan, column):
+    if column is None:
+        return [""]
+    return [f"{column} = {level}" for level in codebook_entry(plan, column)["levels"]]
+
+
+def windows_of(bins):
+    lengths = [n for n in range(1, bins + 1) if n == bins or n.bit_count() == 1]
+    return [(k * n, (k + 1) * n) for n in lengths for k in range(bins // n)]
+
+
+def passing_of(flags, candidates):
+    by_group = chunks(flags, len(candidates))
+    return [one for k, one in enumerate(candidates) if all(group[k] for group in by_group)]
+
+
+def cuts_of(flags, bins):
+    passing, found = passing_of(flags, windows_of(bins)), [0]
+    while ends := [end for start, end in passing if start >= found[-1]]:
+        found.append(min(ends))
+    return [*found[:-1], bins] if passing else []
+
+
+class DescribedColumn:
+    """A column of Table 1, once its flags have said which cells it has."""
+
+    def __init__(self, variable, flags):
+        self.name, self.is_numeric = variable["name"], variable["low"] is not None
+        if self.is_numeric:
+            low, high, cuts = int(variable["low"]), int(variable["high"]), cuts_of(flags, 32)
+            starts, places = cuts[:-1] if len(cuts) > 2 else [], 32
+            power, span = 3 if variable["skewed"] else 1, (high - low) * MILLIONTH
+            self.edges = [(low + (high - low) * j**power // 32**power) * MILLIONTH for j in cuts]
+            self.unit = 2 ** max(0, int(span).bit_length() - 26)
+            self.bound = -(-span // self.unit)
+        else:
+            places = len(variable["levels"])
+            starts = passing_of(flags, range(places))
+        self.cells = len(starts)
+        self.cell_of = [sum(start <= k for start in starts[1:]) for k in range(places) if starts]
+
+    def quantities(self, groups):
+        counts = [("count", groups * (self.cells + 1), 1)]
+        moments = [("real", groups, self.bound**power) for power in (1, 2) if self.is_numeric]
+        return counts + moments if self.cells else []
+
+    def table(self, totals, sizes):
+        table = {"name": self.name, "withheld": not self.cells, "cell_of": self.cell_of}
+        if not totals:
+            return table | {"counts": [], "missing": []}
+        lines = chunks(totals[0], self.cells + 1)
+        ends_if(min(totals[0]) < 0 or [sum(line) for line in lines] != sizes, "inconsistent")
+        lines.append([sum(line[k] for line in lines) for k in range(self.cells + 1)])
+        table |= {"counts": [[*line[:-1]] for line in lines], "missing": [line[-1] for line in lines]}
+        if self.is_numeric:
+            moments = ([Fraction(value, 1 << 64) for value in (*one, sum(one))] for one in totals[1:])
+            figures = zip(*map(self.figures, table["counts"], *moments), strict=True)
+            table |= zip(("mean", "variance", "quartiles"), map(list, figures), strict=True)
+        return table
+
+    def figures(self, counts, first, second):
+        n = sum(counts)
+        if n == 0:
+            return None, None, None
+        squares = self.unit**2 * max(Fraction(0), second - first**2 / n)
+        return (
+            as_figure(self.edges[0] + self.unit * first / n),
+            as_figure(squares / (n - 1)) if n > 1 else None,
+            [as_figure(self.quantile(counts, Fraction(k * n, 4))) for k in (1, 2, 3)],
+        )
+
+    def quantile(self, counts, rank):
+        cell = 0
+        while rank > counts[cell]:
+            rank, cell = rank - counts[cell], cell + 1
+        return self.edges[cell] + (self.edges[cell + 1] - self.edges[cell]) * rank / counts[cell]
+
+
+def table_one(plan, analysis, table):
+    names = group_names(plan, analysis["by"])
+    variables = [codebook_entry(plan, name) for name in analysis["columns"]]
+    places = [1] + [len(one["levels"]) if one["low"] is None else 63 for one in variables]
+    flags, _ = yield asked("cells", [("flag", len(names) * n, plan["min_cell"]) for n in places])
+    for name, is_raised in zip(names, flags[0], strict=True):
+        ends_if(not is_raised, "too-few", name)
+    columns = [*map(DescribedColumn, variables, flags[1:])]
+    wanted = [column.quantities(len(names)) for column in columns]
+    numbers = [number for column in columns for number in (column.cells, *column.cell_of)]
+    quantities = [("count", len(names) + 1, 1), *(one for own in wanted for one in own)]
+    ((*sizes, left_out), *totals), _ = yield asked("counts", quantities, numbers)
+    ends_if(min(sizes) < 0 or left_out < 0, "inconsistent")
+    rest = iter(totals)
+    shown = [one.table([next(rest) for _ in own], sizes) for one, own in zip(columns, wanted, strict=True)]
+    table.update(rows=sum(sizes), left_out=left_out, groups=[*sizes, sum(sizes)], columns=shown)
+
+
+def kaplan_meier(at_risk, cells):
+    """Return the figures of one group's survival, and of Greenwood's sum."""
+    survival, total, lists = Fraction(1), Fraction(0), ([], [])
+    for n, (d, early, late, _) in zip(at_risk, cells, strict=True):
+        exposed = n - early
+        if exposed == 0 or 32 * survival * (Fraction(d, max(1, exposed - late)) - Fraction(d, n)) > 1:
+            break
+        survival *= 1 - Fraction(d, exposed)
+        total += Fraction(d, exposed * (exposed - d)) if survival else 0
+        lists[0].append(as_figure(survival))
+        lists[1].append(as_figure(total) if survival else None)
+    return lists
+
+
+def log_rank(at_risk, lives):
+    free = len(lives) - 1
+    excess, variance = [0] * free, dict.fromkeys(upper_pairs(free), 0)
+    for k in range(len(lives[0])):
+        n = [rows[k] - life[k][1] for rows, life in zip(at_risk, lives, strict=True)]
+        d = [life[k][0] for life in lives]
+        if (whole := sum(n)) < 2:
+            continue
+        factor = Fraction(sum(d) * (whole - sum(d)), whole - 1)
+        for i, j in variance:
+            variance[i, j] += FINE * factor * Fraction(n[i], whole) * ((i == j) - Fraction(n[j], whole)) // 1
+        for i in range(free):
+            excess[i] += FINE * (d[i] - Fraction(sum(d) * n[i], whole)) // 1
+    inverse, failed = swept_inverse(variance, free)
+    if not free or failed is not None:
+        return None
+    return as_figure(Fraction(max(0, fine_dot(excess, fine_times(inverse, excess))), FINE))
+
+
+def survival_curves(plan, analysis, table):
+    names, bins = group_names(plan, analysis["by"]), len(analysis["edges"]) - 1
+    windows = len(windows_of(bins))
+    (flags,), _ = yield asked("windows", [("flag", len(names) * windows, plan["min_cell"])])
+    cuts = cuts_of(flags, bins)
+    for name, own in zip(names, chunks(flags, windows), strict=True):
+        ends_if(not cuts and not own[-1], "too-few", name)
+    size = 4 * len(names) * (len(cuts) - 1)
+    (counts, (left_out,)), _ = yield asked("life", [("count", size, 1), ("count", 1, 1)], cuts)
+    ends_if(min(counts) < 0 or left_out < 0, "inconsistent")
+    lives = chunks(chunks(counts, 4), len(cuts) - 1)
+    at_risk = [[*accumulate(map(sum, reversed(life)))][::-1] for life in lives]
+    survival, greenwood = map(list, zip(*map(kaplan_meier, at_risk, lives), strict=True))
+    table.update(
+        rows=sum(counts),
+        left_out=left_out,
+        edges=[as_figure(int(analysis["edges"][cut]) * MILLIONTH) for cut in cuts],
+        at_risk=at_risk,
+        events=[[cell[0] for cell in life] for life in lives],
+        censored=[[sum(cell[1:]) for cell in life] for life in lives],
+        survival=survival,
+        greenwood=greenwood,
+        chi2=log_rank(at_risk, lives),
+    )
+
+
+def upper_pairs(d):
+    return [(i, j) for i in range(d) for j in range(i, d)]
+
+
+def fine_triangle(totals, d):
+    """Return a symmetric matrix as its upper triangle: a mapping from (i, j) with i <= j."""
+    return {pair: total << 64 for pair, total in zip(upper_pairs(d), totals, strict=True)}
+
+
+def line_of(matrix, k, d):
+    return [matrix[i, k] for i in range(k)] + [matrix[k, j] for j in range(k, d)]
+
+
+def fine_dot(left, right):
+    return dot(left, right) // FINE
+
+
+def fine_times(matrix, vector):
+    return [fine_dot(line_of(matrix, k, len(vector)), vector) for k in range(len(vector))]
+
+
+def fine_root(value):
+    return isqrt(value * FINE) if value > 0 else 0
+
+
+def floor_of(squares):
+    return max(FINE // 2**24, squares // 2**36)
+
+
+def swept_inverse(matrix, d):
+    """Return the inverse of the first d rows and None, or None and the column because of which it fails."""
+    floors, now = [floor_of(matrix[j, j]) for j in range(d)], {pair: matrix[pair] for pair in upper_pairs(d)}
+    for k in range(d):
+        line = line_of(now, k, d)
+        if (pivot := line[k]) <= floors[k]:
+            return None, k
+        line[k] = -FINE
+        for (i, j), value in now.items():
+            is_crossed = k in (i, j)
+            now[i, j] = line[i + j - k] * FINE // pivot if is_crossed else value - line[i] * line[j] // pivot
+    for j in reversed(range(d)):
+        if now[j, j] >= 0 or -now[j, j] * floors[j] >= FINE**2:
+            return None, j
+    return {pair: -value for pair, value in now.items()}, None
+
+
+def bfgs(inverse, s, y):
+    if (c := fine_dot(y, s)) <= 0:
+        return inverse
+    h = fine_times(inverse, y)
+    a = FINE + fine_dot(y, h) * FINE // c
+    return {
+        (i, j): value + (a * s[i] * s[j] // FINE - s[i] * h[j] - h[i] * s[j]) // c
+        for (i, j), value in inverse.items()
+    }
+
+
+class Regressed:
+    """One regression. Its point is `theta`, `gradient` and `inverse`; it writes into `table` as it goes."""
+
+    def __init__(self, plan, analysis, table):
+        self.plan, self.analysis, self.table = plan, analysis, table
+        self.family, self.terms, self.d = analysis["family"], analysis["terms"], len(analysis["terms"])
+        self.names, self.r = [term["name"] for term in self.terms], isqrt(self.d) + 1
+        self.most = max(1, -(-int(analysis["outcome"]["high"]) // 10**6))
+        self.theta, self.gradient, self.inverse, self.units = [0] * self.d, None, None, None
+        self.is_exact, self.dispersion, self.events = False, FINE, None
+        table.update(family=self.family, terms=self.names, sums=0, matrices=0)
+
+    def ask(self, step, quantities, numbers=()):
+        self.table["sums"] += 1
+        self.table["matrices"] += step in ("products", "start", "matrix")
+        return (yield asked(step, quantities, [number >> 64 for number in numbers]))
+
+    def derivatives(self, step, theta, term=0):
+        """Return the gradient at `theta`, and the further totals of a `matrix`."""
+        ends_if(any(abs(value) >= FINE * 2**32 for value in theta), "no-convergence", self.names[term])
+        d, r, entries = self.d, self.r, len(upper_pairs(self.d))
+        quantities = {
+            "binomial": [("real", d, r), ("real", entries, d)],
+            "poisson": [
+                ("real", d, 17 * self.most * r),
+                ("real", entries, 16 * self.most * d),
+                ("flag", 1, 1),
+            ],
+            "cox": [("real", d, 2 * r), ("real", entries, d), ("count", 1, 1)],
+        }[self.family]
+        (gradient, *more), _ = yield from self.ask(step, quantities[: 3 if step == "matrix" else 1], theta)
+        return [total << 64 for total in gradient], more
+
+    def invert(self, matrix):
+        self.inverse, failed = swept_inverse(matrix, self.d)
+        if failed is not None:
+            raise Ended("collinear" if self.table["sums"] == 2 else "no-convergence", self.names[failed])
+
+    def settle(self, theta, gradient, more):
+        """Take the point of a `matrix`."""
+        self.invert(fine_triangle(more[0], self.d))
+        self.theta, self.gradient = theta, gradient
+        self.is_exact = self.table["sums"] > 2 and not (self.family == "poisson" and more[1][0])
+
+    def step(self):
+        """Return the step, its decrement, reach and move as fractions, and its term."""
+        s = fine_times(self.inverse, self.gradient)
+        moves = [abs(s[j]) * self.units[j] // FINE for j in range(self.d)]
+        term = max(range(self.d), key=moves.__getitem__)
+        sizes = fine_dot(self.gradient, s), sum(map(abs, s)), moves[term]
+        return s, *(Fraction(size, FINE) for size in sizes), term
+
+    def set_units(self, variances):
+        pairs = zip(self.terms, variances, strict=True)
+        self.units = [FINE if term["is_indicator"] else fine_root(variance) for term, variance in pairs]
+
+    def steps(self):
+        guards, d = self.analysis["guards"], self.d
+        flags = [("flag", len(guards), max(1, self.plan["min_cell"]))] if guards else []
+        values, _ = yield from self.ask("guards", [*flags, ("count", 2, 1)])
+        n, left_out = values[-1]
+        ends_if(n < 0 or left_out < 0, "inconsistent")
+        self.table.update(rows=n, left_out=left_out)
+        for k, guard in enumerate(guards):
+            ends_if(not values[0][k], "too-few", guard)
+        ends_if(n <= d or n < self.plan["rows_per_column"] * d, "too-many-columns")
+        yield from self.begin_cox() if self.family == "cox" else self.begin_glm(n)
+        if self.family != "gaussian":
+            yield from self.climb()
+        yield from self.close()
+
+    def begin_cox(self):
+        gradient, more = yield from self.derivatives("matrix", self.theta)
+        self.events = more[1][0]
+        ends_if(self.events < 1, "inconsistent")
+        self.settle(self.theta, gradient, more)
+        information = fine_triangle(more[0], self.d)
+        self.set_units(information[j, j] // self.events for j in range(self.d))
+
+    def begin_glm(self, n):
+        d, is_poisson = self.d, self.family == "poisson"
+        (totals,), _ = yield from self.ask("products", [("real", len(upper_pairs(d + 1)), d + 1)])
+        products = fine_triangle(totals, d + 1)
+        self.invert(products)
+        q = [products[j, d] * (self.most if is_poisson else 1) for j in range(d)]
+        if self.family == "gaussian":
+            self.theta = fine_times(self.inverse, q)
+            rest = products[d, d] - fine_dot(self.theta, q)
+            ends_if(rest <= floor_of(products[d, d]), "collinear", self.analysis["outcome"]["name"])
+            self.dispersion = rest // (n - d)
+            return
+        self.events = e = (2 * q[0] + FINE) // (2 * FINE)
+        others = n if is_poisson else n - e
+        ends_if(e < 1 or e > LARGEST or others < 1, "inconsistent")
+        self.theta[0] = (ln(e * U) - ln(others * U)) * (FINE // U)
+        self.gradient = [q[j] - products[0, j] * e // n for j in range(d)]
+        self.inverse = {pair: value * n**2 // (e * others) for pair, value in self.inverse.items()}
+        self.set_units(products[j, j] // n - (products[0, j] // n) ** 2 // FINE for j in range(d))
+        self.units[0] = 0
+        _, decrement, _, move, _ = self.step()
+        if is_poisson and (2 * move > 1 or (8 * move > 1 and decrement > n)):
+            yield from self.begin_again(min(e * FINE // (10 * n), self.most * FINE))
+
+    def begin_again(self, added):
+        d, twice = self.d, 2 * self.most
+        vector = ("real", d, twice * (self.most.bit_length() + 2) * self.r)
+        (right, left), _ = yield from self.ask(
+            "start", [vector, ("real", len(upper_pairs(d)), twice * d)], [added]
+        )
+        self.invert(fine_triangle(left, d))
+        theta = fine_times(self.inverse, [total << 64 for total in right])
+        self.settle(theta, *(yield from self.derivatives("matrix", theta)))
+
+    def climb(self):
+        plateaus, before = 0, None
+        while True:
+            t, (s, decrement, reach, move, term) = self.table["sums"], self.step()
+            is_short = reach * 2**6 < 1 and decrement * reach**2 * 2**14 < 1
+            if self.is_exact and (is_short or (move * 2**8 < 1 and decrement * 2**11 < 1)):
+                break
+            plateaus = plateaus + 1 if self.is_exact and 2 * move >= 1 and 4 * decrement < 1 else 0
+            ends_if(plateaus == 2, "separation", self.names[term])
+            if t == 9:
+                is_rough = self.is_exact and decrement < 1 and 8 * move < 1
+                grows = 2 * move >= 1 and dot(self.gradient, before) >= 0
+                ends_if(not is_rough, "separation" if grows else "no-convergence", self.names[term])
+                self.table.update(status="rough", about=self.names[term])
+                break
+            is_near = reach * 2**5 < 1 or (move * 2**7 < 1 and decrement * 2**9 < 1)
+            is_far = move * 2**t > 8 or t >= 7 or (t == 6 and 4 * decrement > 1)
+            has_matrix = is_near or (is_far and (t > 2 or self.family == "cox"))
+            divisor = 1 + move if (t, self.family) == (2, "cox") else max(1, move / 2)
+            yield from self.go([value // divisor for value in s], has_matrix, term)
+            before = s
+        self.theta = [*map(sum, zip(self.theta, s, strict=True))]
+
+    def go(self, x, has_matrix, term):
+        theta = [*map(sum, zip(self.theta, x, strict=True))]
+        gradient, more = yield from self.derivatives("matrix" if has_matrix else "gradient", theta, term)
+        a, b = fine_dot(self.gradient, x), -fine_dot(gradient, x)
+        if 0 < a < b and self.table["sums"] <= 7:
+            share = max(FINE // 4, a * FINE // (a + b))
+            shorter = [value * share // FINE for value in x]
+            yield from self.go(shorter, has_matrix or self.table["sums"] == 7, term)
+        elif has_matrix:
+            self.settle(theta, gradient, more)
+        else:
+            self.inverse = bfgs(self.inverse, x, [self.gradient[j] - gradient[j] for j in range(self.d)])
+            self.theta, self.gradient, self.is_exact = theta, gradient, False
+
+    def close(self):
+        d, numbers = self.d, [*self.theta]
+        slopes = range(self.family != "cox", d)
+        for j in slopes:
+            error = isqrt(self.dispersion * self.inverse[j, j]) or 1
+            numbers += [value * FINE // error for value in line_of(self.inverse, j, d)]
+        (totals,), votes = yield from self.ask("pull", [("pull", len(slopes), 1)], numbers)
+        lines, centre = self.to_user_units()
+        params = [sum(w * self.theta[k] for k, w in line.items()) / FINE for line in lines]
+        params[0] += centre
+        covariance = (
+            sum(
+                v * w * self.inverse[min(k, m), max(k, m)]
+                for k, v in lines[i].items()
+                for m, w in lines[j].items()
+            )
+            for i, j in upper_pairs(d)
+        )
+        self.table.update(
+            params=[*map(as_figure, params)],
+            covariance=[as_figure(value * self.dispersion / FINE**2) for value in covariance],
+            events=self.events,
+            pulls=[own[0] if own else 0 for own in votes],
+            unexplained=as_figure(Fraction(max(max(totals), -min(totals)), 1 << 64)),
+        )
+
+    def to_user_units(self):
+        """Return the rows of L, each without its zeros, and what is added to the first coefficient."""
+
+        def half_and_middle(term):
+            low, high = int(term["low"]) * MILLIONTH, int(term["high"]) * MILLIONTH
+            return (Fraction(1), 0) if term["is_indicator"] else ((high - low) / 2, (high + low) / 2)
+
+        factor, centre = half_and_middle(self.analysis["outcome"]) if self.family == "gaussian" else (1, 0)
+        lines = []
+        for j, (half, middle) in enumerate(map(half_and_middle, self.terms)):
+            lines.append({j: factor / half})
+            if j and self.family != "cox":
+                lines[0][j] = -factor * Fraction(middle * FINE // half, FINE)
+        return lines, centre
+
+
+def analyses_of(plan):
+    """Return each analysis with its kind, and the function that gives its steps."""
+    return [
+        *((one, "describe", table_one) for one in plan["describe"]),
+        *((one, "kaplan_meier", survival_curves) for one in plan["curves"]),
+        *(
+            (one, "cox" if one["family"] == "cox" else "glm", lambda *given: Regressed(*given).steps())
+            for one in plan["regressions"]
+        ),
+    ]
+
+
+def running_tables(plan):
+    return [{"name": one["name"], "kind": kind, "status": "running"} for one, kind, _ in analyses_of(plan)]
+
+
+def statistics_steps(plan):
+    def to_its_end(k, analysis, kind, steps_of):
+        table = {"name": analysis["name"], "kind": kind, "status": "done", "about": ""}
+        table.update(rows=None, left_out=None)
+        steps, reply = steps_of(plan, analysis, table), None
+        try:
+            while True:
+                reply = yield {"analysis": k} | steps.send(reply)
+        except StopIteration:
+            return table
+        except Ended as end:
+            return table | dict(zip(("status", "about"), end.args, strict=True))
+
+    return [to_its_end(k, *analysis) for k, analysis in enumerate(analyses_of(plan))]
+
+
 # --- outcomes, and the whole bundle ----------------------------------------------------------------------
 
 

@@ -50,7 +50,7 @@ class _Bin:
 def curve_steps(plan: AnalysisPlan, analysis: Curves, index: int) -> Steps:
     """Ask for `windows` and `life`, and return the table."""
     groups, bins = plan.groups(analysis.by), len(analysis.edges) - 1
-    candidates = windows(bins, aligned=False)
+    candidates = windows(bins)
     reply = yield Ask(index, "windows", (Quantity(FLAG, groups * len(candidates), plan.min_cell),))
     found = cuts(candidates, passing_in_all(reply.values[0], groups), bins)
     if not found:

@@ -33,7 +33,7 @@ from ledgerfed.consensus.totals.steps import Steps
 from ledgerfed.protocol.analysis_plan import HISTOGRAM_BINS, MILLION, AnalysisPlan, Describe, Variable
 from ledgerfed.protocol.totals import COUNT, FLAG, REAL, Ask, Quantity
 
-_WINDOWS: Final = windows(HISTOGRAM_BINS, aligned=True)
+_WINDOWS: Final = windows(HISTOGRAM_BINS)
 
 
 def describe_steps(plan: AnalysisPlan, analysis: Describe, index: int) -> Steps:

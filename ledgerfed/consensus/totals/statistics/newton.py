@@ -144,7 +144,7 @@ class Search:
         while True:
             step = step_from(point, units)
             theta = _moved(point.theta, step.change)
-            is_first = self.matrices == 1 and point.is_exact
+            is_first = self.sums == 2
             if point.is_exact and step.is_negligible and not is_first:
                 return Found(DONE, theta=theta, inverse=point.inverse)
             is_on_a_plateau = point.is_exact and step.is_on_a_plateau and not is_first
