@@ -4,6 +4,7 @@
 
     fed = lf.simulate(df, h=7)           # every series of a table a member, on this machine
     fed = lf.simulate_risk(outcomes, modalities={"labs": labs}, member_col="hospital")
+    study = lf.simulate_statistics(df, member_col="hospital")   # Table 1, curves, GLM, Cox
     fed = lf.simulate_network(clients, rounds=10)   # Flower clients, or PyTorch modules
     member = lf.open("ledgerfed-node")   # what a member of a real federation gets from its node
 
@@ -28,6 +29,7 @@ _HOME = {
     "Basis": "exchange.Basis",
     "ChannelTerm": "exchange.ChannelTerm",
     "ConfigurationError": "errors.ConfigurationError",
+    "Description": "tasks.statistics.results.Description",
     "Design": "exchange.Design",
     "Family": "models.Family",
     "FederationConfig": "compat.python.configuration.FederationConfig",
@@ -48,11 +50,14 @@ _HOME = {
     "NotFoundError": "errors.NotFoundError",
     "Panel": "series.Panel",
     "Ports": "node.Ports",
+    "RegressionResult": "tasks.statistics.results.RegressionResult",
     "RiskMember": "tasks.risk.member.RiskMember",
     "RiskSimulation": "tasks.risk.simulation.simulate.RiskSimulation",
     "RoundInput": "consensus.RoundInput",
     "RiskTransformerSimulation": "tasks.transformer.simulation.risk.RiskTransformerSimulation",
     "Simulation": "tasks.forecast.simulation.trained_federation.Simulation",
+    "Study": "tasks.statistics.study.Study",
+    "SurvivalCurves": "tasks.statistics.results.SurvivalCurves",
     "TorchClient": "neural.torch_client.TorchClient",
     "TrustInputs": "audit.TrustInputs",
     "Windows": "protocol.configuration.Windows",
@@ -74,6 +79,7 @@ _HOME = {
     "simulate_network": "tasks.network.simulation.simulate.simulate_network",
     "simulate_risk": "tasks.risk.simulation.simulate.simulate_risk",
     "simulate_risk_transformer": "tasks.transformer.simulation.risk.simulate_risk_transformer",
+    "simulate_statistics": "tasks.statistics.study.simulate_statistics",
     "split": "series.split",
     "up": "commands.functions.up",
     "verify_bundle": "audit.verify_bundle",

@@ -29,6 +29,8 @@ from ledgerfed.tasks.network.member import NetworkMember
 from ledgerfed.tasks.network.simulation.simulate import NetworkSimulation, simulate_network
 from ledgerfed.tasks.risk.member import RiskMember
 from ledgerfed.tasks.risk.simulation.simulate import RiskSimulation, simulate_risk
+from ledgerfed.tasks.statistics.results import Description, RegressionResult, SurvivalCurves
+from ledgerfed.tasks.statistics.study import Study, simulate_statistics
 from ledgerfed.tasks.transformer.simulation.risk import RiskTransformerSimulation, simulate_risk_transformer
 
 __all__ = [
@@ -36,6 +38,7 @@ __all__ = [
     "Basis",
     "ChannelTerm",
     "ConfigurationError",
+    "Description",
     "Design",
     "Family",
     "FederationConfig",
@@ -56,11 +59,14 @@ __all__ = [
     "NotFoundError",
     "Panel",
     "Ports",
+    "RegressionResult",
     "RiskMember",
     "RiskSimulation",
     "RiskTransformerSimulation",
     "RoundInput",
     "Simulation",
+    "Study",
+    "SurvivalCurves",
     "TorchClient",
     "TrustInputs",
     "Windows",
@@ -77,6 +83,7 @@ __all__ = [
     "simulate_network",
     "simulate_risk",
     "simulate_risk_transformer",
+    "simulate_statistics",
     "split",
     "verify_bundle",
     "write_bundle",

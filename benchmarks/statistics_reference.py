@@ -1,0 +1,112 @@
+"""Generated sites, and how far a study's results are from those of statsmodels and pandas on the pooled rows."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+import pandas as pd
+import patsy
+import statsmodels.api as sm
+import statsmodels.formula.api as smf
+from scipy.special import expit
+from statsmodels.duration.survfunc import SurvfuncRight
+
+import ledgerfed as lf
+
+FAMILIES = {"gaussian": sm.families.Gaussian, "binomial": sm.families.Binomial, "poisson": sm.families.Poisson}
+QUARTILES = {"q25": 0.25, "median": 0.5, "q75": 0.75}
+
+
+def generated(sizes: Sequence[int], seed: int = 0, *, missing: float = 0.0) -> pd.DataFrame:
+    """Return a trial's rows; hospitals differ in their patients' ages and in their baseline risk.
+
+    `time` is in whole days, so it has ties. `crp` is skewed, and lacks the share `missing` of its values.
+    """
+    rng = np.random.default_rng(seed)
+    site = np.repeat(np.arange(len(sizes)), sizes)
+    n = len(site)
+    age = np.rint(rng.normal(62 + rng.normal(0, 3, len(sizes))[site], 11)).clip(18, 99)
+    treated, stage = rng.random(n) < 0.5, rng.choice(3, n, p=[0.45, 0.35, 0.2])
+    crp = np.round(np.exp(rng.normal(1.6, 1.0, n)), 1) + 0.1
+    effects = rng.uniform(-0.5, 0.5, 4)
+    score = np.column_stack([(age - 62) / 11, treated, stage - 1, np.log(crp) - 1.6]) @ effects
+    death = rng.exponential(400 * np.exp(-score - rng.normal(0, 0.3, len(sizes))[site]))
+    seen = np.minimum(rng.exponential(1500, n), 365)
+    return pd.DataFrame(
+        {
+            "hospital": [f"hospital {k + 1:02}" for k in site],
+            "age": age.astype(int),
+            "sex": rng.choice(["female", "male"], n),
+            "arm": np.where(treated, "treated", "control"),
+            "stage": stage + 1,
+            "crp": np.where(rng.random(n) < missing, np.nan, crp),
+            "time": np.ceil(np.minimum(death, seen)),
+            "dead": (death <= seen).astype(int),
+            "relapse": (rng.random(n) < expit(score - 0.5)).astype(int),
+            "visits": rng.poisson(np.exp(0.7 + score / 2)),
+            "pressure": np.round(130 + 10 * score + rng.normal(0, 12, n), 1),
+        }
+    )
+
+
+def pooled_glm(rows: pd.DataFrame, formula: str, family: str) -> tuple[pd.Series, pd.Series]:
+    """Return statsmodels' coefficients and standard errors."""
+    fit = smf.glm(formula, rows, family=FAMILIES[family]()).fit(tol=1e-12)
+    return fit.params, fit.bse
+
+
+def pooled_cox(rows: pd.DataFrame, formula: str, event: str, strata: str) -> tuple[pd.Series, pd.Series]:
+    """Return statsmodels' coefficients and standard errors, stratified and with Efron's ties."""
+    time, design = patsy.dmatrices(formula, rows.dropna(subset=event), return_type="dataframe")
+    design, used = design.drop(columns="Intercept"), rows.loc[design.index]
+    model = sm.PHReg(
+        time.to_numpy().ravel(),
+        (design - design.mean()).to_numpy(),
+        status=used[event].to_numpy(),
+        strata=used[strata].factorize()[0],
+        ties="efron",
+    )
+    fit = model.fit()
+    return pd.Series(fit.params, design.columns), pd.Series(fit.bse, design.columns)
+
+
+def fit_errors(fit: lf.RegressionResult, pooled: tuple[pd.Series, pd.Series]) -> tuple[float, float]:
+    """Return the largest error of a coefficient in standard errors, and the relative one of a standard error."""
+    params, bse = pooled
+    if sorted(fit.params.index) != sorted(params.index):
+        raise AssertionError(f"the terms are {[*fit.params.index]}, and statsmodels has {[*params.index]}")
+    return ((fit.params - params) / bse).abs().max(skipna=False), (fit.bse / bse - 1).abs().max(skipna=False)
+
+
+def curve_error(curves: lf.SurvivalCurves, rows: pd.DataFrame, time: str, event: str, by: str | None) -> float:
+    """Return the largest distance from the exact Kaplan-Meier estimate, at the ends of the bins."""
+    rows = rows.dropna(subset=[time, event])
+    errors = []
+    for group, shown in curves.table.dropna(subset="survival").groupby("group"):
+        own = rows if by is None else rows[rows[by].astype(str) == group]
+        exact = SurvfuncRight(own[time].to_numpy(), own[event].to_numpy())
+        at_ends = np.r_[1.0, exact.surv_prob][np.searchsorted(exact.surv_times, shown["time"], side="right")]
+        errors.append(np.abs(at_ends - shown["survival"]).max())
+    return max(errors)
+
+
+def table_errors(table: lf.Description, rows: pd.DataFrame, by: str) -> pd.DataFrame:
+    """Return the errors of each row of Table 1: absolute ones of counts, and the others in SDs."""
+    rows = rows.dropna(subset=by)
+    groups = {str(name): own for name, own in rows.groupby(by)}
+    errors = []
+    for shown in table.table.to_dict("records"):
+        values = groups.get(shown["group"], rows)[shown["column"]]
+        known = values.dropna()
+        found = {"column": shown["column"], "missing": abs(shown["missing"] - values.isna().sum())}
+        if pd.isna(shown["level"]):
+            quartile = max(abs(shown[name] - known.quantile(q)) for name, q in QUARTILES.items())
+            found |= {"count": abs(shown["count"] - len(known)), "quartile_in_units": quartile}
+            off = {"mean": shown["mean"] - known.mean(), "sd": shown["sd"] - known.std(), "quartile": quartile}
+            found |= {name: abs(error) / known.std() for name, error in off.items()}
+        else:
+            merged = shown["level"].split(" + ")
+            found |= {"count": abs(shown["count"] - known.astype(str).isin(merged).sum())}
+        errors.append(found)
+    return pd.DataFrame(errors)

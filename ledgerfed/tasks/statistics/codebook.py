@@ -1,0 +1,220 @@
+"""The codebook of a simulation: ranges and levels from the pooled frame, where `columns=` gives none.
+
+Real nodes copy theirs from the study's protocol, since nobody has the pooled rows.
+
+Rules:
+- text, truth values and categories have levels: in a categorical's own order, and else sorted. So do numbers
+  under `by` and `C()`, and in Table 1 those that are all 0 or 1. Levels are spelled as statsmodels does;
+- other numbers have a range, rounded outwards to one significant digit of its length; times and counts
+  start at 0, and a range under a logarithm stays within its domain;
+- an event is 0 or 1, or says yes or no. Which of two other words is the event is never guessed.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from decimal import ROUND_CEILING, ROUND_FLOOR, Decimal
+from enum import Enum, auto
+from typing import Any, Final
+
+import narwhals as nw
+import numpy as np
+import pandas as pd
+from numpy.typing import NDArray
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, MAX_LEVELS, POISSON
+from ledgerfed.series.arrays import Floats
+from ledgerfed.tables.answers import answers_of
+from ledgerfed.tables.keys import distinct
+from ledgerfed.tasks.statistics.formula import CATEGORY, parse
+
+_FINEST: Final = -6
+"""The exponent of the finest step of a range: a plan has it in millionths."""
+_NAMED: Final = 4
+_SKEWED: Final = 1 / 6
+"""A column is skewed if its median lies within this first share of its range."""
+
+
+class Use(Enum):
+    """What an analysis takes a column for."""
+
+    DESCRIBED = auto()
+    AS_IT_IS = auto()
+    CATEGORY = auto()
+    EVENT = auto()
+    NUMBER = auto()
+    FROM_ZERO = auto()
+    POSITIVE = auto()
+    ABOVE_MINUS_ONE = auto()
+
+
+_BY_TRANSFORM: Final = {"": Use.AS_IT_IS, CATEGORY: Use.CATEGORY, "log": Use.POSITIVE, "log1p": Use.ABOVE_MINUS_ONE}
+_BY_FAMILY: Final = {BINOMIAL: Use.EVENT, POISSON: Use.FROM_ZERO, COX: Use.FROM_ZERO}
+_OF_NUMBERS: Final = {Use.NUMBER, Use.FROM_ZERO, Use.POSITIVE, Use.ABOVE_MINUS_ONE}
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Column:
+    """A column of the pooled frame.
+
+    `cells` are float64 with NaN if it holds numbers, and else its own values with None; `values` are the
+    different ones that are not missing, in the order of its levels.
+    """
+
+    name: str
+    cells: NDArray[Any]
+    values: list[Any]
+
+    @property
+    def holds_numbers(self) -> bool:
+        """Whether its type is numeric; truth values and categories are not."""
+        return self.cells.dtype == np.float64
+
+    @property
+    def is_binary(self) -> bool:
+        """Whether it holds nothing but 0 and 1, or truth values."""
+        return all(value in (0, 1) for value in self.values)
+
+
+def column_of(series: nw.Series[Any]) -> Column:
+    """Return a frame's column; InvalidValueError: it has no value, or holds dates or durations."""
+    if series.dtype.is_temporal() or series.dtype.is_nested():
+        raise InvalidValueError(
+            f"the column {series.name!r} holds {series.dtype}; give numbers or text, such as the days since entry"
+        )
+    codes, found = distinct(series)
+    own = [None if is_missing(value) else value for value in found]
+    values = _in_order(series, [value for value in own if value is not None])
+    if not values:
+        raise InvalidValueError(f"the column {series.name!r} is empty in every row; leave it out")
+    is_category = series.dtype in (nw.Categorical, nw.Enum)
+    if is_category or not all(map(_is_number, values)):
+        return Column(series.name, np.fromiter(own, object, len(own))[codes], values)
+    return Column(series.name, np.array(own, np.float64)[codes], values)
+
+
+def uses_in(analysis: Mapping[str, Any]) -> dict[str, set[Use]]:
+    """Return what an analysis, as `planning` takes it, uses each of its columns for."""
+    uses = defaultdict(set)
+    for name in analysis.get("columns", ()):
+        uses[_name("each of columns", name)].add(Use.DESCRIBED)
+    if "formula" in analysis:
+        formula = parse(analysis["formula"])
+        usual = _BY_FAMILY.get(str(analysis.get("family", COX)), Use.NUMBER)
+        outcome = formula.outcome
+        uses[outcome.column].add(_BY_TRANSFORM.get(outcome.transform, usual) if outcome.transform else usual)
+        for factor in formula.factors:
+            uses[factor.column].add(_BY_TRANSFORM.get(factor.transform, Use.NUMBER))
+    for key, use in (("time", Use.FROM_ZERO), ("event", Use.EVENT), ("by", Use.CATEGORY)):
+        if key in analysis:
+            uses[_name(key, analysis[key])].add(use)
+    return dict(uses)
+
+
+def entry_of(column: Column, uses: Collection[Use]) -> dict[str, Any]:
+    """Return a column's entry in the codebook; InvalidValueError: its values do not suit these uses."""
+    if Use.EVENT in uses:
+        _require_events(column)
+        return {"range": [0, 1]}
+    needs_numbers = not _OF_NUMBERS.isdisjoint(uses)
+    if not column.holds_numbers:
+        if needs_numbers and not column.is_binary:
+            raise InvalidValueError(
+                f"the column {column.name!r} holds {_some(column.values)}, where the analysis needs numbers; "
+                "convert it, or choose another column"
+            )
+        return {"range": [0, 1]} if needs_numbers else _levels(column)
+    has_levels = Use.CATEGORY in uses or (Use.DESCRIBED in uses and column.is_binary)
+    has_range = needs_numbers or Use.AS_IT_IS in uses or not has_levels
+    return (_range(column, uses) if has_range else {}) | (_levels(column) if has_levels else {})
+
+
+def _name(what: str, name: object) -> str:
+    if not isinstance(name, str):
+        raise InvalidValueError(f'{what} is the name of one column, such as "age"; got {name!r:.80}')
+    return name
+
+
+def _levels(column: Column) -> dict[str, Any]:
+    if len(column.values) > MAX_LEVELS:
+        raise InvalidValueError(
+            f"the column {column.name!r} has {len(column.values)} different values, such as "
+            f"{_some(column.values)}, and a category has at most {MAX_LEVELS}; merge them, or if they "
+            "are numbers, use them as such"
+        )
+    return {"levels": [*map(str, column.values)]}
+
+
+def _range(column: Column, uses: Collection[Use]) -> dict[str, Any]:
+    """Return the range of the finite values; reading the rows refuses the others."""
+    finite: Floats = column.cells[np.isfinite(column.cells)]
+    ends = (finite.min(), finite.max()) if finite.size else (0, 1)
+    least, most = (Decimal(repr(float(end))) for end in ends)
+    if Use.FROM_ZERO in uses:
+        if least < 0:
+            raise InvalidValueError(
+                f"the column {column.name!r} holds {least:g}, and times and counts are never negative; "
+                "correct the value, or empty the cell"
+            )
+        least = Decimal(0)
+    length = most - least or abs(most) or Decimal(1)
+    if length.adjusted() < _FINEST + 2:
+        raise InvalidValueError(
+            f"the values of {column.name!r} span only {length:.3g}, and a range is kept in millionths; "
+            "give the column in a smaller unit"
+        )
+    low, high = _rounded(least, length, ROUND_FLOOR), _rounded(most, length, ROUND_CEILING)
+    for use, edge in ((Use.ABOVE_MINUS_ONE, -1), (Use.POSITIVE, 0)):
+        if use in uses and low <= edge < least:
+            low = edge + _rounded(least - edge, least - edge, ROUND_FLOOR)
+    high = high if high > low else low + length
+    return {"range": [_plain(low), _plain(high)]}
+
+
+def _rounded(value: Decimal, like: Decimal, rounding: str) -> Decimal:
+    """Return a multiple of the power of ten that the first digit of `like` counts."""
+    exponent = max(like.adjusted(), _FINEST)
+    return value.scaleb(-exponent).to_integral_value(rounding).scaleb(exponent)
+
+
+def _plain(value: Decimal) -> int | float:
+    return int(value) if value == value.to_integral_value() else float(value)
+
+
+def _require_events(column: Column) -> None:
+    texts = {str(value).strip() for value in column.values if value not in (0, 1, "0", "1")}
+    if len(answers_of(texts)) == len(texts):
+        return
+    if len(column.values) == 2:
+        example = {column.name: {"levels": column.values}}
+        remedy = f"name both with the event second, as in columns={example}"
+    else:
+        remedy = "make a column that is 1 for the event and else 0"
+    raise InvalidValueError(
+        f"the column {column.name!r} holds {_some(column.values)}, which does not say what the event is; {remedy}"
+    )
+
+
+def _in_order(series: nw.Series[Any], values: list[Any]) -> list[Any]:
+    native = series.to_native()
+    if isinstance(native, pd.Series) and isinstance(native.dtype, pd.CategoricalDtype):
+        return sorted(values, key=native.cat.categories.get_loc)
+    if isinstance(series.dtype, nw.Enum):
+        return sorted(values, key=series.dtype.categories.index)
+    return sorted(values) if all(map(_is_number, values)) else sorted(values, key=str)
+
+
+def is_missing(value: Any) -> bool:
+    """Return whether a cell is empty: None, NaN or blank text."""
+    return not value.strip() if isinstance(value, str) else pd.isna(value) is True
+
+
+def _is_number(value: Any) -> bool:
+    return isinstance(value, int | float | Decimal | np.number) and not isinstance(value, bool)
+
+
+def _some(values: list[Any]) -> str:
+    return ", ".join(f"{value!r:.40}" for value in values[:_NAMED]) + ", …" * (len(values) > _NAMED)

@@ -1,0 +1,227 @@
+"""The results of a study in Python, with statsmodels' names; the same from a simulation and from a node."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from numbers import Real
+from pathlib import Path
+from statistics import NormalDist
+from typing import IO, TYPE_CHECKING, Any, Final
+
+import numpy as np
+import pandas as pd
+
+from ledgerfed.errors import FitError, InvalidValueError, NotFoundError
+from ledgerfed.measures.study import RUNNING, Shown
+from ledgerfed.measures.study_csv import csv_of
+from ledgerfed.measures.study_curves import LogRank
+from ledgerfed.measures.study_text import summary_lines
+
+if TYPE_CHECKING:
+    from matplotlib.figure import Figure
+
+_COUNTS: Final = ("count", "missing", "at_risk", "events", "censored")
+_NAMES: Final = ("column", "level", "group", "term")
+
+
+class Summary(str):
+    """Text that a console or a notebook shows as `print` would."""
+
+    def __repr__(self) -> str:
+        return str(self)
+
+    def as_text(self) -> str:
+        """Return it as a plain string, as statsmodels' summaries do."""
+        return str(self)
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class StatisticsResult:
+    """One finished analysis.
+
+    Of a simulation, `codebook` has the ranges and levels that it used, and `workspace` is where its ledger
+    is, if it had one.
+    """
+
+    _shown: Shown
+    codebook: Mapping[str, Mapping[str, Any]] | None = None
+    workspace: Path | None = None
+
+    def __repr__(self) -> str:
+        return self.summary().as_text()
+
+    @property
+    def table(self) -> pd.DataFrame:
+        """The figures with all digits, in the columns of the CSV file; NaN where there is none."""
+        header = self._shown.header
+        frame = pd.DataFrame([*self._shown.rows], columns=[*header])
+        numbers = [name for name in header if name not in _NAMES]
+        whole = [name for name in _COUNTS if name in header and frame[name].notna().all()]
+        return frame.astype(dict.fromkeys(numbers, np.float64) | dict.fromkeys(whole, np.int64))
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """What was left out, merged or binned, and which members pull hard."""
+        return self._shown.notes
+
+    @property
+    def nobs(self) -> int:
+        """The number of rows behind the result."""
+        return int(self._shown.table["rows"])
+
+    @property
+    def left_out(self) -> int:
+        """The number of rows that were left out as incomplete."""
+        return int(self._shown.table["left_out"])
+
+    def summary(self) -> Summary:
+        """Return the table as journals print it, with its notes."""
+        return Summary("\n".join(summary_lines(self._shown)))
+
+    def to_csv(self, path: str | Path | None = None) -> str | None:
+        """Write `table` to a CSV file, or return its text; a spreadsheet takes no name in it for a formula."""
+        text = csv_of(self._shown)
+        if path is None:
+            return text
+        Path(path).write_text(text, encoding="utf-8", newline="")
+        return None
+
+
+class Description(StatisticsResult):
+    """Table 1. `table` has a row for each column, level and group; the last group is that of all rows."""
+
+    def crosstab(self, column: str) -> pd.DataFrame:
+        """Return the counts of a categorical column, with a row for each level and a column for each group.
+
+        Raises:
+            InvalidValueError: the table shows no levels of that column.
+        """
+        levels = self.table.dropna(subset="level")
+        if (own := levels[levels["column"] == column]).empty:
+            shown = ", ".join(levels["column"].unique()) or "none"
+            raise InvalidValueError(
+                f"this table shows no levels of {column!r}; choose a categorical column of it: {shown}"
+            )
+        names, groups = own["level"].unique(), own["group"]
+        counts = own["count"].to_numpy(np.int64).reshape(len(names), -1)
+        return pd.DataFrame(counts, pd.Index(names, name=column), [*groups[: counts.shape[1]]])
+
+
+class SurvivalCurves(StatisticsResult):
+    """Kaplan-Meier curves. `table` has a row for each group and bin, whose end is the `time`."""
+
+    @property
+    def logrank(self) -> LogRank | None:
+        """The log-rank test on binned times, with `statistic`, `df` and `pvalue`; None for one group."""
+        return self._shown.logrank
+
+    @property
+    def survival_function(self) -> pd.DataFrame:
+        """The share that survives each bin's end, with a column for each group; NaN where a curve has ended."""
+        table = self.table
+        return table.pivot(index="time", columns="group", values="survival")[table["group"].unique()]
+
+    def plot(self, path: str | Path | IO[bytes] | None = None) -> Figure:
+        """Return a figure of the curves with 95 % intervals and numbers at risk, and write it to `path`."""
+        from ledgerfed.tasks.statistics.plots import curves_figure, saved
+
+        return saved(curves_figure(self._shown), path)
+
+
+class RegressionResult(StatisticsResult):
+    """A generalised linear model or a Cox model. Tests and intervals are Wald's, on the normal distribution."""
+
+    @property
+    def params(self) -> pd.Series:
+        """The coefficients, by term."""
+        return self._by_term("coef")
+
+    @property
+    def bse(self) -> pd.Series:
+        """The standard errors."""
+        return self._by_term("se")
+
+    @property
+    def tvalues(self) -> pd.Series:
+        """The coefficients in standard errors."""
+        return self._by_term("z")
+
+    @property
+    def pvalues(self) -> pd.Series:
+        """The two-sided p-values."""
+        return self._by_term("p")
+
+    @property
+    def pulls(self) -> pd.Series:
+        """Each member's proved bound on how far it pulls any coefficient, in whole standard errors."""
+        return pd.Series(dict(self._shown.pulls), dtype=np.int64, name="pull")
+
+    @property
+    def unexplained(self) -> float:
+        """The largest total of the members' pulls on a coefficient; true pulls add up to zero."""
+        return float(self._shown.table["unexplained"])
+
+    @property
+    def converged(self) -> bool:
+        """Whether the fit met its tolerance; if not, the estimates are rough and a note says so."""
+        return self._shown.status == "done"
+
+    @property
+    def sums(self) -> int:
+        """How many sums the fit took."""
+        return int(self._shown.table["sums"])
+
+    @property
+    def matrices(self) -> int:
+        """How many of the sums opened a matrix."""
+        return int(self._shown.table["matrices"])
+
+    def conf_int(self, alpha: float = 0.05) -> pd.DataFrame:
+        """Return the 1 - `alpha` confidence intervals of the coefficients, in the columns 0 and 1."""
+        if not isinstance(alpha, Real) or not 0 < alpha < 1:
+            raise InvalidValueError(f"alpha is between 0 and 1, such as 0.05 for 95 %; got {alpha!r}")
+        half = -NormalDist().inv_cdf(alpha / 2) * self.bse
+        return pd.DataFrame({0: self.params - half, 1: self.params + half})
+
+    def cov_params(self) -> pd.DataFrame:
+        """Return the covariance matrix of the coefficients."""
+        terms = self.params.index
+        matrix = np.zeros((len(terms), len(terms)))
+        upper = np.triu_indices(len(terms))
+        matrix[upper] = matrix.T[upper] = [*map(float, self._shown.table["covariance"])]
+        return pd.DataFrame(matrix, terms, terms)
+
+    def plot(self, path: str | Path | IO[bytes] | None = None) -> Figure:
+        """Return a forest plot of the effects with 95 % intervals, and write it to `path`."""
+        from ledgerfed.tasks.statistics.plots import forest_figure, saved
+
+        return saved(forest_figure(self._shown), path)
+
+    def _by_term(self, column: str) -> pd.Series:
+        table = self.table
+        return pd.Series(table[column].to_numpy(), [*table["term"]])
+
+
+_CLASSES: Final = {
+    "describe": Description,
+    "kaplan_meier": SurvivalCurves,
+    "glm": RegressionResult,
+    "cox": RegressionResult,
+}
+
+
+def result_of(
+    shown: Shown, *, codebook: Mapping[str, Mapping[str, Any]] | None = None, workspace: Path | None = None
+) -> StatisticsResult:
+    """Return the result of an analysis, in the class of its kind.
+
+    Raises:
+        NotFoundError: its sums are not all in.
+        FitError: it has failed; the line has the reason and the remedy.
+    """
+    if shown.status == RUNNING:
+        raise NotFoundError(f"{shown.name!r} has no result yet; keep the node running until its sums are in")
+    if shown.problem is not None:
+        raise FitError(shown.problem)
+    return _CLASSES[shown.kind](shown, codebook, workspace)
