@@ -14,7 +14,11 @@ from statsmodels.duration.survfunc import SurvfuncRight
 
 import ledgerfed as lf
 
-FAMILIES = {"gaussian": sm.families.Gaussian, "binomial": sm.families.Binomial, "poisson": sm.families.Poisson}
+FAMILIES = {
+    "gaussian": sm.families.Gaussian,
+    "binomial": sm.families.Binomial,
+    "poisson": sm.families.Poisson,
+}
 QUARTILES = {"q25": 0.25, "median": 0.5, "q75": 0.75}
 
 
@@ -79,7 +83,9 @@ def fit_errors(fit: lf.RegressionResult, pooled: tuple[pd.Series, pd.Series]) ->
     return ((fit.params - params) / bse).abs().max(skipna=False), (fit.bse / bse - 1).abs().max(skipna=False)
 
 
-def curve_error(curves: lf.SurvivalCurves, rows: pd.DataFrame, time: str, event: str, by: str | None) -> float:
+def curve_error(
+    curves: lf.SurvivalCurves, rows: pd.DataFrame, time: str, event: str, by: str | None
+) -> float:
     """Return the largest distance from the exact Kaplan-Meier estimate, at the ends of the bins."""
     rows = rows.dropna(subset=[time, event])
     errors = []
@@ -103,7 +109,11 @@ def table_errors(table: lf.Description, rows: pd.DataFrame, by: str) -> pd.DataF
         if pd.isna(shown["level"]):
             quartile = max(abs(shown[name] - known.quantile(q)) for name, q in QUARTILES.items())
             found |= {"count": abs(shown["count"] - len(known)), "quartile_in_units": quartile}
-            off = {"mean": shown["mean"] - known.mean(), "sd": shown["sd"] - known.std(), "quartile": quartile}
+            off = {
+                "mean": shown["mean"] - known.mean(),
+                "sd": shown["sd"] - known.std(),
+                "quartile": quartile,
+            }
             found |= {name: abs(error) / known.std() for name, error in off.items()}
         else:
             merged = shown["level"].split(" + ")

@@ -21,6 +21,7 @@ SHOWN: Final = 20
 """So many cases or terms are printed, unless --top says otherwise."""
 _NAMED: Final = 10
 NO_DEVICE: Final = "a statistical estimate, not a diagnosis; ledgerfed is no certified medical device"
+FOR_INFERENCE: Final = "this model is built to predict; to estimate and test an effect, use `--task statistics`"
 
 
 def ranked(risks: pd.DataFrame) -> pd.DataFrame:
@@ -91,7 +92,7 @@ def ratio_lines(ratios: pd.DataFrame, level: float, top: int) -> list[str]:
     if (terms["shrinkage"] > 0).any():
         shown = shown.assign(shrinkage=terms["shrinkage"])
     heading = f"odds ratios for a rise by `per`, with {level:g}% confidence intervals"
-    return [f"{heading}; the clearest {len(shown)} of {len(terms)}:", *table_lines(shown)]
+    return [f"{heading}; the clearest {len(shown)} of {len(terms)}:", *table_lines(shown), FOR_INFERENCE]
 
 
 def counted_lines(cases: pd.DataFrame) -> list[str]:

@@ -219,7 +219,8 @@ class RiskMember(Withdrawing):
     def coefficients(self, level: float = 95) -> pd.DataFrame:
         """Return the odds ratios of the shared model, with their confidence intervals.
 
-        One that would mislead is NaN, and `withheld` says why.
+        One that would mislead is NaN, and `withheld` says why. They describe a model that predicts; to
+        estimate and test an effect, use the task `statistics` (docs/statistics.md).
         """
         import pandas as pd
 

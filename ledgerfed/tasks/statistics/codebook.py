@@ -7,6 +7,7 @@ Rules:
   under `by` and `C()`, and in Table 1 those that are all 0 or 1. Levels are spelled as statsmodels does;
 - other numbers have a range, rounded outwards to one significant digit of its length; times and counts
   start at 0, and a range under a logarithm stays within its domain;
+- a column of Table 1 whose median is near the range's start is `skewed`, and gets finer bins there;
 - an event is 0 or 1, or says yes or no. Which of two other words is the event is never guessed.
 """
 
@@ -51,7 +52,12 @@ class Use(Enum):
     ABOVE_MINUS_ONE = auto()
 
 
-_BY_TRANSFORM: Final = {"": Use.AS_IT_IS, CATEGORY: Use.CATEGORY, "log": Use.POSITIVE, "log1p": Use.ABOVE_MINUS_ONE}
+_BY_TRANSFORM: Final = {
+    "": Use.AS_IT_IS,
+    CATEGORY: Use.CATEGORY,
+    "log": Use.POSITIVE,
+    "log1p": Use.ABOVE_MINUS_ONE,
+}
 _BY_FAMILY: Final = {BINOMIAL: Use.EVENT, POISSON: Use.FROM_ZERO, COX: Use.FROM_ZERO}
 _OF_NUMBERS: Final = {Use.NUMBER, Use.FROM_ZERO, Use.POSITIVE, Use.ABOVE_MINUS_ONE}
 
@@ -171,7 +177,11 @@ def _range(column: Column, uses: Collection[Use]) -> dict[str, Any]:
         if use in uses and low <= edge < least:
             low = edge + _rounded(least - edge, least - edge, ROUND_FLOOR)
     high = high if high > low else low + length
-    return {"range": [_plain(low), _plain(high)]}
+    if Use.FROM_ZERO in uses and most > 0 and (finite == finite.max()).sum() > 1:
+        high = most  # where follow-up ends for many, the last bin must end too
+    entry: dict[str, Any] = {"range": [_plain(low), _plain(high)]}
+    is_skewed = finite.size and np.median(finite) < float(low) + _SKEWED * float(high - low)
+    return entry | {"skewed": True} if Use.DESCRIBED in uses and is_skewed else entry
 
 
 def _rounded(value: Decimal, like: Decimal, rounding: str) -> Decimal:

@@ -105,7 +105,9 @@ def _name_rows(chart: Axes, labels: Iterable[str], style: dict[str, Any]) -> Non
 def _as_ratios(chart: Axes) -> None:
     chart.set_xscale("log")
     low, high = chart.get_xlim()
-    steps = (1.0,) if high > 1000 * low else (1.0, 2.0, 5.0) if high > 6 * low else (1.0, 1.5, 2.0, 3.0, 5.0, 7.0)
+    steps = (
+        (1.0,) if high > 1000 * low else (1.0, 2.0, 5.0) if high > 6 * low else (1.0, 1.5, 2.0, 3.0, 5.0, 7.0)
+    )
     chart.xaxis.set_major_locator(LogLocator(subs=steps))
     chart.xaxis.set_major_formatter(FuncFormatter(lambda value, _: readable(value)))
     chart.xaxis.set_minor_formatter(NullFormatter())

@@ -284,7 +284,8 @@ class RiskSimulation:
     def coefficients(self, level: float = 95) -> pd.DataFrame:
         """Return the global model's odds ratios with confidence intervals (`measures.odds_ratios`).
 
-        One that would mislead is NaN, and `withheld` says why.
+        One that would mislead is NaN, and `withheld` says why. They describe a model that predicts; to
+        estimate and test an effect, use `simulate_statistics(...).glm` (docs/statistics.md).
         """
         return pd.DataFrame(map(asdict, self._defences.terms(level)))
 

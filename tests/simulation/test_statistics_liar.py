@@ -1,0 +1,75 @@
+"""A member with 22 patients lies in a logistic regression: what the closing sum shows, and what it misses."""
+
+import numpy as np
+import pytest
+from statistics_reference import generated
+
+import ledgerfed as lf
+from ledgerfed.tasks.statistics import study
+from ledgerfed.tasks.statistics.answers import SiteAnswers
+
+ROWS = generated([413, 164, 22, 3])
+LIAR, SIZE, EFFECT = "hospital 03", 32, "C(arm)[T.treated]"
+
+
+def fit_with(monkeypatch, *, push=0.0, inflates=False, confesses=True):
+    """Return the fit in which the liar pushes the effect by that share of its bound, or inflates its matrix."""
+
+    class Lying(SiteAnswers):
+        def answer(self, ask, progress=None, /):
+            sums = super().answer(ask, progress)
+            if ask.step in ("gradient", "matrix") and push:
+                sums[0] = self.lie = push * SIZE * ask.quantities[0].bound * np.array([-0.4, 0.9, 0.0])
+            if ask.step == "matrix" and inflates:
+                sums[1] = np.array([0, 0, 0, 0.99, 0, 0]) * SIZE * ask.quantities[1].bound
+            if ask.step == "pull" and push and confesses:
+                sums[0] = (
+                    np.array([int(number) / 2**64 for number in ask.numbers[3:]]).reshape(-1, 3) @ self.lie
+                )
+            return sums
+
+    def answers(plan, rows, secret):
+        return (Lying if len(rows) == 22 else SiteAnswers)(plan, rows, secret)
+
+    monkeypatch.setattr(study, "SiteAnswers", answers)
+    fit = lf.simulate_statistics(ROWS, "hospital").glm("relapse ~ C(arm) + age", family="binomial")
+    assert fit.params.index[1] == EFFECT
+    return fit
+
+
+def moved(fit, honest):
+    return (fit.params[EFFECT] - honest.params[EFFECT]) / honest.bse[EFFECT]
+
+
+def test_honest_members_prove_small_pulls_and_nobody_is_named(monkeypatch):
+    honest = fit_with(monkeypatch)
+    assert honest.pulls.max() <= 2
+    assert honest.unexplained < 0.01
+    assert "hospital 0" not in honest.summary()
+
+
+def test_a_liar_that_moves_an_effect_by_seven_standard_errors_is_named_beside_the_result(monkeypatch):
+    honest, fit = fit_with(monkeypatch), fit_with(monkeypatch, push=0.6)
+    assert moved(fit, honest) > 7
+    assert fit.pulls.idxmax() == LIAR
+    assert fit.pulls[LIAR] >= 7
+    assert LIAR in fit.summary()
+
+
+def test_a_liar_that_hides_its_pull_leaves_the_pulls_unbalanced_and_the_result_says_so(monkeypatch):
+    confessed, fit = fit_with(monkeypatch, push=0.6), fit_with(monkeypatch, push=0.6, confesses=False)
+    assert fit.params.equals(confessed.params)
+    assert confessed.unexplained < 0.25 < 7 < fit.unexplained
+    assert any("add up" in note for note in fit.notes)
+    assert not any("add up" in note for note in confessed.notes)
+
+
+def test_a_lie_beyond_the_bound_of_its_size_is_refused_and_not_clipped(monkeypatch):
+    with pytest.raises(lf.FitError, match=f"'{LIAR}' cannot answer: .* exceeds its bound"):
+        fit_with(monkeypatch, push=1.1)
+
+
+def test_an_inflated_matrix_narrows_the_interval_unseen(monkeypatch):
+    honest, fit = fit_with(monkeypatch), fit_with(monkeypatch, inflates=True)
+    assert fit.bse[EFFECT] < 0.8 * honest.bse[EFFECT]
+    assert fit.pulls.max() <= 2
