@@ -26,6 +26,7 @@ import pandas as pd
 from numpy.typing import NDArray
 
 from ledgerfed.errors import InvalidValueError
+from ledgerfed.modalities.labels import label
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, MAX_LEVELS, POISSON
 from ledgerfed.series.arrays import Floats
 from ledgerfed.tables.answers import answers_of
@@ -151,7 +152,8 @@ def _levels(column: Column) -> dict[str, Any]:
             f"{_some(column.values)}, and a category has at most {MAX_LEVELS}; merge them, or if they "
             "are numbers, use them as such"
         )
-    return {"levels": [*map(str, column.values)]}
+    spellings = {label(value): str(value) for value in reversed(column.values)}  # as a node reads them
+    return {"levels": [*dict.fromkeys(spellings[label(value)] for value in column.values)]}
 
 
 def _range(column: Column, uses: Collection[Use]) -> dict[str, Any]:

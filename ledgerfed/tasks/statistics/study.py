@@ -187,7 +187,7 @@ class Study:
         config = sum_configuration(
             name=NAME,
             basis=plan.to_bytes(),
-            task=TaskId(STATISTICS, 1),
+            task=TaskId(STATISTICS, "1"),
             stakes=[Stake(max(SMALLEST_SIZE, 1 << (len(own) - 1).bit_length())) for own in sites.values()],
             hidden=self.privacy == SECURE_SUM,
         )
