@@ -17,6 +17,7 @@ from itertools import chain
 from typing import Final
 
 from ledgerfed.audit.risk_scores import TOLERANCE, RoundScores
+from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.score import ONE
@@ -174,6 +175,12 @@ def _of_plan(config: FederationConfig) -> Iterator[Claim]:
     what = "that each total is the sum over the whole roster, with every member counted once"
     yield _proved("sums", what, *((15, 16) if is_hidden else (8, 11)))
     yield _proved("models", "that each next step and each table follow from the totals, bit for bit", 10, 11)
+    if isinstance(plan := config.plan, AnalysisPlan):
+        if plan.regressions:
+            what = "that the pull that each member sent on a fit is within the bound that it declared"
+            yield _proved("pulls", what, 14 if is_hidden else 11)
+        what = "that each opened cell has the least size: a false count can have a smaller one opened"
+        yield Claim(Standing.UNCHECKABLE, "cells", what)
     if is_hidden:
         yield _SECRECY
     yield Claim(Standing.UNCHECKABLE, "once", "that a member answered every sum from the same rows")

@@ -21,6 +21,7 @@ from ledgerfed.audit.risk_sections import (
     sum_sections,
     templates,
 )
+from ledgerfed.audit.study_sections import study_sections
 from ledgerfed.audit.sums import RELIABILITY
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.measures.figures import NO_DEVICE
@@ -65,6 +66,7 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         no_device=NO_DEVICE,
         figures=report.risk and risk_sections(report.risk, name),
         sums=report.privacy and sum_sections(report.privacy, name),
+        study=report.study and study_sections(report.study, name),
         trained=report.network and network_sections(report.network.design, report.network.traffic),
         lighter=lighter_updates(report.manifests, name),
         stale=sorted(stale.items()),

@@ -184,8 +184,8 @@ def _plot_of(plot: Element, letters: Lettering) -> Any:
 
 
 def _shape(part: Element, height: float, letters: Lettering) -> Any:
-    """Return a line, dot or text of a plot; in a PDF, heights count from below."""
-    from reportlab.graphics.shapes import Circle, PolyLine
+    """Return a line, area, dot or text of a plot; in a PDF, heights count from below."""
+    from reportlab.graphics.shapes import Circle, Polygon, PolyLine
 
     given = part.attrib
     if part.tag == "text":
@@ -193,11 +193,16 @@ def _shape(part: Element, height: float, letters: Lettering) -> Any:
         label.translate(float(given["x"]), height - float(given["y"]))
         label.rotate(90 if "transform" in given else 0)
         return label
+    points = [
+        (float(x), height - float(y)) for x, y in (p.split(",") for p in part.get("points", "").split())
+    ]
+    if part.tag == "polygon":
+        shade = {"fillColor": _colour(given["fill"]), "fillOpacity": float(given["fill-opacity"])}
+        return Polygon([value for point in points for value in point], strokeColor=None, **shade)
     stroke = {"strokeColor": _colour(given["stroke"]), "strokeWidth": float(given.get("stroke-width", 1))}
     if part.tag == "circle":
         x, y, radius = (float(given[name]) for name in ("cx", "cy", "r"))
         return Circle(x, height - y, radius, fillColor=_colour(given["fill"]), **stroke)
-    points = [(float(x), height - float(y)) for x, y in (p.split(",") for p in given["points"].split())]
     dashes = [float(length) for length in given.get("stroke-dasharray", "").split()]
     return PolyLine(points, strokeDashArray=dashes or None, **stroke)
 

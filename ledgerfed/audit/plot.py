@@ -8,9 +8,13 @@ from math import ceil, floor, log, log10
 
 from markupsafe import Markup, escape
 
+from ledgerfed.display.text import visible, without_middle
+
 INK, GRID, MAIN, OTHER = "currentColor", "#9999994d", "#1f78c1", "#c77700"
 """Colours that show on a light and on a dark page."""
 _RIGHT, _TOP, _BOTTOM = 20, 12, 42
+_ROW, _LETTER, _KEY = 20, 6.6, 28
+"""The height of a row, the width of a letter, and the length of a line in the legend."""
 
 Point = tuple[float, float]
 
@@ -65,12 +69,32 @@ class Plot:
     height: int = 320
     left: int = 58
     _shapes: list[str] = field(default_factory=list)
+    _keys: int = 0
 
     def line(self, points: Sequence[Point], colour: str = MAIN, *, dashed: bool = False) -> None:
         """Draw a line through the points; a dashed one is thin, for reference."""
-        through = " ".join("{},{}".format(*self._at(point)) for point in points)
+        through = self._through(points)
         look = 'stroke-dasharray="5 4"' if dashed else f'stroke-width="{1 if colour == GRID else 2}"'
         self._shapes.append(f'<polyline points="{through}" fill="none" stroke="{colour}" {look} />')
+
+    def curve(self, points: Sequence[Point], label: str, colour: str, dashes: str = "") -> None:
+        """Draw a line, and name it in a legend below the plot; `dashes` tell lines apart without colour."""
+        look = f'fill="none" stroke="{colour}" stroke-width="2"' + f' stroke-dasharray="{dashes}"' * bool(
+            dashes
+        )
+        y, start = self.height + _ROW * self._keys + 10, self.left + _KEY + 6
+        key = f"{self.left},{y} {self.left + _KEY},{y}"
+        self._shapes += [
+            f'<polyline points="{through}" {look} />' for through in (self._through(points), key)
+        ]
+        room = int((self.width - start) / _LETTER)
+        self._shapes.append(_text(start, y + 4, without_middle(visible(label), room), "start"))
+        self._keys += 1
+
+    def band(self, lower: Sequence[Point], upper: Sequence[Point], colour: str = MAIN) -> None:
+        """Shade the area between two lines."""
+        around = self._through([*lower, *upper[::-1]])
+        self._shapes.append(f'<polygon points="{around}" fill="{colour}" fill-opacity="0.15" />')
 
     def dot(self, point: Point, colour: str = MAIN, *, hollow: bool = False) -> None:
         """Mark a point."""
@@ -91,14 +115,26 @@ class Plot:
             texts.append(_text(self.left - 6, self._at((self.x.low, value))[1] + 4, label, "end"))
         texts.append(_text((self.left + self.width - _RIGHT) / 2, self.height - 6, self.x.title, "middle"))
         texts.append(_text(12, (_TOP + floor_at) / 2, self.y.title, "middle", upright=True))
-        size = f'viewBox="0 0 {self.width} {self.height}" width="{self.width}"'
-        opening = f'<svg class="plot" {size} role="img"><title>{escape(self.title)}</title>'
+        size = f'viewBox="0 0 {self.width} {self.height + _ROW * self._keys}" width="{self.width}"'
+        opening = f'<svg class="plot" {size} role="img"><title>{escape(visible(self.title))}</title>'
         return Markup("".join([opening, *grid._shapes, *self._shapes, *texts, "</svg>"]))
+
+    def _through(self, points: Sequence[Point]) -> str:
+        return " ".join("{},{}".format(*self._at(point)) for point in points)
 
     def _at(self, point: Point) -> Point:
         across, up = self.width - self.left - _RIGHT, self.height - _TOP - _BOTTOM
         x, y = self.left + across * self.x.share(point[0]), _TOP + up * (1 - self.y.share(point[1]))
         return round(x, 1), round(y, 1)
+
+
+def plot_with_rows(
+    title: str, x: Axis, labels: Sequence[str], *, width: int = 720, longest: int = 42
+) -> Plot:
+    """Return a plot with a row for each label; a long one loses its middle, and a table has it whole."""
+    short = [without_middle(text, longest) for text in labels]
+    left = round(16 + _LETTER * max(map(len, short)))
+    return Plot(title, x, rows_axis(short), width, 58 + _ROW * len(labels), left)
 
 
 def _text(x: float, y: float, words: str, anchor: str, *, upright: bool = False) -> str:

@@ -13,6 +13,7 @@ from ledgerfed.audit.networks import NetworkFigures
 from ledgerfed.audit.personal_data import PersonalData, personal_data
 from ledgerfed.audit.risk_scores import RoundScores
 from ledgerfed.audit.statements import StatementSummary
+from ledgerfed.audit.study import Study
 from ledgerfed.audit.sums import NOT_PROVED, UNREVIEWED, SumFigures, SumSummary
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.audit.weights import CertifiedWeights
@@ -26,6 +27,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Drift, Manifest
 from ledgerfed.protocol.newton import Fit
+from ledgerfed.replay.words import namer
 
 BY_HASHES = (
     "blocks are proved by their hashes; whether the chain has these blocks, an explorer of the chain or a "
@@ -208,7 +210,8 @@ class AuditReport:
     So `network` has what a network federation trained; its `weights` are there only if no step failed.
     `scores` says for each round of a risk federation with open updates which scores follow from them.
     `anchored` is the last round whose anchor on the second chain was compared. `manifests` are those of the
-    certified rounds, if the decisions were replayed.
+    certified rounds, if the decisions were replayed. `study` has the results of the scheme `sum`, if no step
+    failed.
     """
 
     digest: bytes | None
@@ -232,6 +235,7 @@ class AuditReport:
     scores: tuple[RoundScores, ...] = ()
     anchored: int | None = None
     manifests: tuple[Manifest, ...] = field(default=(), repr=False)
+    study: Study | None = field(default=None, repr=False)
 
     @property
     def passed(self) -> bool:
@@ -278,7 +282,7 @@ class AuditReport:
     @property
     def on_scores(self) -> str:
         """What the verdict must add about scores; empty if there are none, or all follow from the updates."""
-        if self.config is None or self.config.privacy is not None:
+        if self.config is None or self.config.has_sums:
             return ""
         if self.config.risk is None:
             return "scores are only signed"
@@ -346,6 +350,7 @@ class AuditReport:
         federation = self.federation
         task = None if self.config is None else self.config.task
         figures = {"task": task, "risk": self.risk, "privacy": self.privacy, "network": self.network}
+        study = {} if self.study is None else {"study": self.study.document(namer(()))}
         return {
             "passed": self.passed,
             "trusted": self.trusted,
@@ -367,7 +372,9 @@ class AuditReport:
             "lighter_updates": [*lighter_updates(self.manifests, by_index)],
             "scores": plain(self.scores),
             "personal_data": plain(self.personal_data),
-        } | {key: found.document() for key, found in figures.items() if found is not None}
+            **{key: found.document() for key, found in figures.items() if found is not None},
+            **study,
+        }
 
     def lines(self) -> Iterator[str]:
         """Yield the report as plain text, line by line."""
@@ -394,6 +401,8 @@ class AuditReport:
             yield from _risk_lines(self.risk)
         if self.network is not None:
             yield from self.network.lines()
+        if self.study is not None:
+            yield from (*self.study.lines(namer(())), "")
         if self.stamp is not None:
             yield f"time stamp: {self.stamp}"
         for index, rounds in self.false_scorers.items():

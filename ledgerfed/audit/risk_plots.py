@@ -8,9 +8,8 @@ from typing import Final
 
 from markupsafe import Markup
 
-from ledgerfed.audit.plot import INK, OTHER, Axis, Plot, Point, linear_axis, log_axis, rows_axis
+from ledgerfed.audit.plot import INK, OTHER, Axis, Plot, Point, linear_axis, log_axis, plot_with_rows
 from ledgerfed.consensus.newton.decision import CONVERGED, CONVERGED_WITHOUT_RIDGE
-from ledgerfed.display.text import without_middle
 from ledgerfed.measures.figures import RiskRound
 from ledgerfed.measures.odds_ratios import OddsRatio
 from ledgerfed.measures.reported import MemberGain, PooledValidation
@@ -19,8 +18,6 @@ from ledgerfed.protocol.score import ONE
 
 STRONGEST: Final = 15
 MOST_MEMBERS: Final = 40
-_WIDE, _ROW, _LETTER, _LONGEST = 720, 20, 6.6, 42
-"""The width of a plot with rows, the height of a row, the width of a letter, and the letters of a label."""
 _CLOSE_RATIOS: Final = (0.33, 0.5, 0.67, 0.8, 1, 1.25, 1.5, 2, 3)
 _RATIOS: Final = (0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 50, 100)
 
@@ -58,7 +55,7 @@ def forest_plot(terms: Sequence[OddsRatio]) -> Markup:
     ends = [1.0, *(end for term in terms for end in (term.lower, term.upper))]
     ticks = _CLOSE_RATIOS if _CLOSE_RATIOS[0] < min(ends) and max(ends) < _CLOSE_RATIOS[-1] else _RATIOS
     x = log_axis("odds ratio: below 1 lower risk, above 1 higher risk", ends, ticks)
-    plot = _with_rows("Forest plot of odds ratios", x, [f"{t.modality}: {t.feature}" for t in terms])
+    plot = plot_with_rows("Forest plot of odds ratios", x, [f"{t.modality}: {t.feature}" for t in terms])
     plot.line([(1, plot.y.low), (1, plot.y.high)], INK, dashed=True)
     for row, term in enumerate(terms):
         plot.line([(term.lower, -row), (term.upper, -row)])
@@ -70,7 +67,7 @@ def gain_plot(members: Sequence[MemberGain], name: Callable[[int], str]) -> Mark
     """Return each member's AUROC with its local model and with the federated one."""
     areas = [area for member in members for area in (member.auroc, member.local_auroc)]
     x = linear_axis("AUROC: higher is better", min(areas), max(areas))
-    plot = _with_rows("AUROC of each member, local and federated", x, [name(m.node) for m in members])
+    plot = plot_with_rows("AUROC of each member, local and federated", x, [name(m.node) for m in members])
     for row, member in enumerate(members):
         plot.line([(member.local_auroc, -row), (member.auroc, -row)], INK, dashed=True)
         plot.dot((member.local_auroc, -row), OTHER, hollow=True)
@@ -117,10 +114,3 @@ def _rounds_axis(rounds: Sequence[RiskRound]) -> Axis:
     first, last = rounds[0].number, rounds[-1].number
     numbers = range(first, last + 1, ceil((last - first + 1) / 8))
     return Axis("round", first - 0.5, last + 0.5, [(number, str(number)) for number in numbers])
-
-
-def _with_rows(title: str, x: Axis, labels: Sequence[str]) -> Plot:
-    """Return a plot with a row for each label; a long one loses its middle, and a table has it whole."""
-    short = [without_middle(text, _LONGEST) for text in labels]
-    left = round(16 + _LETTER * max(map(len, short)))
-    return Plot(title, x, rows_axis(short), _WIDE, 58 + _ROW * len(labels), left)

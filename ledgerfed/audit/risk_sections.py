@@ -13,7 +13,7 @@ from markupsafe import Markup
 
 from ledgerfed.audit import risk_plots
 from ledgerfed.audit.networks import Design
-from ledgerfed.audit.sums import GIVEN_UP, VERIFIED, SumFigures
+from ledgerfed.audit.sums import VERIFIED, SumFigures, given_up_words
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.display.text import on_page
 from ledgerfed.measures.defence_notes import notes_on
@@ -70,7 +70,7 @@ def sum_sections(figures: SumFigures, name: Callable[[int], str]) -> Markup:
         .render(
             figures=figures,
             verified=VERIFIED,
-            given_up=GIVEN_UP,
+            given_up=given_up_words(figures.config),
             name=name,
             listed=lambda nodes: ", ".join(map(name, nodes)),
         )

@@ -32,6 +32,10 @@ GIVEN_UP: Final = (
     "The sum of such a batch may have been opened among the members. It entered no model, and its values "
     "enter no other sum."
 )
+ASKED_AGAIN: Final = (
+    "The sum of such a batch may have been opened among the members. The same question is asked again, and "
+    "the same rows give the same total."
+)
 NOT_PROVED: Final = (
     "bounds and sums are proved, secrecy is not: the holders may have pooled their shares, or opened a sum "
     "that no certified round has; how many cases stand behind an update, only its member knows"
@@ -63,7 +67,8 @@ class SumSummary:
     """The sum that a certified `round` opened: of so many `numbers`, over the members on its `roster`.
 
     `holders` are the committee, and `signers` those of them that signed the roster. `cases` are declared,
-    not proved; under differential privacy they are secret, and None. `of_units`: it gave the columns their
+    not proved; they are None under differential privacy and in the scheme `sum`, where they are secret.
+    `of_units`: it gave the columns their
     shared units, and fitted no model.
     """
 
@@ -125,9 +130,10 @@ class SumFigures:
     def promise(self) -> str:
         """Who could read an update, under the newest configuration."""
         holders, faults, least = len(self.config.committee), self.config.faults, self.config.min_updates
+        members = f"at least {least}" if self.config.plan is None else f"all {least}"
         return (
             f"Others learn each sum and who is in it. Any {faults + 1} of the {holders} holders in "
-            f"office can together read every update. A sum has at least {least} members, and any {faults} of "
+            f"office can together read every update. A sum has {members} members, and any {faults} of "
             f"them can narrow it down to the other {least - faults}."
         )
 
@@ -158,9 +164,15 @@ class SumFigures:
 
     def lines(self) -> Iterator[str]:
         """Yield what the text report says besides the lines of the rounds."""
+        then = "its values enter no other sum" if self.config.plan is None else "its question is asked again"
         for lost in self.given_up:
-            yield f"batch {lost.batch} was given up in round {lost.round}; its values enter no other sum"
+            yield f"batch {lost.batch} was given up in round {lost.round}; {then}"
         yield from (VERIFIED, self.promise, *self.spending)
+
+
+def given_up_words(config: FederationConfig | None) -> str:
+    """Return what becomes of a batch that was given up."""
+    return GIVEN_UP if config is None or config.plan is None else ASKED_AGAIN
 
 
 def sum_summary(
@@ -181,8 +193,8 @@ def sum_summary(
         roster=sums.roster,
         holders=epoch.committee,
         signers=tuple(vote.index for vote in opened.votes),
-        cases=None if budget_of(config) else sums.cases,
+        cases=None if budget_of(config) or config.plan else sums.cases,
         numbers=len(opened.total),
-        of_units=is_totals(manifest),
+        of_units=config.plan is None and is_totals(manifest),
         faults=faults,
     )

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, TRANSFORMER
+from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,6 +65,15 @@ BY_TASK: Final = {
     ),
     NETWORK: _NETWORK,
     TRANSFORMER: _NETWORK,
+    STATISTICS: TaskWords(
+        results="results",
+        of_open_updates=(
+            "The audit bundle is personal data if the rows are about people. It holds every member's own "
+            "counts and sums in the open: the least cell size protects only the totals, and a member's cell "
+            "may be one patient."
+        ),
+        sums_show="a patient's values, by the difference between two analyses, and who is in the data",
+    ),
 }
 
 

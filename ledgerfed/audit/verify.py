@@ -28,6 +28,7 @@ from ledgerfed.audit.report import (
     StepResult,
 )
 from ledgerfed.audit.steps import Case
+from ledgerfed.audit.study import Study
 from ledgerfed.audit.sums import SumFigures, sum_summary
 from ledgerfed.audit.trust import TrustInputs
 from ledgerfed.consensus import scheme_of
@@ -109,6 +110,7 @@ def verify_bundle(
             results.append(_run(step, case, results))
     passed = {result.number for result in results if result.status is Status.PASS}
     has_figures = 11 in passed and all(result.number in passed for result in results[len(STEPS) :])
+    is_valid = all(result.status is not Status.FAIL for result in results)
     return AuditReport(
         digest=case.archive.digest if 1 in passed else None,
         federation=case.archive.federation if 1 in passed else None,
@@ -127,7 +129,8 @@ def verify_bundle(
         risk=_risk_figures(case) if has_figures else None,
         privacy=_sum_figures(case) if has_figures else None,
         network=_network_figures(case) if 11 in passed else None,
-        weights=None if any(result.status is Status.FAIL for result in results) else case.weights,
+        weights=case.weights if is_valid else None,
+        study=_study(case) if is_valid else None,
         scores=case.scores,
         anchored=case.anchored,
         manifests=tuple(found.manifest for _, _, found in case.certified()) if 11 in passed else (),
@@ -224,6 +227,14 @@ def _sum_figures(case: Case) -> SumFigures | None:
         sum_summary(c, trace.epoch, found.manifest, found.evidence) for c, trace, found in case.certified()
     )
     return SumFigures.of(_newest_config(case), case.replay.state, filter(None, sums))
+
+
+def _study(case: Case) -> Study | None:
+    """Return how far the plan of the scheme `sum` has come; None for another scheme."""
+    if case.config.plan is None:
+        return None
+    models = [case.base, *(found.model for _, _, found in case.certified())]
+    return Study(_newest_config(case), models[-1])
 
 
 def _network_figures(case: Case) -> NetworkFigures | None:

@@ -1,0 +1,167 @@
+"""What command line, API, dashboard and report say of a federation of the scheme `sum`.
+
+The tables are those of the certified model. The configuration says whether the plan goes on.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import asdict, dataclass
+from itertools import zip_longest
+from typing import Any, Final, Literal
+
+from ledgerfed.consensus.totals.plan import blocking_leavers
+from ledgerfed.consensus.totals.quantities import UNIT_BITS, decode
+from ledgerfed.errors import NotFoundError
+from ledgerfed.measures.study import RUNNING, Shown, shown_tables
+from ledgerfed.measures.study_csv import file_stems
+from ledgerfed.measures.study_text import summary_lines
+from ledgerfed.measures.study_words import Row
+from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.totals import COUNT, FLAG, FixedPlan, Progress, progress_of, sizes_of
+from ledgerfed.replay.words import Names
+
+State = Literal["running", "restarting", "halted", "finished"]
+TOTALS: Final = "totals"
+"""The kind of a plug-in's table, which has the numbers of one sum."""
+SIZES: Final = (
+    "A size is the public limit of a member's rows, agreed at joining. It bounds what the member can add to "
+    "a sum, and is no weight: every row counts once."
+)
+_PLAIN: Final = ("quantity", "kind", "position", "total")
+
+
+@dataclass(frozen=True, slots=True)
+class MemberSize:
+    """A member's `size` in the sums so far, or in the first; 0 if it is in none."""
+
+    node: int
+    name: str
+    size: int
+    allows_restart: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Study:
+    """A plan as far as the certified `model` has taken it; `config` is the newest one."""
+
+    config: FederationConfig
+    model: GlobalModel
+
+    @property
+    def progress(self) -> Progress:
+        """The totals and tables that the model holds."""
+        return progress_of(self.model)
+
+    @property
+    def state(self) -> State:
+        """Whether the plan goes on; one that has lost a member restarts or is halted."""
+        progress = self.progress
+        if not progress.sums:
+            return "running"
+        if not progress.asks:
+            return "finished"
+        if progress.sizes == sizes_of(self.config.roster):
+            return "running"
+        return "halted" if blocking_leavers(self.config, self.model) else "restarting"
+
+    def state_in_words(self, name: Names) -> str:
+        """Return how far the plan is, and for a halted one the remedy."""
+        count = len(self.progress.sums)
+        sums = f"{count} sum{'s' * (count != 1)}"
+        match self.state:
+            case "finished":
+                return f"The plan is finished, after {sums}."
+            case "running":
+                return f"The plan is under way, with {sums} so far." if count else "No sum is certified yet."
+            case "restarting":
+                return f"A member left after {sums}. As it had agreed, the plan begins again without it."
+        gone = ", ".join(map(name, blocking_leavers(self.config, self.model)))
+        return (
+            f"The plan is halted after {sums}: {gone} left without allowing a restart, and further sums "
+            "would show the leaver's own figures. Finished analyses stand; the others need a new federation."
+        )
+
+    @property
+    def disclosure(self) -> str:
+        """What the sums show of a member, and the plan's terms of disclosure."""
+        words = "Only totals over all members are opened."
+        if self.config.privacy is None:
+            words = "Updates are open: whoever may read them has every member's own figures."
+        if not isinstance(plan := self.config.plan, AnalysisPlan):
+            return words
+        return (
+            f"{words} The least cell size is {plan.min_cell}, and a model needs {plan.rows_per_column} "
+            "complete rows for each term."
+        )
+
+    def members(self, name: Names) -> list[MemberSize]:
+        """Return every member's size, by registry index."""
+        sizes = self.progress.sizes or sizes_of(self.config.roster)
+        return [
+            MemberSize(node, name(node), size or 0, stake.allows_restart)
+            for node, (stake, size) in enumerate(zip_longest(self.config.roster, sizes))
+            if stake is not None
+        ]
+
+    def tables(self, name: Names) -> dict[str, Shown]:
+        """Return each analysis, or each sum of a plug-in, by the stem of its file (`file_stems`)."""
+        if isinstance(plan := self.config.plan, FixedPlan):
+            found = tuple(self._totals(plan, number) for number in range(len(plan.sums)))
+        else:
+            names = {node: name(node) for node in range(len(self.config.roster))}
+            found = shown_tables(self.config, self.model, names)
+        return dict(zip(file_stems([shown.name for shown in found]), found, strict=True))
+
+    def table(self, wanted: str, name: Names) -> tuple[str, Shown]:
+        """Return the analysis of that name or stem, behind its stem; NotFoundError: the plan has none."""
+        tables = self.tables(name)
+        for stem, shown in tables.items():
+            if wanted in (stem, shown.name):
+                return stem, shown
+        known = ", ".join(repr(shown.name) for shown in tables.values())
+        raise NotFoundError(f"the plan has no analysis {wanted!r:.80}; choose one of {known}")
+
+    def document(self, name: Names) -> dict[str, Any]:
+        """Return all of it as one JSON object."""
+        return {
+            "state": self.state,
+            "sums": len(self.progress.sums),
+            "model": f"0x{self.model.hash().hex()}",
+            "members": [*map(asdict, self.members(name))],
+            "notes": [self.state_in_words(name), self.disclosure],
+            "results": [shown.document() | {"id": stem} for stem, shown in self.tables(name).items()],
+        }
+
+    def lines(self, name: Names) -> Iterator[str]:
+        """Yield all of it as text."""
+        yield from (self.state_in_words(name), self.disclosure)
+        yield "Sizes (at most so many rows): " + ", ".join(f"{m.name} {m.size}" for m in self.members(name))
+        for shown in self.tables(name).values():
+            yield from ("", *summary_lines(shown))
+
+    def _totals(self, plan: FixedPlan, number: int) -> Shown:
+        is_in = number < len(self.progress.sums)
+        return Shown(
+            name=f"sum-{number + 1}",
+            kind=TOTALS,
+            status="done" if is_in else RUNNING,
+            header=_PLAIN,
+            rows=tuple(self._numbers(plan, number)) if is_in else (),
+            notes=("what these numbers mean depends on the plug-in, and no audit verifies it",) * is_in,
+            problem=None,
+            table={},
+            title=f"Totals of sum {number + 1} of {len(plan.sums)}",
+        )
+
+    def _numbers(self, plan: FixedPlan, number: int) -> Iterator[Row]:
+        quantities, progress = plan.sums[number], self.progress
+        values = decode(quantities, progress.sums[number].total, largest=progress.largest)
+        for place, (quantity, totals) in enumerate(zip(quantities, values, strict=True)):
+            is_whole = quantity.kind in (COUNT, FLAG)
+            for position, total in enumerate(totals):
+                yield place, quantity.kind, position, total if is_whole else total / (1 << UNIT_BITS)
