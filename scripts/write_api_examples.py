@@ -18,6 +18,7 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 from ledgerfed_api import Settings, create_app
 from ledgerfed_api.readers import admit
 from ledgerfed_api.routes.risks import EXAMPLE
+from support import shown_studies
 from support.forecasting_member import forecasting_member
 from support.network_walk import NetworkWalk, genesis_of
 from support.risk_walk import converged_walk, index
@@ -75,7 +76,7 @@ RISK_PATHS = {
 
 def examples() -> str:
     """Return the answers by operation."""
-    answers = _of_forecasts() | _of_risks() | _of_sums() | _of_networks() | _of_a_member()
+    answers = _of_forecasts() | _of_risks() | _of_sums() | _of_networks() | _of_a_study() | _of_a_member()
     assert all(answer.status_code == 200 for answer in answers.values())
     bodies = {name: answer.json() for name, answer in sorted(answers.items())}
     return json.dumps(bodies, indent=1, ensure_ascii=False) + "\n"
@@ -118,6 +119,18 @@ def _of_networks() -> dict[str, Response]:
         (walk := NetworkWalk(genesis_of((Tensor("weight", (4, 6)), Tensor("bias", (6,)))))).index(store)
         with TestClient(create_app(Settings(workspace=Path(directory)))) as client:
             return {"getNetwork": client.get(f"/v1/federations/0x{walk.federation.contract.hex()}/network")}
+
+
+def _of_a_study() -> dict[str, Response]:
+    with tempfile.TemporaryDirectory() as directory:
+        walk = shown_studies.walk_of([shown_studies.TABLE_ONE]).finish()  # whole numbers: the same everywhere
+        base = shown_studies.index(walk, Path(directory))
+        key = {"Authorization": f"Bearer {admit(Path(directory), 'examples')}"}
+        with TestClient(create_app(Settings(workspace=Path(directory))), headers=key) as client:
+            return {
+                "listResults": client.get(f"{base}/results"),
+                "getResult": client.get(f"{base}/results/table1"),
+            }
 
 
 def _of_forecasts() -> dict[str, Response]:

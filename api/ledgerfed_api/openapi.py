@@ -22,6 +22,7 @@ TAGS = [
     {"name": "forecasts", "description": "A member's own forecasts, with prediction intervals"},
     {"name": "risk", "description": "Risk federations: odds ratios, validation, and a member's own risks"},
     {"name": "networks", "description": "Federations that train a network: tensors, rule and weights"},
+    {"name": "results", "description": "Federations that run a plan: Table 1, survival curves and fits"},
     {"name": "sums", "description": "Federations that hide updates: rosters, faults and the privacy budget"},
     {"name": "proofs", "description": "Merkle proofs against what stands on chain"},
     {"name": "audit", "description": "Every event of the contract, forks included"},

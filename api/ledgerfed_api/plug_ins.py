@@ -1,4 +1,4 @@
-"""Refuses forecasts and risks where a federation runs a plug-in task, without loading the plug-in.
+"""Refuses forecasts and risks where a federation runs a plan or a plug-in task, without loading the task.
 
 Internal: it may change in any release.
 """
@@ -15,19 +15,27 @@ from ledgerfed_api.view import Desk
 def refuse_plug_in(config: FederationConfig | None) -> None:
     """Raise NotFoundError if the configuration names a plug-in task."""
     if config is not None and config.plug_in is not None:
+        certified = "rounds/latest/model for the certified model"
         raise NotFoundError(
             f"this federation runs the plug-in task {config.plug_in}, so ledgerfed has no forecasts or "
-            "risks of it; see rounds/latest/model for the certified model, or use the plug-in's own package"
+            f"risks of it; see {'results for the totals' if config.plan else certified}, or use the "
+            "plug-in's own package"
         )
 
 
+def _require_predictions(config: FederationConfig | None) -> None:
+    refuse_plug_in(config)
+    if config is not None and config.plan is not None:
+        raise NotFoundError("this federation computes statistics, and has no forecasts or risks; see results")
+
+
 def refuse_plug_in_at(desk: Desk) -> None:
-    """As `refuse_plug_in`, for the federation of the served directory, or else the newest that is indexed."""
+    """Raise NotFoundError for a plug-in or a plan in the served directory, or else in the newest index."""
     file = desk.settings.workspace / FOUNDED
     if file.is_file():
         require_known(file.parent)
-        refuse_plug_in(read_federation_file(file).config)
+        _require_predictions(read_federation_file(file).config)
         return
     with desk.read() as connection:
         for record in desk.served(connection)[-1:]:
-            refuse_plug_in(desk.view(connection, record).config)
+            _require_predictions(desk.view(connection, record).config)

@@ -22,7 +22,7 @@ from ledgerfed.protocol.quorum import quorum_among
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.risk_basis import read_risk_basis
 from ledgerfed.protocol.score import GATED, NOT_HELD
-from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, TRANSFORMER
+from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.update import Exchange
 from ledgerfed.replay.events import Genesis
@@ -33,7 +33,13 @@ from ledgerfed_api import schemas
 from ledgerfed_api.sum_figures import sum_of
 from ledgerfed_api.view import View
 
-TASKS: Final = {FORECAST: FORECAST, RISK: RISK, NETWORK: NETWORK, TRANSFORMER: NETWORK}
+TASKS: Final = {
+    FORECAST: FORECAST,
+    RISK: RISK,
+    NETWORK: NETWORK,
+    TRANSFORMER: NETWORK,
+    STATISTICS: STATISTICS,
+}
 """The value of the field `task` for each built-in task."""
 
 
@@ -227,6 +233,7 @@ COLUMN_NAMES: Final[Mapping[Exchange, Callable[[FederationConfig], list[str]]]] 
     Exchange.PREDICTIONS: lambda config: [f"prediction {k}" for k in range(config.width)],
     Exchange.NEWTON: _feature_names,
     Exchange.VECTOR: lambda _: [],
+    Exchange.SUM: lambda _: [],
 }
 """For each scheme, what returns the names of a model's coefficients."""
 
@@ -299,7 +306,7 @@ def _round_fields(view: View, found: RoundRecord) -> dict[str, Any]:
         "transcript": to_hex(found.transcript),
         "aborted_in": None if found.aborted_in is None else Phase(found.aborted_in).name,
         "idle": is_idle(found),
-        "batch": view.state.batch_of(found.number) if view.is_hidden and found.number else None,
+        "batch": view.state.batch_of(found.number) if view.has_sums and found.number else None,
         "blocks": schemas.Blocks(
             opened=found.opened_block,
             sealed=found.sealed_block,

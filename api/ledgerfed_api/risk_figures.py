@@ -17,7 +17,7 @@ from ledgerfed.protocol.model import GlobalModel, decode_model
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.noise_budget import budget_of
 from ledgerfed.protocol.risk_basis import RiskBasis
-from ledgerfed.protocol.task import FORECAST, NETWORK, TRANSFORMER
+from ledgerfed.protocol.task import FORECAST, NETWORK, STATISTICS, TRANSFORMER
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.store import BlobStore
 from ledgerfed.store.reading import read_rounds
@@ -29,6 +29,7 @@ NO_RISK_MODEL: Final = {
     FORECAST: "forecasts, and has no",
     NETWORK: "trains a network, and has no linear",
     TRANSFORMER: "trains a network, and has no linear",
+    STATISTICS: "computes statistics, and has no",
 }
 """What each other built-in task does instead."""
 
@@ -40,7 +41,8 @@ def require_risk(view: View) -> RiskBasis:
     refuse_plug_in(view.config)
     if (basis := view.risk) is None:
         does = NO_RISK_MODEL[view.config.task_name]
-        raise NotFoundError(f"this federation {does} risk model; see rounds/latest/model")
+        instead = "results" if view.has_plan else "rounds/latest/model"
+        raise NotFoundError(f"this federation {does} risk model; see {instead}")
     return basis
 
 

@@ -19,7 +19,7 @@ Q16 = Annotated[int, Field(description="65536 is 1", examples=[49152])]
 Decimal = Annotated[str, Field(pattern="^-?[0-9]+$", description="An integer", examples=["-1099511627776"])]
 Sentinel = Literal["NOT_HELD", "GATED"]
 Phase = Literal["GENESIS", "OPEN", "SEALED", "SCORED", "CERTIFIED", "ABORTED", "DISPUTED"]
-Task = Literal["forecast", "risk", "network"]
+Task = Literal["forecast", "risk", "network", "statistics"]
 Mode = Literal["open", "secure-sum"]
 _STANDING = (
     "missing: no update came, or too few of its shares, as after a crash; refused: it failed a check; "
@@ -357,7 +357,7 @@ class Sum(Schema):
     roster: list[int] = Field(description="The members whose updates are in it, each proved to be bounded")
     holders: list[int] = Field(description="The committee, which held the shares")
     signers: list[int] = Field(description="The holders that signed the roster")
-    cases: int | None = Field(description="As the members declare; null under differential privacy")
+    cases: int | None = Field(description="As declared; null under differential privacy, or with a plan")
     numbers: int = Field(description="How many numbers an update has")
     of_units: bool = Field(description="It gave the columns their shared units, and fitted no model")
     faults: list[ProvenFault]
@@ -477,7 +477,7 @@ class ScoreList(Schema):
     round: int
     score_root: Hash | None
     receipts: bool = Field(
-        description="Updates are hidden, and not scored: 65536 says that the validator holds its share"
+        description="Updates are summed, not scored: 65536 says that the validator holds it, or its share"
     )
     items: list[ScoreVector]
     meta: Meta
@@ -573,12 +573,13 @@ class NetworkAnswer(Schema):
 class Model(Schema):
     """Coefficients on the shared basis, or predictions on the shared probe: theta[i] * 2^-theta_scale.
 
-    The model of a network has `width` values in shards, and its lists of coefficients are empty.
+    The model of a network has `width` values in shards, and its lists of coefficients are empty. So are
+    those of the exchange sum, whose tables are under results.
     """
 
     hash: Hash
     schema_hash: Hash
-    exchange: Literal["information", "predictions", "newton", "vector"] = Field(
+    exchange: Literal["information", "predictions", "newton", "vector", "sum"] = Field(
         description="What the members' updates hold"
     )
     contributors: int

@@ -7,7 +7,6 @@ from contextlib import suppress
 
 from ledgerfed.audit.sums import SumFigures, SumSummary, sum_summary
 from ledgerfed.errors import NotFoundError, StoreError
-from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.store.records import RoundRecord
 from ledgerfed_api.view import View
 
@@ -29,11 +28,8 @@ def sum_as_known(view: View, found: RoundRecord) -> SumSummary | None:
 
 def sum_figures(view: View, newest_first: Sequence[RoundRecord]) -> SumFigures:
     """Return the sums of these rounds; NotFoundError: updates are open, as far as is known here."""
-    if view.config is None:
-        raise NotFoundError("the federation's configuration is not here yet; try again")
-    if view.config.privacy is None:
+    config = view.newest_config()
+    if config.privacy is None:
         raise NotFoundError("this federation's updates are open, and it has no secure sums; see rounds")
     sums = (sum_as_known(view, found) for found in reversed(newest_first))
-    newest = next(digest for digest in reversed(view.state.configs) if view.store.blobs.has(digest))
-    config = FederationConfig.from_bytes(view.store.blobs.get(newest))
     return SumFigures.of(config, view.state, filter(None, sums))

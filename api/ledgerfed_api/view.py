@@ -98,6 +98,22 @@ class View:
         """Whether only sums of updates are opened; False until the configuration is here."""
         return (config := self.config) is not None and config.privacy is not None
 
+    @property
+    def has_sums(self) -> bool:
+        """Whether rounds certify totals, open or hidden, and nobody scores an update."""
+        return (config := self.config) is not None and config.has_sums
+
+    @property
+    def has_plan(self) -> bool:
+        """Whether the scheme is `sum`; False until the configuration is here."""
+        return (config := self.config) is not None and config.plan is not None
+
+    def newest_config(self) -> FederationConfig:
+        """Return the newest configuration that is here; NotFoundError: none is."""
+        if self.config is None:
+            raise NotFoundError("the federation's configuration is not here yet; try again")
+        return self.configuration(next(filter(self.store.blobs.has, reversed(self.state.configs))))
+
     def begun(self) -> Genesis:
         """Return what the federation started from.
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import write_api_examples
 from fastapi import routing
-from ledgerfed_api import risk_schemas, schemas
+from ledgerfed_api import result_schemas, risk_schemas, schemas
 from ledgerfed_api.application import bare_app
 from ledgerfed_api.openapi import rendered
 from ledgerfed_api.pages import forecast_schemas
@@ -54,12 +54,12 @@ def test_every_example_fits_the_schema_of_its_answer(document: dict) -> None:
     for _, operation in _operations(document):
         content = operation["responses"]["200"]["content"].get("application/json", {})
         if "$ref" in content.get("schema", {}):
-            model = (vars(schemas) | vars(risk_schemas) | vars(forecast_schemas))[
+            model = (vars(schemas) | vars(risk_schemas) | vars(forecast_schemas) | vars(result_schemas))[
                 content["schema"]["$ref"].rsplit("/", 1)[1]
             ]
             assert model.model_validate(content["example"]).model_dump(mode="json") == content["example"]
             checked += 1
-    assert checked == 38
+    assert checked == 40
 
 
 def test_operations_have_camel_case_names_a_tag_a_summary_and_an_example(document: dict) -> None:

@@ -90,7 +90,7 @@ def test_no_route_fails(served):
     walk, client = served
     known = {"federation": to_hex(walk.federation.contract), "model_hash": to_hex(walk.now.model)}
     known |= {"round_id": 2, "number": 2, "node": 1, "update_id": 1, "epoch_id": 0}
-    known |= {"code": "not-found", "name": "page.css", "ending": "csv"}
+    known |= {"code": "not-found", "name": "page.css", "ending": "csv", "result_id": "table1"}
     for path in client.get("/openapi.json").json()["paths"]:
         if path != "/v1/federations/{federation}/events":  # a stream without end
             assert client.get(path.format(**known)).status_code < 500, path

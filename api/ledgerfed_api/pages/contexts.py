@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Any, Final
+from urllib.parse import quote
 
 from ledgerfed.audit.claims import plug_in_note
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.networks import COVERED, Design
 from ledgerfed.audit.risk_sections import network_sections, predicted, questions, risk_sections, sum_sections
-from ledgerfed.audit.sums import GIVEN_UP, RELIABILITY, VERIFIED
+from ledgerfed.audit.study_sections import study_sections
+from ledgerfed.audit.sums import RELIABILITY, VERIFIED, given_up_words
 from ledgerfed.errors import LedgerFedError, NewerVersionError
 from ledgerfed.ledger.transactions import ObservedTransaction
 from ledgerfed.measures.figures import NO_DEVICE, RiskRound
@@ -44,7 +46,9 @@ from ledgerfed_api.pages.peers import peer_graph
 from ledgerfed_api.pages.words import (
     NOW,
     STEPS,
+    STEPS_OF_HIDDEN_PLANS,
     STEPS_OF_NETWORKS,
+    STEPS_OF_PLANS,
     STEPS_OF_SUMS,
     ago,
     next_step,
@@ -56,6 +60,7 @@ from ledgerfed_api.pages.words import (
 from ledgerfed_api.present import is_idle
 from ledgerfed_api.risk_figures import certified_rounds, figures_of, require_risk, round_as_known
 from ledgerfed_api.statements import newest_statement
+from ledgerfed_api.studies import awaited, study_as_known, study_of
 from ledgerfed_api.sum_figures import sum_as_known, sum_figures, sum_of
 from ledgerfed_api.view import View
 
@@ -99,7 +104,8 @@ class Page:
             "forecasts": self._forecasts(),
             "no_device": NO_DEVICE,
             "hidden": self.view.is_hidden,
-            "of_sums": {"verified": VERIFIED, "reputation": RELIABILITY, "given_up": GIVEN_UP},
+            "planned": self.view.has_plan,
+            "of_sums": {"verified": VERIFIED, "reputation": RELIABILITY, "given_up": given_up_words(config)},
         }
 
     def _trains(self) -> str | None:
@@ -121,7 +127,9 @@ class Page:
         start = self.view.state.genesis
         models = {} if start is None else {"model_hash": to_hex(start.model)}
         contract = to_hex(self.view.record.federation.contract)
-        return {"federation": contract, "node": "0", "update_id": "0", "epoch_id": "0", **models}
+        study = study_as_known(self.view)
+        result = {} if study is None else {"result_id": quote(next(iter(study.tables(self.name))))}
+        return {"federation": contract, "node": "0", "update_id": "0", "epoch_id": "0", **models, **result}
 
     def overview(self, *, at_home: bool = False) -> Context:
         """Return how the federation is, the round under way, the last result, and the members.
@@ -133,8 +141,10 @@ class Page:
         last = next((entry for entry in rounds if entry["phase"] == Phase.CERTIFIED), None)
         health, well = self._health(head, last)
         newest = None if last is None else view.round(str(last["number"]))
-        note = self._note()[1]
+        note, study = self._note()[1], study_as_known(view)
         return {
+            "study": study,
+            "awaited": study and awaited(view, study),
             "health": health,
             "well": well,
             "no_batch": sitting_out(note) if at_home and awaits_batch(note) else None,
@@ -175,7 +185,7 @@ class Page:
         evidence = None if decided is None else view.evidence(decided)
         return {
             "round": found,
-            "outcome": outcome(found, hidden=view.is_hidden),
+            "outcome": outcome(found, hidden=view.is_hidden, planned=view.has_plan),
             "fitted": self._fitted(found),
             "opened": sum_of(view, found),
             "given_up": view.is_hidden and found.number in view.state.given_up,
@@ -211,6 +221,17 @@ class Page:
             "not_covered": design.not_covered,
             "shards": [] if model is None else [*map(to_hex, model.shards)],
             "has_weights": model is not None and has_weights(view, model),
+        }
+
+    def results(self) -> Context:
+        """Return the tables of a plan as far as they are certified; NotFoundError: the scheme is another."""
+        found, study = study_of(self.view)
+        path = f"/v1/federations/{to_hex(self.view.record.federation.contract)}/results"
+        return {
+            "number": found.number,
+            "study": study,
+            "awaited": awaited(self.view, study),
+            "sections": study_sections(study, self.name, lambda stem: f"{path}/{quote(stem)}.csv"),
         }
 
     def sums(self, before: int | None) -> Context:
@@ -261,6 +282,7 @@ class Page:
             "verdicts": verdicts,
             "said": self._said(number),
             "reputation": newest,
+            "size": view.newest_config().size_of(number) if view.has_plan else None,
             "chart": reputation_chart(view, self.name, [number], certified),
         }
 
@@ -295,13 +317,14 @@ class Page:
         reached = self.view.reached
         if reached is not None and reached.trouble:
             return f"This page stands still: {reached.trouble}", False
+        model = "sum" if self.view.has_plan else "shared model"
         if head is None or last is None:
-            return "No round has ended yet: the first shared model comes with the first one.", True
+            return f"No round has ended yet: the first {model} comes with the first one.", True
         faults = self.view.state.disputes
         proven = f" {len(faults)} breaches of the protocol were proven so far." if faults else ""
         refused = len(last["refused"])
         without = f" {refused} update{' was' if refused == 1 else 's were'} refused." if refused else ""
-        newest = "secure sum" if self.view.is_hidden else "shared model"
+        newest = "secure sum" if self.view.is_hidden else model
         return f"It works: the newest {newest} came {last['ago']}.{without}{proven}", True
 
     def _steps(self, head: RoundRecord) -> list[tuple[str, str, str]]:
@@ -311,6 +334,8 @@ class Page:
         reads_tables = config is None or config.task_name in (FORECAST, RISK)
         open_steps = STEPS if reads_tables else STEPS_OF_NETWORKS
         steps = STEPS_OF_SUMS if self.view.is_hidden else open_steps
+        if self.view.has_plan:
+            steps = STEPS_OF_HIDDEN_PLANS if self.view.is_hidden else STEPS_OF_PLANS
         return [(state, *step) for state, step in zip(states, steps, strict=True)]
 
     def _heard(self, head: RoundRecord) -> list[str]:
@@ -349,7 +374,7 @@ class Page:
     def _scores(self, evidence: RoundEvidence) -> list[tuple[str, list[tuple[str, str]]]]:
         """Return the members of the committee with how their scores are shaded; nobody scores itself."""
         revealed = {reveal.index: reveal.scores for reveal in evidence.reveals}
-        if self.view.is_hidden:
+        if self.view.has_sums:
             return [(self.name(holder), [*map(_receipt, said)]) for holder, said in revealed.items()]
         return [
             (
@@ -375,7 +400,7 @@ class Page:
         return {
             "number": found.number,
             "phase": found.phase,
-            "outcome": outcome(found, hidden=self.view.is_hidden),
+            "outcome": outcome(found, hidden=self.view.is_hidden, planned=self.view.has_plan),
             "idle": is_idle(found),
             "lost": [(self.name(verdict.index), verdict_words(verdict.reason)) for verdict in lost],
             "trained": sum(verdict.admitted for verdict in verdicts),

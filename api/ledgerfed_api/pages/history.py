@@ -97,8 +97,8 @@ def _cell(found: RoundRecord, reasons: Sequence[Reason], node: int) -> tuple[str
 
 
 def _errors(view: View, rounds: Sequence[RoundRecord], decisions: Mapping[int, _Decision]) -> Markup:
-    """Return the chart of errors; nobody scores a hidden update, and it carries no report."""
-    if view.is_hidden:
+    """Return the chart of errors; nobody scores an update for a sum, and it carries no report."""
+    if view.has_sums:
         return Markup("")
     if view.risk is not None:
         return _losses(view, rounds)

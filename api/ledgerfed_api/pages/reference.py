@@ -19,6 +19,7 @@ def resources(
     of_sums: bool = False,
     of_network: bool = False,
     of_plug_in: bool = False,
+    of_plan: bool = False,
 ) -> list[dict[str, Any]]:
     """Return the resources of an OpenAPI document by tag, in the order of the tags.
 
@@ -26,22 +27,22 @@ def resources(
     Only the page `of_risk` has the resources of risk federations. It has no other examples, since those are
     of a federation that forecasts. Only the page `of_sums` has the resources of secure sums, and only that
     `of_network` those of networks, which are its only examples too. The dashboard's own pages are left out.
-    The page `of_plug_in` has neither forecasts nor their examples.
+    The page `of_plug_in` has neither forecasts nor their examples. Only that `of_plan` has the results.
     """
     groups = {tag["name"]: {**tag, "resources": []} for tag in document["tags"]}
-    own = "risk" if of_risk else "networks" if of_network else None
+    own = "risk" if of_risk else "networks" if of_network else "results" if of_plan else None
     for path, operations in document["paths"].items():
         for operation in operations.values():
             tag, resource = operation["tags"][0], _resource(path, operation, known)
             if tag in (
                 "dashboard",
-                "forecasts" if of_risk or of_plug_in else None,
+                "forecasts" if of_risk or of_plug_in or of_plan else None,
                 None if of_sums else "sums",
             ):
                 continue
             if tag == own:
                 groups[tag]["resources"].append(resource)
-            elif tag not in ("risk", "networks"):
+            elif tag not in ("risk", "networks", "results"):
                 groups[tag]["resources"].append(
                     resource | {"example": None} if own or of_plug_in else resource
                 )

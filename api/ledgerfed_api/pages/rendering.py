@@ -42,6 +42,7 @@ _NO_FRAME: Final = {
     "risk_of": None,
     "hidden": False,
     "trains": None,
+    "planned": False,
     "forecasts": True,
 }
 

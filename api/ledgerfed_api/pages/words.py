@@ -24,6 +24,15 @@ STEPS_OF_SUMS: Final = (
     ("Deal and check", "Each holder fetches its shares, checks them and the proofs, and gives receipts."),
     ("Open the sum and sign", "Holders sign the roster and open its sum; most of them sign the result."),
 )
+STEPS_OF_PLANS: Final = (
+    ("Answer and commit", "Members answer the plan's next question, and commit to their answers."),
+    ("Show and check", "Members show their answers; the committee checks their bounds."),
+    ("Add up and sign", "Everybody computes the same totals and tables, and most of the committee signs."),
+)
+STEPS_OF_HIDDEN_PLANS: Final = (
+    ("Answer and commit", "Members commit to hidden answers to the next question, with proofs of bounds."),
+    *STEPS_OF_SUMS[1:],
+)
 NOW: Final = {Phase.OPEN: 0, Phase.SEALED: 1, Phase.SCORED: 2}
 """The step that a round is in."""
 
@@ -38,8 +47,10 @@ _PAID_FOR: Final[dict[str | None, str]] = {
 }
 
 
-def outcome(found: RoundRecord, *, hidden: bool = False) -> str:
-    """Return how a round ended, or that it has not; `hidden`: it is one of a secure sum."""
+def outcome(found: RoundRecord, *, hidden: bool = False, planned: bool = False) -> str:
+    """Return how a round ended, or that it has not; it is `hidden` in a secure sum, `planned` in a plan."""
+    if found.phase == Phase.CERTIFIED and planned:
+        return "a new sum" if found.number else "the plan was fixed"
     if found.phase == Phase.CERTIFIED:
         is_same = hidden and found.number and found.model == found.base_model
         return "a secure sum; the model stays" if is_same else "a new shared model"

@@ -202,6 +202,13 @@ def show_model(
         return _rendered(request, page, "model.html", page.model(page.view.round(of_round)))
 
 
+@router.get("/results", summary="Page: the results of a plan", **_PAGE)
+def show_results(request: Request, desk: DeskOf) -> Response:
+    """Table 1, survival curves and forest plots, with links to CSV; members' sizes, and who is awaited."""
+    with _page(desk) as page:
+        return _rendered(request, page, "results.html", page.results())
+
+
 @router.get("/sums", summary="Page: secure sums", **_PAGE)
 def show_sums(request: Request, desk: DeskOf, before: Before = None) -> Response:
     """What is hidden, the privacy budget, and each sum's batch, roster, holders and proven faults."""
@@ -243,6 +250,7 @@ def show_docs(request: Request, desk: DeskOf) -> Response:
             of_sums=page.view.is_hidden,
             of_network=page.view.network is not None,
             of_plug_in=page.view.plug_in is not None,
+            of_plan=page.view.has_plan,
         )
         return _rendered(request, page, "docs.html", {"groups": groups, "known": json.dumps(page.known())})
 

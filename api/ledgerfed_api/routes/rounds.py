@@ -163,7 +163,7 @@ def list_scores(desk: DeskOf, federation: FederationId, round_id: RoundId) -> Re
             return ScoreList(
                 round=found.number,
                 score_root=root,
-                receipts=view.is_hidden,
+                receipts=view.has_sums,
                 items=items,
                 meta=view.meta(found),
             )

@@ -1,0 +1,64 @@
+"""The results of a federation that runs a plan of analyses."""
+
+from __future__ import annotations
+
+from typing import Annotated
+from urllib.parse import quote
+
+from fastapi import APIRouter, Path
+from fastapi.responses import Response
+
+from ledgerfed.errors import NotFoundError
+from ledgerfed.measures.study_csv import csv_of
+from ledgerfed.measures.study_text import without_rows
+from ledgerfed.replay.words import namer
+from ledgerfed_api.replies import reply_live
+from ledgerfed_api.result_schemas import Result, ResultAnswer, ResultList
+from ledgerfed_api.routes.parameters import DeskOf, FederationId
+from ledgerfed_api.studies import awaited, study_of
+
+router = APIRouter(prefix="/v1/federations/{federation}/results", tags=["results"])
+ResultId = Annotated[
+    str, Path(description="An analysis' id, or its name if that has no / and no .csv", examples=["table1"])
+]
+
+
+@router.get("", response_model=ResultList, summary="All analyses, and how far the plan is")
+def list_results(desk: DeskOf, federation: FederationId) -> Response:
+    """The newest certified tables, the members' sizes, and who is awaited."""
+    with desk.look(federation) as view:
+        found, study = study_of(view)
+        document = study.document(namer(view.names))
+        return reply_live(
+            ResultList(round=found.number, awaited=awaited(view, study), meta=view.meta(), **document)
+        )
+
+
+@router.get(
+    "/{result_id}.csv",
+    response_class=Response,
+    responses={200: {"description": "The file", "content": {"text/csv": {"schema": {"type": "string"}}}}},
+    summary="One analysis as a table, for spreadsheets and data frames",
+)
+def get_result_table(desk: DeskOf, federation: FederationId, result_id: ResultId) -> Response:
+    """UTF-8, with all digits. An apostrophe stands before text that would start a formula."""
+    with desk.look(federation) as view:
+        stem, shown = study_of(view)[1].table(result_id, namer(view.names))
+    if not shown.rows:
+        raise NotFoundError(without_rows(shown))
+    headers = {
+        "Cache-Control": "no-cache",
+        "Content-Disposition": f"attachment; filename*=UTF-8''{quote(stem)}.csv",
+        "X-Content-Type-Options": "nosniff",
+    }
+    return Response(csv_of(shown), 200, headers, "text/csv")
+
+
+@router.get("/{result_id}", response_model=ResultAnswer, summary="One analysis")
+def get_result(desk: DeskOf, federation: FederationId, result_id: ResultId) -> Response:
+    """Its rows and notes; while it runs or if it failed, its status and no rows."""
+    with desk.look(federation) as view:
+        found, study = study_of(view)
+        stem, shown = study.table(result_id, namer(view.names))
+        result = Result(id=stem, **shown.document())
+        return reply_live(ResultAnswer(round=found.number, result=result, meta=view.meta()))

@@ -1,0 +1,172 @@
+"""A federation of the scheme `sum` over HTTP: its results, and every other page and route at any stage."""
+
+import json
+import re
+import shutil
+import time
+from contextlib import ExitStack
+from html import unescape
+from urllib.parse import quote
+
+import pytest
+from fastapi.testclient import TestClient
+from ledgerfed_api import Settings, create_app
+from support.plan_walk import PlanWalk, plan_config
+from support.plug_in_walks import loaded_tasks
+from support.shown_studies import (
+    ANALYSES,
+    HOSTILE_NAMES,
+    MARKUP,
+    NAMES,
+    TABLE_ONE,
+    finished_walk,
+    hostile_walk,
+    index,
+    study_of,
+    walk_of,
+)
+
+from ledgerfed.measures.study_csv import csv_of
+from ledgerfed.network.peers_note import FILE
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.transcript import Phase
+from ledgerfed.replay.words import namer
+
+PAGES = ("/", "/results", "/history", "/rounds", "/rounds/0", "/rounds/1", "/members/1", "/trail")
+OF_TRAINING = re.compile(
+    r"forecast|\brisks?\b|\btrain|hold-out|new batch|scored|declared cases", re.IGNORECASE
+)
+
+
+@pytest.fixture
+def serve(tmp_path, empty_store):
+    """Returns a client at the machine of a walk's server, and the federation's path."""
+    with ExitStack() as stack:
+
+        def served(walk, names=NAMES):
+            shutil.copytree(empty_store, tmp_path, dirs_exist_ok=True)
+            path, app = index(walk, tmp_path, names), create_app(Settings(workspace=tmp_path))
+            return stack.enter_context(
+                TestClient(app, "http://localhost", client=("127.0.0.1", 50_000))
+            ), path
+
+        yield served
+
+
+def after(sums, walk):
+    for _ in range(sums):
+        walk.run_sum()
+    return walk
+
+
+def words(page):
+    assert page.status_code == 200, page.text
+    return " ".join(unescape(re.sub("<[^>]*>", " ", page.text)).split())
+
+
+def test_the_resources_and_the_page_have_the_certified_tables(serve):
+    study = study_of(finished_walk())
+    client, path = serve(finished_walk())
+    answer, wanted = client.get(f"{path}/results").json(), study.document(namer(NAMES))
+    assert {key: answer[key] for key in wanted} == wanted
+    assert (answer["state"], answer["awaited"], answer["round"]) == ("finished", [], answer["sums"])
+    assert [member["size"] for member in answer["members"]] == [256, 128, 256, 64, 128]
+    assert client.get(f"{path}/results/hazard").json()["result"] == answer["results"][4]
+    page = client.get("/results")
+    links = re.findall('href="([^"]*.csv)"', page.text)
+    tables = [csv_of(shown) for shown in study.tables(namer(NAMES)).values() if shown.rows]
+    assert [client.get(link).text for link in links] == tables
+    assert page.text.count('<svg class="plot"') == 4
+    for part in ("Log-rank test on binned times", "South up to", "the term 'twin' is constant", "III or IV"):
+        assert part in words(page)
+    assert "No further sum is due" in words(client.get("/"))
+    assert client.get(path).json()["federation"]["task"] == "statistics"
+    for wrong, detail in (
+        (f"{path}/results/nothing", "no analysis 'nothing'; choose one of 'table1', 'survival'"),
+        (f"{path}/results/twice.csv", "'twice' has no table: the term 'twin'"),
+        (f"{path}/rounds/1/coefficients", "computes statistics, and has no risk model; see results"),
+        ("/v1/forecasts", "computes statistics, and has no forecasts or risks; see results"),
+    ):
+        problem = client.get(wrong)
+        assert (problem.status_code, detail in problem.json()["detail"]) == (404, True), problem.text
+
+
+def test_in_the_middle_of_a_plan_the_node_here_tells_who_is_awaited(serve, tmp_path):
+    client, path = serve(after(2, walk_of()))
+    answer = client.get(f"{path}/results").json()
+    assert [one["status"] for one in answer["results"]][:3] == ["done", "done", "running"]
+    assert (answer["state"], answer["awaited"]) == ("running", None)
+    assert "its sums are not all in" in client.get(f"{path}/results/death.csv").json()["detail"]
+    note = {"at": int(time.time()), "under_way": {"round": 3, "phase": Phase.OPEN, "heard": [0, 2, 3]}}
+    (tmp_path / FILE).write_text(json.dumps(note))
+    assert client.get(f"{path}/results").json()["awaited"] == [1, 4]
+    for page in ("/", "/results"):
+        assert "waits for South , Harbour" in words(client.get(page))
+    (tmp_path / FILE).write_text(json.dumps(note | {"at": 0}))
+    assert client.get(f"{path}/results").json()["awaited"] is None
+
+
+@pytest.mark.parametrize(
+    ("leaver", "state", "told"),
+    [(3, "restarting", "begins again"), (4, "halted", "Harbour left without allowing a restart")],
+)
+def test_a_plan_that_has_lost_a_member_says_what_follows(serve, leaver, state, told):
+    walk = after(1, walk_of([TABLE_ONE]))
+    walk.remove(leaver)
+    client, path = serve(walk)
+    assert client.get(f"{path}/results").json()["state"] == state
+    assert told in words(client.get("/results"))
+
+
+def test_hostile_names_stay_text_and_their_tables_can_be_reached(serve):
+    client, path = serve(hostile_walk(), HOSTILE_NAMES)
+    for page in map(client.get, ("/", "/results", "/docs")):
+        assert MARKUP not in page.text
+        assert not {"\x1b", "\u202e"} & {*page.text}
+    assert words(client.get("/results")).count(MARKUP) > 5
+    for one in client.get(f"{path}/results").json()["results"]:
+        assert client.get(f"{path}/results/{one['id']}").json()["result"] == one
+        file = client.get(f"{path}/results/{one['id']}.csv")
+        assert file.headers["content-disposition"].endswith(f"''{quote(one['id'])}.csv")
+        assert file.headers["content-type"] == "text/csv; charset=utf-8"
+
+
+def test_a_plug_ins_totals_are_plain_numbers_and_it_is_not_loaded(serve, monkeypatch):
+    loaded, walk = loaded_tasks(monkeypatch), PlanWalk(plan_config(hidden=False))
+    walk.run_sum()
+    client, path = serve(walk)
+    first, second, _ = client.get(f"{path}/results").json()["results"]
+    counts = [sum(sent.values[k] for sent in walk.sent.values()) for k in range(3)]
+    assert first["rows"] == [
+        *([0, "count", k, counts[k]] for k in range(3)),
+        [1, "flag", 0, 1],
+        [1, "flag", 1, 1],
+    ]
+    assert (second["name"], second["status"]) == ("sum-2", "running")
+    assert "depends on the plug-in" in words(client.get("/results"))
+    assert loaded == []
+
+
+def test_another_scheme_has_no_results(served):
+    path = served.client.get("/v1/federations").json()["items"][0]["id"]
+    for answer in map(served.client.get, ("/results", f"/v1/federations/{path}/results")):
+        assert (answer.status_code, "runs no plan of analyses" in answer.json()["detail"]) == (404, True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("sums", [0, 2])
+@pytest.mark.parametrize("hidden", [False, True], ids=["open", "hidden"])
+@pytest.mark.parametrize("plug_in", [False, True], ids=["statistics", "plug-in"])
+def test_no_route_fails_and_no_page_speaks_of_training(serve, plug_in, hidden, sums):
+    walk = PlanWalk(plan_config(hidden=hidden)) if plug_in else walk_of(ANALYSES[2:4], hidden=hidden)
+    client, _ = serve(after(sums, walk))
+    known = {"federation": to_hex(walk.federation.contract), "model_hash": to_hex(walk.now.model)}
+    known |= {"round_id": "latest", "number": 1, "node": 1, "update_id": 1, "epoch_id": 0}
+    known |= {"code": "not-found", "name": "page.css", "ending": "csv", "result_id": "death"}
+    for path in client.get("/openapi.json").json()["paths"]:
+        if path != "/v1/federations/{federation}/events":  # a stream without end
+            assert client.get(path.format(**known)).status_code < 500, path
+    for page in (*PAGES, *["/sums"] * hidden):
+        assert OF_TRAINING.findall(words(client.get(page))) == [] or page == "/trail", page
+    for link in re.findall('href="(/v1/[^"]*/results[^"]*)"', client.get("/docs").text):
+        assert client.get(link).status_code == 200, link
