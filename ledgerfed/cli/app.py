@@ -33,6 +33,7 @@ from ledgerfed.cli.pretrained import pretrained
 from ledgerfed.cli.process import INTERRUPTED
 from ledgerfed.cli.progress import plain_warnings
 from ledgerfed.cli.relay import relay
+from ledgerfed.cli.results import results
 from ledgerfed.cli.serve import serve
 from ledgerfed.cli.simulate import compare, simulate
 from ledgerfed.cli.statement import statement_app
@@ -52,7 +53,7 @@ EPILOG = (
 app = typer.Typer(
     name="ledgerfed",
     help=(
-        "Decentralized federated learning for forecasts, risk models and neural networks. "
+        "Decentralized federated learning for forecasts, risk models, neural networks and statistics. "
         "A Byzantine fault tolerant committee "
         "verifies the updates, and a smart contract on an Ethereum-compatible blockchain records each round."
     ),
@@ -72,7 +73,7 @@ app.add_typer(statement_app, name="statement")
 for command in (
     *(init, up, invite, join, approve, remove, motions),
     *(status, peers, relay, backup, restore, upgrade),
-    *(forecast, accuracy, models, predict, model, withdraw, pretrained, serve),
+    *(forecast, accuracy, models, predict, model, results, withdraw, pretrained, serve),
     *(simulate, compare, evaluate, demo),
 ):
     app.command()(command)

@@ -1,0 +1,104 @@
+"""`ledgerfed results` gives the same tables from a node's directory and from a bundle."""
+
+import json
+import shutil
+
+import pytest
+from support.audited_federation import Walk, make_config
+from support.shown_studies import NAMES, finished_walk, hostile_walk, index, study_of, walk_of
+
+from ledgerfed.audit.bundle import write_bundle
+from ledgerfed.cli.app import run
+from ledgerfed.display.text import visible
+from ledgerfed.measures.study_csv import csv_of
+from ledgerfed.protocol.model import encode_model
+from ledgerfed.protocol.task import STATISTICS
+from ledgerfed.replay.words import namer
+from ledgerfed.runtime.summing import MODEL
+
+
+@pytest.fixture
+def results(capsys):
+    """Runs the command, and returns its exit code, its output and its errors."""
+    return lambda *arguments: (run(["results", *map(str, arguments)]), *capsys.readouterr())
+
+
+@pytest.fixture
+def node(tmp_path, empty_store):
+    """Returns the directory of a node that has followed a walk."""
+
+    def followed(walk):
+        shutil.copytree(empty_store, home := tmp_path / "node")
+        index(walk, home)
+        (home / "member.json").write_text("{}")
+        if walk.now.certified:
+            (home / STATISTICS).mkdir()
+            (home / STATISTICS / MODEL).write_bytes(encode_model(walk.standing.model))
+        return home
+
+    return followed
+
+
+def test_node_and_bundle_give_the_same_json_and_files(results, node, tmp_path):
+    walk = finished_walk()
+    write_bundle(walk.history(), bundle := tmp_path / "bundle.zip")
+    sources = ("--dir", node(walk)), ("--bundle", bundle, "--names", ",".join(NAMES))
+    wanted = study_of(walk).document(namer(NAMES))
+    tables = {f"{stem}.csv": csv_of(one) for stem, one in study_of(walk).tables(str).items() if one.rows}
+    for source in sources:
+        code, out, _ = results(*source, "--json", "--csv", folder := tmp_path / source[0][2:] / "tables")
+        said = json.loads(out)
+        assert (code, {key: said[key] for key in wanted}) == (0, wanted)
+        assert {path.name: path.read_bytes().decode() for path in folder.iterdir()} == tables
+        assert len(said["files"]) == 5
+    assert said["verdict"].startswith("VERIFIED")
+
+
+def test_one_analysis_is_shown_alone_and_an_unknown_one_lists_the_others(results, node, tmp_path):
+    home = node(finished_walk())
+    code, out, _ = results("stay", "--dir", home)
+    assert (code, out.splitlines()[0]) == (0, "stay: Linear regression stay ~ age + C(arm)")
+    assert ("South up to" in out, "Table 1" in out) == (True, False)
+    assert (
+        "'twice' has no table: the term 'twin'" in results("twice", "--dir", home, "--csv", tmp_path / "t")[1]
+    )
+    code, _, error = results("tabel1", "--dir", home)
+    assert (code, "no analysis 'tabel1'; choose one of 'table1'" in error) == (4, True)
+    code, _, error = results("--dir", home, "--csv", home / STATISTICS)
+    assert (code, "never written over; choose another folder" in error) == (2, True)
+
+
+def test_before_the_first_sum_the_plan_and_the_sizes_are_shown(results, node):
+    code, out, _ = results("--dir", node(walk_of()))
+    assert (code, out.count("No result yet")) == (0, 6)
+    assert "North 256, South 128" in out
+
+
+def test_hostile_names_steer_no_terminal_and_stay_in_the_folder(results, node, tmp_path):
+    code, out, _ = results("--dir", node(hostile_walk()), "--csv", folder := tmp_path / "a" / "b")
+    assert (code, visible(out, "\n")) == (0, out)
+    written = {path.relative_to(folder).as_posix() for path in tmp_path.rglob("*.csv")}
+    assert written == {"etc-passwd.csv", "script-alert-1-script.csv", "東京-csv.csv"}
+
+
+def test_a_bundle_of_another_federation_or_task_gives_no_tables(results, tmp_path):
+    write_bundle(walk_of().history(), bundle := tmp_path / "bundle.zip")
+    code, out, error = results("--bundle", bundle, "--genesis", "0x" + "11" * 32, "--csv", tmp_path / "t")
+    assert (code, out, "REJECTED at step 5" in error, (tmp_path / "t").exists()) == (3, "", True, False)
+    write_bundle(Walk(make_config()).history(), bundle)
+    code, _, error = results("--bundle", bundle)
+    assert (code, "runs the task 'forecast', which has no plan" in error) == (4, True)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "code", "told"),
+    [
+        (("--dir", "x", "--bundle", "y.zip"), 2, "two sources; give one of them"),
+        (("--names", "A,B"), 2, "is for a bundle; add --bundle FILE"),
+        (("--dir", "nowhere"), 4, "nowhere holds no federation yet"),
+        (("--bundle", "nothing.zip"), 4, "nothing.zip"),
+    ],
+)
+def test_bad_input_gets_one_line(results, arguments, code, told):
+    found, out, error = results(*arguments)
+    assert (found, out, len(error.splitlines()), told in error) == (code, "", 1, True), error
