@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Unpack
 
@@ -16,7 +16,7 @@ from ledgerfed.cli.risk_text import basis_lines, modality_lines
 from ledgerfed.commands.keywords import PlanKeywords
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.protocol.hashing import from_hex
-from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, TRANSFORMER
+from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.storage.directory import founded
 
@@ -44,13 +44,20 @@ def config_show(
 
     Example: ledgerfed config show
     """
+    from ledgerfed.membership.stakes import sizes_in_words
+
     stands = founded(directory)
     if stands is not None:
         config, what = stands.config, f"on chain at 0x{stands.federation.contract.hex()}"
     else:
         config, what = _planned(file, directory)
     document = {"hash": f"0x{config.hash().hex()}", "founded": stands is not None, **config.document()}
-    emit(document, as_json=as_json, lines=[f"{config.name}, {what}", *_lines(config)])
+    *lines, last = _lines(config)
+    if config.roster and stands is None:  # the planned roster is a placeholder
+        lines.append("sizes        each member states its own when it joins, which changes the hash")
+    elif config.roster and stands is not None:
+        lines.append(f"sizes        {sizes_in_words(config, stands.names)}")
+    emit(document, as_json=as_json, lines=[f"{config.name}, {what}", *lines, last])
 
 
 def _planned(file: Path, directory: Path) -> tuple[FederationConfig, str]:
@@ -269,21 +276,41 @@ def _lines(config: FederationConfig) -> list[str]:
     if config.task is not None:
         lines.append(f"task         {config.task.name}, version {config.task.version}")
     members = f"members      up to {config.capacity}; a round needs the updates of {config.min_updates}"
+    if config.roster:
+        members = (
+            f"members      up to {config.capacity}; every sum needs all {config.min_updates} that have a size"
+        )
     lines += _of_forecasts(config, members) if config.task_name == FORECAST else [members]
     lines += [
         f"committee    members {', '.join(map(str, config.committee))}; {config.quorum} of them must sign, "
         f"{config.faults} may be faulty",
         f"windows      {windows.commit} blocks to commit, {windows.score} to score, "
         f"{windows.certify} to sign",
-        *(f"{'' if at else 'privacy':<13}{line}" for at, line in enumerate(promises(config))),
+        *_labelled("privacy", promises(config)),
     ]
-    if config.privacy is None:
+    if not config.has_sums:
         lines.append(f"aggregation  {config.aggregation.rule}")
     if (anchors := config.anchors) is not None:
         lines.append(f"anchors      after every {anchors.every} rounds, on chain {anchors.chain_id}")
     if config.task_name == RISK and config.risk is not None:
         lines += basis_lines(config.risk, hidden=config.privacy is not None)
-    return [*lines, *_of_vectors(config), "all of it    ledgerfed config show --json"]
+    return [*lines, *_of_vectors(config), *_of_study(config), "all of it    ledgerfed config show --json"]
+
+
+def _of_study(config: FederationConfig) -> Iterator[str]:
+    if config.task_name != STATISTICS:
+        return
+    from ledgerfed.protocol.analysis_plan import read_plan
+    from ledgerfed.tasks.statistics.settings import analysis_in_words, disclosure_in_words, variable_in_words
+
+    plan = read_plan(config.basis)
+    yield from _labelled("analyses", map(analysis_in_words, plan.analyses))
+    yield from _labelled("codebook", map(variable_in_words, plan.variables))
+    yield from _labelled("disclosure", disclosure_in_words(plan))
+
+
+def _labelled(label: str, lines: Iterable[str]) -> Iterator[str]:
+    return (f"{'' if at else label:<13}{line}" for at, line in enumerate(lines))
 
 
 def _of_vectors(config: FederationConfig) -> Iterator[str]:

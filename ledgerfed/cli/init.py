@@ -44,6 +44,8 @@ def init(
 
     Example: ledgerfed init trial.csv --task risk --target died --predictors age,sex --publish-units
 
+    Example: ledgerfed init patients.csv --task statistics --members 7
+
     Example: ledgerfed init --client client.py:make_client --option data=north.csv
 
     Example: ledgerfed init north.csv --target riders --client transformer

@@ -148,11 +148,15 @@ def _is_node(directory: Path) -> bool:
 
 
 def _require_built_in(directory: Path) -> None:
-    """Raise NotFoundError if a directory's federation runs a plug-in, whose models only it can read."""
-    from ledgerfed.protocol.task import BUILT_IN
+    """Raise NotFoundError if a directory's federation is a study, or runs a plug-in."""
+    from ledgerfed.protocol.task import BUILT_IN, STATISTICS
     from ledgerfed.tasks.products import product_in
 
-    if (product := product_in(directory)) not in (None, *BUILT_IN):
+    if (product := product_in(directory)) == STATISTICS:
+        raise NotFoundError(
+            f"the federation of {directory} is a study; `ledgerfed results` shows its tables and exports them"
+        )
+    if product not in (None, *BUILT_IN):
         raise NotFoundError(
             f"the federation of {directory} runs the task {product!r}, whose models ledgerfed cannot list or "
             "export; `ledgerfed.open` gives its results"

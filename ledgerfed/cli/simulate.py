@@ -102,13 +102,17 @@ def simulate(
     from ledgerfed.membership.modality_tables import named_places
     from ledgerfed.membership.secure_settings import require_mode
     from ledgerfed.membership.task import require_task
-    from ledgerfed.protocol.task import FORECAST, NETWORK, RISK
+    from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
 
     mode = require_mode("open" if privacy is None else privacy)
     places = named_places(modality)
     timing = {"freq": freq, "agg": agg, "timezone": timezone, "country": countries(country)}
     if require_task(task) == NETWORK:
         raise ConfigurationError("a network is simulated in Python: ledgerfed.simulate_network(clients)")
+    if task == STATISTICS:
+        raise ConfigurationError(
+            'a study is simulated in Python: ledgerfed.simulate_statistics(df, member_col="site")'
+        )
     if task not in (FORECAST, RISK):
         raise ConfigurationError(
             f"this command simulates forecasts and risks, got --task {task}; run it with `ledgerfed init`"

@@ -19,7 +19,7 @@ from ledgerfed.files import read_toml, require_spared, write_whole
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.statement import ANSWERS, OPTIONAL, MemberStatement, digest_of, require_answers
-from ledgerfed.protocol.task import BUILT_IN, FORECAST, RISK
+from ledgerfed.protocol.task import FORECAST, IMPLIED, RISK
 from ledgerfed.runtime.storage.directory import own_signer, require_founded, require_home
 
 if TYPE_CHECKING:
@@ -202,7 +202,7 @@ def _measured(directory: Path) -> str:
 
 
 def _why_unmeasured(task: str) -> str:
-    if task in BUILT_IN:
+    if task in IMPLIED:
         return "nothing, since too few predictions have met their truth; sign again later"
     return f"nothing, since ledgerfed does not measure the task {task!r}; answer `accuracy` yourself"
 

@@ -30,7 +30,7 @@ from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.invitees import GuestBook, invited
 from ledgerfed.membership.settings_file import read_founder, write_founder
 from ledgerfed.membership.table_options import valid_source
-from ledgerfed.protocol.task import BUILT_IN
+from ledgerfed.protocol.task import IMPLIED
 from ledgerfed.runtime.members.inviting import founders_url
 from ledgerfed.runtime.storage.closing import settle_founders_privacy
 from ledgerfed.runtime.storage.directory import FOUNDER_PORTS, JOINED, free_ports, own_signer
@@ -128,8 +128,8 @@ def run_simulated(source: Source, home: Path, rounds: int | None, poll: float, *
 
 
 def _require_no_plug_in(file: Path) -> None:
-    """Raise ConfigurationError if the settings that are there already name a plug-in task."""
-    if file.exists() and (task := read_founder(file).task_name) not in BUILT_IN:
+    """Raise ConfigurationError if the settings that are there already name a study or a plug-in task."""
+    if file.exists() and (task := read_founder(file).task_name) not in IMPLIED:
         raise ConfigurationError(
             f"--simulate forecasts, and {file} names the task {task!r}; choose another --dir"
         )

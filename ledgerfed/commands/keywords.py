@@ -114,7 +114,12 @@ class ClientKeywords(TypedDict, total=False):
     ]
     time_limit: Annotated[float | None, Option("Seconds for each call of the client; default: 600.")]
     options: Annotated[
-        Mapping[str, Any] | None, _pairs("option", "A keyword for what makes the client; repeatable.")
+        Mapping[str, Any] | None,
+        _pairs(
+            "option",
+            "A keyword for what makes the client; statistics: plan, size, allow_restart, same_rows. "
+            "Repeatable.",
+        ),
     ]
     config: Annotated[
         Mapping[str, Any] | None, _pairs("config", "An entry of the `config` that it gets; repeatable.")
@@ -177,8 +182,8 @@ class InitKeywords(TableKeywords, ClientKeywords, PlanKeywords, PredictorKeyword
     task: Annotated[
         str,
         Option(
-            "forecast: a series' next values; risk: the probability of an event; network: a --client. "
-            "Installed plug-ins add names.",
+            "forecast: a series' next values; risk: the probability of an event; network: a --client; "
+            "statistics: Table 1, survival curves and regressions. Installed plug-ins add names.",
             default="forecast",
         ),
     ]
@@ -189,7 +194,10 @@ class InitKeywords(TableKeywords, ClientKeywords, PlanKeywords, PredictorKeyword
     ]
     family: Annotated[str | None, _FAMILY]
     privacy: Annotated[
-        str | None, Option("open (default): members read each other's updates; secure-sum: only their sums.")
+        str | None,
+        Option(
+            "open (default): members read each other's updates; secure-sum (statistics' default): only sums."
+        ),
     ]
     epsilon: Annotated[
         float | None, Option("Risk: secure sums with this differential privacy for each patient.")

@@ -38,6 +38,8 @@ privacy = {privacy}  # "open": members read each other's updates; "secure-sum": 
 """
 _SECURE: Final = """\
 holders = {holders}  # 4 to 13 hold shares, and more than a third can read updates; "auto": 7, or all
+"""
+_LEAST_MEMBERS: Final = """\
 min_members = {min_members}  # no sum of fewer members is opened; "auto": 5 with 7 holders, 3 with fewer
 """
 
@@ -113,14 +115,19 @@ def spelled_values(values: Mapping[str, Any]) -> dict[str, str]:
     return {name: spelled(value) for name, value in values.items()}
 
 
-def privacy_lines(privacy: SecureSettings | None, template: str = MIN_CASES) -> str:
-    """Return the line with the mode, and those of secure sums; `template` has the task's own among them."""
+def privacy_lines(
+    privacy: SecureSettings | None, template: str = MIN_CASES, *, sums_of_all: bool = False
+) -> str:
+    """Return the line with the mode, and those of secure sums; `template` has the task's own among them.
+
+    With `sums_of_all`, every sum has the whole roster, so there is no least number of members.
+    """
     mode = _PRIVACY.format(privacy=spelled(mode_of(privacy)))
     if privacy is None:
         return mode
     values = {name: spelled(value or AUTO) for name, value in asdict(privacy).items()}
     decimals = {name: text for name in ("epsilon", "delta") if (text := getattr(privacy, name))}
-    return mode + (_SECURE + template).format_map(values | decimals)
+    return mode + (_SECURE + ("" if sums_of_all else _LEAST_MEMBERS) + template).format_map(values | decimals)
 
 
 @dataclass(frozen=True, slots=True)

@@ -101,7 +101,7 @@ def read_modalities(tables: object, file: Path) -> dict[str, ModalitySettings]:
 
 def file_text(name: str, place: str) -> str:
     """Return the table of a modality, with only its file."""
-    return (_HEAD if place else _OWN_HEAD).format(name=_key(name), data=spelled(place))
+    return (_HEAD if place else _OWN_HEAD).format(name=toml_key(name), data=spelled(place))
 
 
 def modality_text(encoding: Encoding, place: str) -> str:
@@ -110,7 +110,7 @@ def modality_text(encoding: Encoding, place: str) -> str:
     chosen = {
         name: value for name, value in encoding.settings.items() if name != BOUNDS
     }  # they follow the units
-    text += "".join(f"{_key(name)} = {spelled(value)}\n" for name, value in chosen.items())
+    text += "".join(f"{toml_key(name)} = {spelled(value)}\n" for name, value in chosen.items())
     if encoding.weights:
         text += f"weights = {spelled(encoding.weights)}  # the hash of the encoder's pretrained weights\n"
     return text
@@ -119,13 +119,14 @@ def modality_text(encoding: Encoding, place: str) -> str:
 def spelled(value: object) -> str:
     """Return a value as TOML writes it; a JSON text, number or boolean is one of TOML too."""
     if isinstance(value, Mapping):
-        return "{" + ", ".join(f"{_key(key)} = {spelled(item)}" for key, item in value.items()) + "}"
+        return "{" + ", ".join(f"{toml_key(key)} = {spelled(item)}" for key, item in value.items()) + "}"
     if isinstance(value, list | tuple):
         return "[" + ", ".join(map(spelled, value)) + "]"
     return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")
 
 
-def _key(name: str) -> str:
+def toml_key(name: str) -> str:
+    """Return a name as TOML writes a key."""
     return name if _BARE_KEY.fullmatch(name) else spelled(name)
 
 
@@ -134,7 +135,7 @@ def _expanded(place: str | os.PathLike[str]) -> str:
 
 
 def _settings(name: str, table: dict[str, Any], file: Path) -> ModalitySettings:
-    where = f"[modalities.{_key(name)}]"
+    where = f"[modalities.{toml_key(name)}]"
     place, weights, units = table.pop("data", None), table.pop("weights", ""), table.pop("units", {})
     is_in_outcomes = place is None and table.get("encoder") == _OWN_COLUMNS
     if not is_in_outcomes and (not isinstance(place, str) or not place):

@@ -104,13 +104,13 @@ def own_stake_in_words(stake: Stake) -> str:
         if stake.allows_restart
         else "if you leave before the last sum, the plan halts rather than show your figures by difference"
     )
-    return f"your size is {stake.size}: all members and auditors see this bound on your number of rows; {leaving}"
+    return f"your size is {stake.size}: all members and auditors see this bound on your rows; {leaving}"
 
 
 def require_as_stated(stated: Stake, found: Stake, federation: str) -> None:
-    """Raise ConfigurationError if a roster has a member with another stake than the one that it has stated."""
+    """Raise ConfigurationError if a roster has a member with another stake than it has stated."""
     if found.size and found != stated:
         raise ConfigurationError(
             f"the roster of {federation!r} has you with {stake_in_words(found)}, and you stated "
-            f"{stake_in_words(stated)}. Nothing was sent; ask the inviter, and repeat the command if you agree"
+            f"{stake_in_words(stated)}. Nothing was sent; repeat the command if you agree"
         )

@@ -38,8 +38,8 @@ class Peer(Record):
     """A member: its 20-byte address, and the URL where its node listens, None if others cannot connect to it.
 
     The address is VACANT where a node has left: nobody can sign as it. `name` is the member's name; `tls` is
-    the pass of its TLS key, None where links are not encrypted. `stake` is what it states when it asks to join
-    a federation on the scheme `sum`; afterwards the configuration's roster has it.
+    the pass of its TLS key, None where links are not encrypted. `stake` is what it states when it asks to
+    join a federation on the scheme `sum`; afterwards the configuration's roster has it.
     """
 
     address: Address

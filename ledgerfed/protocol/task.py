@@ -37,7 +37,7 @@ TRANSFORMER: Final = "transformer"
 STATISTICS: Final = "statistics"
 IMPLIED: Final = (FORECAST, RISK, NETWORK, TRANSFORMER)
 """The tasks that a configuration does not name."""
-BUILT_IN: Final = IMPLIED
+BUILT_IN: Final = (*IMPLIED, STATISTICS)
 """The tasks that come with ledgerfed; any other is a plug-in."""
 _OF_SCHEME: Final = {
     Exchange.INFORMATION: FORECAST,

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ledgerfed.errors import NewerVersionError, NotFoundError
 from ledgerfed.protocol.network_basis import NETWORK, read_network_basis
-from ledgerfed.protocol.task import FORECAST, RISK, TRANSFORMER
+from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS, TRANSFORMER
 
 if TYPE_CHECKING:
     from ledgerfed.protocol.configuration import FederationConfig
@@ -55,6 +55,11 @@ def require_own_data(directory: str | Path) -> None:
         raise NotFoundError(
             f"the members of {directory}'s federation train clients of their own, so ledgerfed has no "
             "forecasts or risks; `ledgerfed models --export FILE` writes the certified weights"
+        )
+    if product == STATISTICS:
+        raise NotFoundError(
+            f"the federation of {directory} is a study, which has no forecasts or risks; `ledgerfed results` "
+            "shows its tables"
         )
     if product not in (None, FORECAST, RISK):
         raise NotFoundError(

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.protocol.task import FORECAST, NETWORK, RISK
+from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
 from ledgerfed.tasks.products import product_in
 
 WAIT_SECONDS: Final = 300.0
@@ -20,6 +20,8 @@ _REMEDIES: Final = {
     "network has learnt from them stays in its weights",
     FORECAST: "it forecasts; remove the series from your table, and delete the forecasts that you stored "
     "of it. Its earlier updates and the models made from them stay in the history",
+    STATISTICS: "it is a study, and all sums of its plan have the same rows: one without a patient would "
+    "show that patient by difference. The totals stay in the history; leave the rows out of the next study",
 }
 
 

@@ -16,7 +16,7 @@ from ledgerfed.protocol.hashing import from_hex, to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, adopt_model
 from ledgerfed.protocol.network_basis import NetworkBasis
-from ledgerfed.protocol.task import FORECAST, RISK
+from ledgerfed.protocol.task import FORECAST, RISK, STATISTICS
 from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.runtime.storage.inputs import node_inputs
 from ledgerfed.store import BlobStore
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 _WHERE_MODELS_ARE: Final = {
     FORECAST: "`ledgerfed models` shows its model",
     RISK: "`ledgerfed model` shows its model",
+    STATISTICS: "`ledgerfed results` shows its tables",
 }
 
 

@@ -1,0 +1,91 @@
+"""Proposes a study's settings: the plan of a file, or a template with the founder's column names."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.files import read_toml
+from ledgerfed.membership.secure_settings import promises
+from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.privacy import SECURE_SUM
+from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.runtime.storage.directory import BLOCK_SECONDS
+from ledgerfed.runtime.summing import SummingTask
+from ledgerfed.tables.read import read_table
+from ledgerfed.tables.source import Source
+from ledgerfed.tables.table import Kind
+from ledgerfed.tasks.statistics.own_rows import require_only_table
+from ledgerfed.tasks.statistics.plan_file import KEYS, WrittenPlan, require_known
+from ledgerfed.tasks.statistics.settings import StatisticsSettings, analysis_in_words, disclosure_in_words
+from ledgerfed.tasks.statistics.site_file import read_rows
+
+PLAN: Final = "plan"
+"""The `--option` of `init` that names a file with a plan."""
+_SUBJECT: Final = "patients cohort study trial"
+"""Words in a table's name that do not say whose it is."""
+
+
+def propose(request: Request) -> Proposal:
+    """Return settings that hold none of the founder's values.
+
+    Raises:
+        LedgerFedError: an option has no use, the plan has a mistake, or the table does not fit it.
+    """
+    options = dict(request.client.options)
+    require_known(options, (PLAN, *SummingTask.OPTIONS), "option of a study")
+    named = options.pop(PLAN, None)
+    request = replace(request, client=replace(request.client, options=options))
+    require_only_table(request.source, request.modalities, request.client)
+    if not request.source.place:
+        raise ConfigurationError("name your table, as in `ledgerfed init patients.csv --task statistics`")
+    settings = StatisticsSettings(
+        name=request.name or "study", members=request.members, privacy=request.privacy
+    )
+    if named is None:
+        template = WrittenPlan(offered=_columns_of(request.source))
+        choices = tuple(_about_template(settings, request.file))
+        return Proposal(request.founder(settings, subject=_SUBJECT, plan=template), choices=choices)
+    written, plan = _read_plan(Path(str(named)))
+    settings = replace(settings, plan=plan)
+    return Proposal(
+        request.founder(settings, subject=_SUBJECT, plan=written),
+        table_notes=read_rows(request.source, plan).notes,
+        choices=(
+            *map(analysis_in_words, plan.analyses),
+            *disclosure_in_words(plan),
+            f"privacy is {'; '.join(promises(settings.configuration(settings.members, BLOCK_SECONDS)))}",
+        ),
+    )
+
+
+def _read_plan(path: Path) -> tuple[WrittenPlan, AnalysisPlan]:
+    document = read_toml(path, f"correct --option {PLAN}=FILE, or leave it out to get a template")
+    try:
+        written = WrittenPlan.taken_from(document)
+        require_known(document, KEYS, "part of a plan")
+        return written, written.finished()
+    except InvalidValueError as error:
+        raise ConfigurationError(f"{path}: {error}") from error
+
+
+def _columns_of(source: Source) -> dict[str, str]:
+    """Return the columns of numbers and texts, each with the key that its entry is likely to need."""
+    table = read_table(source.place, source.query, sheet=source.sheet)
+    keys = dict.fromkeys(table.of(Kind.NUMBER), "range") | dict.fromkeys(table.of(Kind.TEXT), "levels")
+    return {name: keys[name] for name in table.columns if name in keys}
+
+
+def _about_template(settings: StatisticsSettings, file: Path) -> Iterator[str]:
+    yield (
+        f"the plan is yours to write: fill in the two places marked FILL IN at the end of {file}, and check "
+        "it with `ledgerfed config show`"
+    )
+    yield "the file has the names of your columns, and none of your values"
+    if settings.privacy is None:
+        yield f"privacy is open: every site's own figures are public. With {SECURE_SUM}, only totals are"
+    else:
+        yield f"privacy is {SECURE_SUM}: only totals over all members are opened"

@@ -1,0 +1,79 @@
+"""What `ledgerfed.open` gives the member of a study."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from ledgerfed.errors import NotFoundError
+from ledgerfed.measures.study import RUNNING, Shown, shown_tables
+from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.tasks.statistics.results import StatisticsResult, result_of
+from ledgerfed.tasks.withdrawal import WithoutWithdrawals
+
+
+@dataclass(frozen=True)
+class StatisticsMember(WithoutWithdrawals):
+    """A study as the node of a `directory` has it; each use reads the newest certified totals."""
+
+    directory: Path
+    _model: Callable[[], GlobalModel]
+
+    @property
+    def status(self) -> dict[str, str]:
+        """Each analysis's status by name: `running`, `done`, or what went wrong."""
+        return {shown.name: shown.status for shown in self.shown()}
+
+    @property
+    def sizes(self) -> dict[str, int]:
+        """The members' public sizes by name; 0 for one that is in no sum."""
+        file = require_founded(self.directory)
+        return {name: file.config.size_of(index) for name, index in file.places.items()}
+
+    @property
+    def results(self) -> Mapping[str, StatisticsResult]:
+        """The results of the analyses that have one, by name, in the classes that a simulation gives.
+
+        Asking for another analysis raises FitError if it failed, and NotFoundError while it runs.
+        """
+        return _Results({shown.name: shown for shown in self.shown()})
+
+    def shown(self) -> tuple[Shown, ...]:
+        """Return every analysis of the plan, as `ledgerfed results` shows it."""
+        file = require_founded(self.directory)
+        try:
+            model = self._model()
+        except NotFoundError:  # no sum is certified yet, so every analysis is running
+            model = file.config.genesis_model()
+        return shown_tables(file.config, model, dict(enumerate(file.names)))
+
+    def __repr__(self) -> str:
+        return f"StatisticsMember({str(self.directory)!r}, status={self.status})"
+
+
+class _Results(Mapping[str, StatisticsResult]):
+    def __init__(self, shown: Mapping[str, Shown]) -> None:
+        self._shown = shown
+        self._standing = [name for name, one in shown.items() if one.status != RUNNING and not one.problem]
+
+    def __getitem__(self, name: str) -> StatisticsResult:
+        shown = self._shown[name]
+        if shown.status == RUNNING:
+            raise NotFoundError(
+                f"the analysis {name!r} is still running; `ledgerfed status` says who is awaited"
+            )
+        return result_of(shown)
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._standing
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._standing)
+
+    def __len__(self) -> int:
+        return len(self._standing)
+
+    def __repr__(self) -> str:
+        return f"<results of {', '.join(self._standing) or 'no analysis yet'}>"

@@ -1,0 +1,78 @@
+"""A member's rows on its node: its table, and the snapshot from which it answers every sum of the plan.
+
+Two sums over rows that differ would show the difference, and a fit would not converge on them. So the node
+copies the plan's columns once, and later changes of the table do not reach the study.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError, LedgerFedError
+from ledgerfed.membership.modality_tables import Places
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.protocol.document import field_names
+from ledgerfed.runtime.site import Site
+from ledgerfed.runtime.summing import SummingTask
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.statistics.plan_file import require_known
+from ledgerfed.tasks.statistics.rows import Rows
+from ledgerfed.tasks.statistics.site_file import read_rows
+
+FOLDER: Final = "statistics"
+SNAPSHOT: Final = f"{FOLDER}/rows.npz"
+_OF_SOURCE: Final = ("place", "query", "sheet")
+
+
+def require_only_table(source: Source, modalities: Places, client: OwnClient) -> None:
+    """Raise a LedgerFedError if a member names anything but one table and the options of a study."""
+    unused = [name for name in field_names(Source) if name not in _OF_SOURCE and getattr(source, name)]
+    unused += [name for name in field_names(OwnClient) if name != "options" and getattr(client, name)]
+    unused += ["modality"] if modalities else []
+    for name in unused:
+        raise ConfigurationError(
+            f"a study reads one table, whose columns the plan names; leave out --{name.replace('_', '-')}"
+        )
+    require_known(client.options, SummingTask.OPTIONS, "option of a study")
+
+
+def table_rows(site: Site, plan: AnalysisPlan) -> Rows:
+    """Return the rows of a member's table, and tell it how they were read.
+
+    Raises:
+        LedgerFedError: it names no table, or the table does not fit the codebook.
+    """
+    if not site.source.place:
+        raise ConfigurationError("this member's rows are part of the study; name your table")
+    rows = read_rows(site.source, plan)
+    for note in rows.notes:
+        site.tell.once("table", note)
+    return rows
+
+
+def snapshot_rows(site: Site, plan: AnalysisPlan) -> Rows:
+    """Return the rows of the snapshot, which the first call makes; say if the table has others by now."""
+    path = site.home / SNAPSHOT
+    if not path.exists():
+        rows = table_rows(site, plan)
+        path.parent.mkdir(mode=0o700, exist_ok=True)
+        rows.save(path, b"")
+        return rows
+    rows, _ = Rows.load(path)
+    if (difference := _difference(site, plan, rows)) is not None:
+        site.tell.once("note", f"{difference}. {_kept(path)}")
+    return rows
+
+
+def _difference(site: Site, plan: AnalysisPlan, kept: Rows) -> str | None:
+    try:
+        now = read_rows(site.source, plan)
+    except LedgerFedError as error:
+        return f"your table cannot be used now: {error}"
+    return None if now.digest == kept.digest else "your table has changed since this node first read it"
+
+
+def _kept(path: Path) -> str:
+    return f"The node answers from its snapshot {path}, since all sums of a plan must have the same rows"

@@ -1,0 +1,121 @@
+"""The plan as a person writes it: in `federation.toml`, or in a file that `init` copies there."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from difflib import get_close_matches
+from typing import Any, Final
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.founder_file import Lines, setting_lines
+from ledgerfed.membership.modality_tables import spelled, toml_key
+from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.tasks.statistics.planning import make_plan
+
+KEYS: Final = ("min_cell", "rows_per_column", "columns", "analysis")
+_CONTROLS: Final = {
+    "min_cell": "a cell with fewer rows in all is merged with another before its count is summed",
+    "rows_per_column": "a model needs so many complete rows for each of its terms",
+}
+_CODEBOOK: Final = """
+# The codebook: a range or levels for each column that an analysis uses. All members and auditors read it, so
+# take them from the study's protocol, not from your data. A value outside them stops its site: be generous.
+# The first level is the reference. Examples:
+#   age = {range = [18, 110]}
+#   arm = {levels = ["control", "treated"]}
+#   dead = {levels = ["no", "yes"]}  # an event: the second level; cells may say 0/1, True/False or Y/N
+[columns]
+"""
+_TO_FILL: Final = '# FILL IN: these are the columns of your table. Remove the "#" of those that you use.\n'
+_ANALYSES: Final = "\n# The analyses. Nobody can change or add one after the founding.\n"
+_EXAMPLES: Final = """\
+# FILL IN: remove the "#" of those that you want, and put in your own columns.
+
+# [[analysis]]
+# name = "table1"
+# kind = "describe"
+# columns = ["age", "sex"]
+# by = "arm"
+
+# [[analysis]]
+# name = "survival"
+# kind = "kaplan_meier"
+# time = "days"
+# event = "dead"
+# by = "arm"
+
+# [[analysis]]
+# name = "odds"
+# kind = "glm"
+# formula = "dead ~ age + C(arm)"
+# family = "binomial"  # or gaussian, poisson
+
+# [[analysis]]
+# name = "hazards"
+# kind = "cox"
+# formula = "days ~ age + C(arm)"
+# event = "dead"
+"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WrittenPlan:
+    """The values of the `KEYS`, not yet checked.
+
+    `offered` are the founder's columns for a template, each with the key that its entry is likely to need.
+    """
+
+    min_cell: Any = 5
+    rows_per_column: Any = 10
+    columns: Mapping[str, Any] = field(default_factory=dict)
+    analysis: Sequence[Any] = ()
+    offered: Mapping[str, str] = field(default_factory=dict)
+
+    @classmethod
+    def taken_from(cls, document: dict[str, Any]) -> WrittenPlan:
+        """Return the plan in a TOML document, and remove its keys; InvalidValueError: a part is misplaced."""
+        written = cls(**{key: document.pop(key) for key in KEYS if key in document})
+        if not isinstance(written.columns, Mapping):
+            raise InvalidValueError(
+                "columns is the codebook, a table that begins with [columns]; the columns of a Table 1 stand "
+                "below its [[analysis]]"
+            )
+        if not isinstance(written.analysis, list | tuple):
+            raise InvalidValueError("each analysis begins with the line [[analysis]], in double brackets")
+        for table in (written.columns, *written.analysis):
+            for key in _CONTROLS:
+                if isinstance(table, Mapping) and isinstance(table.get(key), int):
+                    raise InvalidValueError(f"{key} holds for the whole plan; move it above the first table")
+        return written
+
+    def finished(self) -> AnalysisPlan:
+        """Return the plan that members get; InvalidValueError: it has a mistake."""
+        if not self.analysis:
+            raise InvalidValueError("the plan has no analysis yet; fill in [columns] and an [[analysis]]")
+        return make_plan(
+            self.analysis, self.columns, min_cell=self.min_cell, rows_per_column=self.rows_per_column
+        )
+
+    def lines(self) -> Lines:
+        """Return the plan's lines of a new `federation.toml`; without analyses, a template."""
+        controls = setting_lines({key: getattr(self, key) for key in _CONTROLS}, _CONTROLS)
+        return Lines(model="", least=controls, tables="".join(self._tables()))
+
+    def _tables(self) -> Iterator[str]:
+        yield _CODEBOOK
+        yield from (f"{toml_key(name)} = {spelled(entry)}\n" for name, entry in self.columns.items())
+        if self.offered:
+            yield _TO_FILL
+            yield from (f"# {toml_key(name)} = {{{key} = []}}\n" for name, key in self.offered.items())
+        yield _ANALYSES
+        yield "\n".join(f"[[analysis]]\n{setting_lines(one)}" for one in self.analysis) or _EXAMPLES
+
+
+def require_known(keys: Collection[str], known: Sequence[str], what: str) -> None:
+    """Raise InvalidValueError for the first key that is not `known`; `what` such a key would be."""
+    for key in keys:
+        if key not in known:
+            close = get_close_matches(key, known, n=1)
+            remedy = f"write {close[0]}" if close else f"there are {', '.join(known)}"
+            raise InvalidValueError(f"{key!r:.80} is no {what}; {remedy}")

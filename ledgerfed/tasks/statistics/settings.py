@@ -1,0 +1,78 @@
+"""What the founder of a study decides, and how a plan is put into words."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from decimal import Decimal
+from typing import ClassVar, Self
+
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.membership.sum_plan import SumSettings
+from ledgerfed.protocol.analysis_plan import Analysis, AnalysisPlan, Curves, Describe, Variable, read_plan
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.task import STATISTICS
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StatisticsSettings(SumSettings):
+    """The `plan` is finished, so partners receive no floats; None only while `init` writes a template."""
+
+    CONSTANTS: ClassVar = {"task": STATISTICS}
+    plan: AnalysisPlan | None = None
+
+    def require_plan(self) -> AnalysisPlan:
+        """Return the plan; InvalidValueError: there is none."""
+        if self.plan is None:
+            raise InvalidValueError(f"{self.name!r} has no plan yet; its founder must write one")
+        return self.plan
+
+    def basis(self) -> bytes:
+        return self.require_plan().to_bytes()
+
+    def in_force(self, config: FederationConfig, members: int) -> Self:
+        return replace(SumSettings.in_force(self, config, members), plan=read_plan(config.basis))
+
+
+def analysis_in_words(analysis: Analysis) -> str:
+    """Return an analysis with its name, in one line."""
+    if isinstance(analysis, Describe):
+        what = f"Table 1 of {', '.join(analysis.columns)}{_grouped(analysis.by)}"
+    elif isinstance(analysis, Curves):
+        what = (
+            f"Kaplan-Meier curves of {analysis.time} with the event {analysis.event}{_grouped(analysis.by)}"
+        )
+    elif analysis.event is None:
+        what = f"{analysis.family} regression {analysis.formula}"
+    else:
+        what = f"Cox regression {analysis.formula} with the event {analysis.event}, stratified by member"
+    return f"{analysis.name}: {what}"
+
+
+def variable_in_words(variable: Variable) -> str:
+    """Return a column of the codebook with its range and its levels."""
+    return f"{variable.name} ({'; '.join(_values(variable))})"
+
+
+def disclosure_in_words(plan: AnalysisPlan) -> Iterator[str]:
+    """Yield what a plan's controls promise of the totals."""
+    if plan.min_cell > 1:
+        yield f"cells of fewer than {plan.min_cell} rows are merged before their counts are summed (min_cell)"
+    else:
+        yield f"cells are not merged, so a total can stand for a single row (min_cell is {plan.min_cell})"
+    yield f"a model needs {plan.rows_per_column} complete rows for each of its terms (rows_per_column)"
+
+
+def _grouped(by: str | None) -> str:
+    return "" if by is None else f", by {by}"
+
+
+def _values(variable: Variable) -> Iterator[str]:
+    if variable.low is not None and variable.high is not None:
+        yield f"{_number(variable.low)} to {_number(variable.high)}"
+    if variable.levels:
+        yield ", ".join(variable.levels)
+
+
+def _number(millionths: int) -> str:
+    return f"{Decimal(f'{millionths}e-6'):f}".rstrip("0").rstrip(".")

@@ -1,0 +1,174 @@
+"""The task `statistics`, as the core sees it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.membership.founder_file import (
+    Chosen,
+    Founder,
+    FounderFile,
+    Lines,
+    privacy_lines,
+    setting_lines,
+)
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.settings import Settings
+from ledgerfed.protocol.analysis_plan import AnalysisPlan, read_plan
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.document import field_names
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.runtime.site import Site, founders_site
+from ledgerfed.runtime.storage.directory import founded
+from ledgerfed.runtime.summing import SummingTask
+from ledgerfed.runtime.task import refuse_options
+from ledgerfed.tasks.statistics import init
+from ledgerfed.tasks.statistics.answers import SiteAnswers
+from ledgerfed.tasks.statistics.member import StatisticsMember
+from ledgerfed.tasks.statistics.own_rows import (
+    FOLDER,
+    SNAPSHOT,
+    require_only_table,
+    snapshot_rows,
+    table_rows,
+)
+from ledgerfed.tasks.statistics.plan_file import KEYS, WrittenPlan, require_known
+from ledgerfed.tasks.statistics.planning import require_derivable
+from ledgerfed.tasks.statistics.settings import (
+    StatisticsSettings,
+    analysis_in_words,
+    disclosure_in_words,
+    variable_in_words,
+)
+
+_OWN_OPTIONS: Final = """\
+# options = {size = 1000, allow_restart = true}  # a public bound on your rows; a restart if you leave
+"""
+
+
+class MultiCentreStatistics(SummingTask):
+    """Members bring one table each, and answer a plan of analyses. The scheme is `sum`, hidden or open."""
+
+    settings = StatisticsSettings
+    FOLDER = FOLDER
+
+    def read(self, file: FounderFile) -> Chosen:
+        for name in filter(file.own.__contains__, KEYS):
+            raise InvalidValueError(f"{name} concerns all members; move it above [own]")
+        for name in filter({*file.own, *file.shared}.__contains__, self.OPTIONS):
+            raise InvalidValueError(
+                f"{name} is an option of your own; write options = {{{name} = …}} below [own]"
+            )
+        shared = dict(file.shared)
+        written = WrittenPlan.taken_from(shared)
+        require_known(shared, self.known_keys(), "setting of a study")
+        settings = StatisticsSettings.from_document({**StatisticsSettings.CONSTANTS, **shared})
+        return Chosen(
+            decisions=replace(settings, privacy=file.privacy, plan=written.finished()),
+            source=file.table(),
+            plan=written,
+            client=file.optional_client(),
+        )
+
+    def known_keys(self) -> tuple[str, ...]:
+        return (*field_names(Settings), *KEYS)
+
+    def lines(self, founder: Founder, size: int | None) -> Lines:
+        del size
+        written: WrittenPlan = founder.plan
+        return replace(
+            written.lines(),
+            model=setting_lines(StatisticsSettings.CONSTANTS),
+            privacy=privacy_lines(founder.decisions.privacy, "", sums_of_all=True),
+            own=setting_lines({"options": founder.client.options}) if founder.client else _OWN_OPTIONS,
+        )
+
+    def results_call(self, config: FederationConfig) -> str:
+        del config
+        return "ledgerfed results"
+
+    def propose(self, request: Request) -> Proposal:
+        return init.propose(request)
+
+    def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
+        site = founders_site(home, founder, tell)
+        require_only_table(site.source, site.modalities, site.client)
+        settings, file = _settings_of(founder), founded(home)
+        if file is None:
+            _tell_plan(tell, settings.require_plan())
+            return founder
+        if settings.basis() != file.config.basis:
+            tell(
+                "note",
+                "the settings have another plan than the founding bound, which holds; a new plan needs a new "
+                "--dir",
+            )
+        return replace(founder, decisions=replace(settings, plan=read_plan(file.config.basis)))
+
+    def preview(self, home: Path, founder: Founder, tell: Reporter) -> tuple[Settings, str]:
+        site = founders_site(home, founder, tell)
+        require_only_table(site.source, site.modalities, site.client)
+        stake = self.stake(site, founder.decisions)
+        return founder.decisions, f"; your table fits the plan, and your size would be {stake.size}"
+
+    def check(self, site: Site, settings: StatisticsSettings) -> None:
+        refuse_options(site.options, settings.task_name())
+        require_only_table(site.source, site.modalities, site.client)
+        plan = settings.require_plan()
+        require_derivable(plan)
+        _tell_plan(site.tell, plan)
+        if site.source.place:  # a later member brings no rows
+            rows = table_rows(site, plan)
+            site.tell("table", f"your table fits the plan; it has {len(rows)} rows")
+
+    def check_again(self, site: Site, config: FederationConfig) -> None:
+        super().check_again(site, config)
+        require_only_table(site.source, site.modalities, site.client)
+
+    def changed_client(self, site: Site, config: FederationConfig, changes: OwnClient) -> OwnClient | None:
+        require_only_table(site.source, site.modalities, changes)
+        return super().changed_client(site, config, changes)
+
+    def rows(self, site: Site, settings: StatisticsSettings) -> int:
+        return len(table_rows(site, settings.require_plan()))
+
+    def answers(self, site: Site, config: FederationConfig) -> SiteAnswers:
+        plan = read_plan(config.basis)
+        require_derivable(plan)
+        return SiteAnswers(plan, snapshot_rows(site, plan), b"")
+
+    def describe_files(self, names: Sequence[str]) -> Iterable[str]:
+        snapshot = ["the snapshot of the member's rows"] if SNAPSHOT in names else []
+        return (*snapshot, *super().describe_files(names))
+
+    def require_movable(self, config: FederationConfig) -> None:
+        raise ConfigurationError(
+            f"{config.name!r} is a study, whose plan is bound to its contract, so it cannot move; its "
+            "results and its bundle stay valid"
+        )
+
+    def open(self, home: Path) -> StatisticsMember:
+        return StatisticsMember(home, partial(self.kept_model, home))
+
+
+def _settings_of(founder: Founder) -> StatisticsSettings:
+    assert isinstance(founder.decisions, StatisticsSettings)
+    return founder.decisions
+
+
+def _tell_plan(tell: Reporter, plan: AnalysisPlan) -> None:
+    for analysis in plan.analyses:
+        tell("analysis", f"analysis {analysis_in_words(analysis)}", name=analysis.name)
+    tell("codebook", f"the codebook has {', '.join(map(variable_in_words, plan.variables))}")
+    controls = {"min_cell": plan.min_cell, "rows_per_column": plan.rows_per_column}
+    tell("disclosure", "; ".join(disclosure_in_words(plan)), **controls)
+
+
+TASK: Final = MultiCentreStatistics
+"""What the entry point names."""
