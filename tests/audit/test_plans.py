@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 from support.plan_walk import PlanWalk, plan_config
 from support.second_verifier import second_verifier, verify_bundle
+from support.study_walk import ANALYSES, study_walk
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.claims import Standing
@@ -42,6 +43,33 @@ def test_a_plan_with_an_abort_a_fault_a_newcomer_and_a_restart_verifies(tmp_path
     second = [*second_verifier().verify(path)]
     assert ("SKIPPED", NOT_VERIFIED) in second
     assert any(line.endswith("the plan is finished") for _, line in second)
+
+
+def test_both_verifiers_replay_a_whole_study_to_its_tables(tmp_path):
+    walk = study_walk(hidden=False).finish()
+    tables = progress_of(walk.standing.model).tables
+    assert [(table["name"], table["status"]) for table in tables] == [(name, "done") for name in ANALYSES]
+    write_bundle(walk.history(), path := tmp_path / "bundle.zip")
+    assert verify_bundle(path).passed
+    assert not any("plug-in" in line for _, line in second_verifier().verify(path))
+
+
+@pytest.mark.slow
+def test_a_hidden_study_verifies_and_has_the_models_of_the_open_one(verify):
+    hidden, shown = study_walk(hidden=True).finish(), study_walk(hidden=False).finish()
+    assert [done.model for done in hidden.now.certified] == [done.model for done in shown.now.certified]
+    assert verify(hidden.history()).passed
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_both_verifiers_agree_when_a_member_sends_bounded_nonsense(verify, seed):
+    walk = study_walk(hidden=False, seed=seed)
+
+    def nonsense(node, summand):
+        return walk.generated(node) if node == 4 and len(walk.progress.sums) > seed else summand
+
+    walk.summand_lie = nonsense
+    assert verify(walk.finish().history()).passed
 
 
 def test_a_plan_that_has_not_begun_verifies(verify):

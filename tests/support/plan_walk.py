@@ -97,9 +97,13 @@ class PlanWalk(SumWalk):
         self.open_epoch()
 
     def summand(self, node: int) -> Summand:
+        if not self.tasks:
+            return self.generated(node)
+        return self.tasks[node].summand(SumStart(self.before, self.terms.blocks, node, Spent()))
+
+    def generated(self, node: int) -> Summand:
+        """Return random numbers within a member's bounds."""
         before = self.before
-        if self.tasks:
-            return self.tasks[node].summand(SumStart(before, self.terms.blocks, node, Spent()))
         votes = (node + 1,) * votes_in(self.progress.quantities)
         values = []
         random = Random(f"{len(self.progress.sums)} {node}")

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 from support.plan_walk import STAKES, PlanWalk, plan_config
 from support.second_verifier import refusal, verify_bundle
+from support.study_walk import study_walk
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.protocol.manifest import Reason
@@ -158,6 +159,44 @@ def test_t4_a_changed_step_or_table_is_refused(refused, part, why):
     assert refused(walk) == (
         f"round 1: the model is false: {why}",
         f"the {part} in the model of round 1 do not replay",
+    )
+
+
+@pytest.mark.threat("T4")
+def test_t4_a_newton_point_that_is_off_by_its_last_bit_is_refused(refused):
+    def moved(progress):
+        (ask,) = progress.asks
+        assert ask.step == "gradient"
+        return replace(
+            progress, asks=(replace(ask, numbers=(str(int(ask.numbers[0]) + 1), *ask.numbers[1:])),)
+        )
+
+    walk = study_walk("cox", hidden=False)
+    walk.run_sum()
+    walk.run_sum(outcome_lie=with_progress(moved))
+    assert refused(walk) == (
+        "round 2: the model is false: its next step does not follow from the totals",
+        "the asks in the model of round 2 do not replay",
+    )
+
+
+@pytest.mark.threat("T4")
+@pytest.mark.parametrize("key", ["params", "covariance", "pulls"])
+def test_t4_a_final_table_with_two_figures_swapped_is_refused(refused, key):
+    def swapped(progress):
+        (table,) = progress.tables
+        first, second, *others = table[key]
+        assert (table["status"], progress.asks) == ("done", ())
+        lie = [first + 1, second] if key == "pulls" else [second, first]
+        return replace(progress, tables=({**table, key: [*lie, *others]},))
+
+    walk = study_walk("linear", hidden=False)
+    walk.run_sum()
+    walk.run_sum()
+    walk.run_sum(outcome_lie=with_progress(swapped))
+    assert refused(walk) == (
+        "round 3: the model is false: its tables do not follow from the totals",
+        "the tables in the model of round 3 do not replay",
     )
 
 
