@@ -11,11 +11,10 @@ from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.audit.claims import Standing
 from ledgerfed.protocol.totals import Stake, progress_of
 
-both_modes = pytest.mark.parametrize("hidden", [False, True], ids=["open", "hidden"])
 NOT_VERIFIED = "task defects 1 is a plug-in; the meaning of the totals is not verified"
 
 
-@both_modes
+@pytest.mark.parametrize("hidden", [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_a_plan_with_an_abort_a_fault_a_newcomer_and_a_restart_verifies(tmp_path, hidden):
     walk = PlanWalk(plan_config(hidden=hidden))
     walk.run_sum()
@@ -61,6 +60,7 @@ def test_a_hidden_study_verifies_and_has_the_models_of_the_open_one(verify):
     assert verify(hidden.history()).passed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_both_verifiers_agree_when_a_member_sends_bounded_nonsense(verify, seed):
     walk = study_walk(hidden=False, seed=seed)
@@ -72,8 +72,12 @@ def test_both_verifiers_agree_when_a_member_sends_bounded_nonsense(verify, seed)
     assert verify(walk.finish().history()).passed
 
 
-def test_a_plan_that_has_not_begun_verifies(verify):
-    assert verify(PlanWalk(plan_config(hidden=True)).history()).passed
+def test_a_hidden_plan_verifies_before_its_first_sum_and_after_its_last(verify):
+    walk = PlanWalk(plan_config(hidden=True))
+    assert verify(walk.history()).passed
+    report = verify(walk.finish().history())
+    assert report.passed
+    assert report.steps[13].found == "15 hidden updates, each proved to be bounded"
 
 
 def test_open_entries_come_without_an_opened_sum(verify):

@@ -1,5 +1,7 @@
 """The documents of the scheme `sum`: configurations with a roster, fixed plans, and models of totals."""
 
+import json
+from contextlib import suppress
 from dataclasses import replace
 
 import pytest
@@ -125,6 +127,24 @@ def test_a_model_holds_its_progress_in_these_bytes():
 def test_a_malformed_model_of_totals_is_refused(document):
     with pytest.raises(InvalidValueError):
         totals.progress_of(decode_model(b"LFT1" + bytes(36) + document))
+
+
+def variants_of(value):
+    """Yield the value with one part of it, at any depth, replaced by something of another type."""
+    yield from (None, True, -1, "", [], [[]], {})
+    if isinstance(value, dict):
+        yield from (value | {key: other} for key in value for other in variants_of(value[key]))
+    if isinstance(value, list):
+        yield from ([other, *value[1:]] for item in value[:1] for other in variants_of(item))
+
+
+def test_no_value_of_another_type_gets_past_the_readers_as_another_error():
+    ask = Ask(0, "fixed", PLAN.sums[0], ("1",))
+    progress = Progress((4,), (Answered((3,), ((2,),)),), (ask,), ({},))
+    for record in (progress, OPEN):
+        for document in variants_of(json.loads(record.to_bytes())):
+            with suppress(InvalidValueError):
+                assert type(record).from_document(document).to_bytes() == canonical_json(document)
 
 
 def test_only_a_model_of_totals_has_a_document():
