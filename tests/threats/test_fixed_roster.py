@@ -95,7 +95,7 @@ def test_t2_a_restart_without_a_member_that_has_not_agreed_is_refused(refused, h
         patch.setattr("ledgerfed.consensus.totals.plan.blocking_leavers", lambda *_: ())
         walk.run_sum()
     first, second = refused(walk)
-    assert first.startswith("round 2: ")
+    assert Reason.WRONG_BASE in first  # a halted plan has other terms than its first sum
     assert "not all of the members [4] allow that" in second
 
 
