@@ -116,7 +116,7 @@ def table_errors(table: lf.Description, rows: pd.DataFrame, by: str) -> pd.DataF
             }
             found |= {name: abs(error) / known.std() for name, error in off.items()}
         else:
-            merged = shown["level"].split(" + ")
+            merged = shown["level"].split(" or ")
             found |= {"count": abs(shown["count"] - known.astype(str).isin(merged).sum())}
         errors.append(found)
     return pd.DataFrame(errors)

@@ -4,10 +4,11 @@ Real nodes copy theirs from the study's protocol, since nobody has the pooled ro
 
 Rules:
 - text, truth values and categories have levels: in a categorical's own order, and else sorted. So do numbers
-  under `by` and `C()`, and in Table 1 those that are all 0 or 1. Levels are spelled as statsmodels does;
+  under `by` and `C()`, and in Table 1 those with at most five values. Levels are spelled as statsmodels does;
 - other numbers have a range, rounded outwards to one significant digit of its length; times and counts
   start at 0, and a range under a logarithm stays within its domain;
-- a column of Table 1 whose median is near the range's start is `skewed`, and gets finer bins there;
+- a column of Table 1 whose median is near the range's start is `skewed`, and gets finer bins there. Else
+  the bins of whole numbers are equally many of them wide, and no edge is a whole number;
 - an event is 0 or 1, or says yes or no. Which of two other words is the event is never guessed.
 """
 
@@ -27,15 +28,19 @@ from numpy.typing import NDArray
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.modalities.labels import label
-from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, MAX_LEVELS, POISSON
+from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, HISTOGRAM_BINS, MAX_LEVELS, MILLION, POISSON
 from ledgerfed.series.arrays import Floats
 from ledgerfed.tables.answers import answers_of
 from ledgerfed.tables.keys import distinct
 from ledgerfed.tasks.statistics.formula import CATEGORY, parse
+from ledgerfed.tasks.statistics.variables import items_of, millionths
 
 _FINEST: Final = -6
 """The exponent of the finest step of a range: a plan has it in millionths."""
 _NAMED: Final = 4
+_HALF: Final = Decimal("0.5")
+_FEW: Final = 5
+"""Table 1 counts the values of a column with at most so many different numbers."""
 _SKEWED: Final = 1 / 6
 """A column is skewed if its median lies within this first share of its range."""
 
@@ -134,9 +139,16 @@ def entry_of(column: Column, uses: Collection[Use]) -> dict[str, Any]:
                 "convert it, or choose another column"
             )
         return {"range": [0, 1]} if needs_numbers else _levels(column)
-    has_levels = Use.CATEGORY in uses or (Use.DESCRIBED in uses and column.is_binary)
+    has_levels = Use.CATEGORY in uses or (Use.DESCRIBED in uses and len(column.values) <= _FEW)
     has_range = needs_numbers or Use.AS_IT_IS in uses or not has_levels
     return (_range(column, uses) if has_range else {}) | (_levels(column) if has_levels else {})
+
+
+def reaching(entry: Mapping[str, Any], times: object) -> dict[str, Any]:
+    """Return a time's entry with a range that holds the ends of the bins; InvalidValueError: they are none."""
+    ends = (millionths(end, "times") / MILLION for end in items_of(times, "times", "[30, 90, 365]"))
+    low, high = entry["range"]
+    return {"range": [low, max(high, float(max(ends)))]}
 
 
 def _name(what: str, name: object) -> str:
@@ -181,9 +193,15 @@ def _range(column: Column, uses: Collection[Use]) -> dict[str, Any]:
     high = high if high > low else low + length
     if Use.FROM_ZERO in uses and most > 0 and (finite == finite.max()).sum() > 1:
         high = most  # where follow-up ends for many, the last bin must end too
-    entry: dict[str, Any] = {"range": [_plain(low), _plain(high)]}
-    is_skewed = finite.size and np.median(finite) < float(low) + _SKEWED * float(high - low)
-    return entry | {"skewed": True} if Use.DESCRIBED in uses and is_skewed else entry
+    if set(uses) == {Use.DESCRIBED} and finite.size:
+        is_whole = (finite == np.rint(finite)).all()
+        is_skewed = np.median(finite) < float(low) + _SKEWED * float(high - low)
+        if is_skewed and not (is_whole and most - low < HISTOGRAM_BINS):
+            return {"range": [_plain(low), _plain(high)], "skewed": True}
+        if is_whole and most - low < HISTOGRAM_BINS**2:
+            width = (most - low) // HISTOGRAM_BINS + 1
+            low, high = low - _HALF, low - _HALF + width * HISTOGRAM_BINS
+    return {"range": [_plain(low), _plain(high)]}
 
 
 def _rounded(value: Decimal, like: Decimal, rounding: str) -> Decimal:

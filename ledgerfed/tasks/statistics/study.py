@@ -10,7 +10,7 @@ Rules:
 from __future__ import annotations
 
 import warnings
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from itertools import count
@@ -38,7 +38,7 @@ from ledgerfed.simulation.workspace import require_empty
 from ledgerfed.tables.frame_columns import opened, require_columns
 from ledgerfed.tables.keys import distinct
 from ledgerfed.tasks.statistics.answers import SiteAnswers
-from ledgerfed.tasks.statistics.codebook import column_of, entry_of, is_missing, uses_in
+from ledgerfed.tasks.statistics.codebook import column_of, entry_of, is_missing, reaching, uses_in
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.results import (
     Description,
@@ -143,7 +143,7 @@ class Study:
         self, time: str, event: str, by: str | None = None, times: Iterable[float] | None = None
     ) -> SurvivalCurves:
         """Return the survival curve of each level of `by`, on bins that end at `times` or at default ones."""
-        ends = np.asarray([*times]).tolist() if isinstance(times, Iterable) else times
+        ends = [*times] if isinstance(times, Iterator) else times
         found = self._run("kaplan_meier", time=time, event=event, **_given(by=by, times=ends))
         return cast("SurvivalCurves", found)
 
@@ -161,6 +161,8 @@ class Study:
         _require_known(self._table, uses)
         read = {name: column_of(self._table[name]) for name in uses}
         derived = {name: entry_of(read[name], uses[name]) for name in uses if name not in self._columns}
+        if keys.get("time") in derived and "times" in keys:
+            derived[keys["time"]] = reaching(derived[keys["time"]], keys["times"])
         codebook = {name: derived[name] if name in derived else self._columns[name] for name in uses}
         plan = make_plan([analysis], codebook, min_cell=self.min_cell, rows_per_column=self.rows_per_column)
         rows = rows_of({name: column.cells for name, column in read.items()}, plan, place="the table")
