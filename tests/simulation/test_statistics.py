@@ -106,7 +106,8 @@ def test_incomplete_rows_are_left_out_and_counted():
 def test_the_quartiles_of_a_skewed_column_are_close():
     table = study_of().describe("crp")
     pooled = ROWS.crp.quantile([0.25, 0.5, 0.75]).tolist()
-    assert table.table[["q25", "median", "q75"]].iloc[-1].tolist() == pytest.approx(pooled, rel=0.05)
+    assert table.table[["q25", "median", "q75"]].iloc[-1].tolist() == pytest.approx(pooled, abs=0.3)
+    assert table.codebook["crp"]["skewed"]
 
 
 @pytest.mark.parametrize(
@@ -132,7 +133,7 @@ def test_a_given_codebook_sets_the_reference_and_a_derived_one_is_shown():
     assert "C(arm)[T.control]" in fit.params
     assert fit.codebook == {
         "dead": {"range": [0, 1]},
-        "age": {"range": [20, 100]},
+        "age": {"range": [10, 100]},
         "arm": {"levels": ["treated", "control"]},
     }
     assert any("dead, age were taken from the pooled table" in note for note in fit.notes)

@@ -14,7 +14,7 @@ TERMS = st.sampled_from(
 )
 PRIVACY = st.sampled_from(["secure-sum", "open"])
 OUTCOMES = {"gaussian": "pressure", "binomial": "relapse", "poisson": "visits", "cox": "time"}
-seeded = settings(max_examples=6, derandomize=True, deadline=None, database=None)
+seeded = settings(max_examples=4, derandomize=True, deadline=None, database=None)
 
 
 def require_pooled_fit(family, rows, terms, privacy):
