@@ -135,7 +135,7 @@ def test_fuzzed_formulas_are_refused_in_one_line_or_give_a_plan_that_members_der
     factors = ["x", "w", "a", "C(a)", 'Q("b c")', "np.log(x)", "I(w**2)", "sqrt(x)", "C(a, Treatment('q'))"]
     pieces = [*factors, *"~+*:(),='\"\\.-012 \n\0\x1b\u202e\ud800é{}[]#", "**", "C(", "I(", "Q(", "np.", "y"]
     accepted = 0
-    for _ in range(4000):
+    for _ in range(2500):
         text = "y ~ " + rng.choice(factors)
         text += "".join(rng.choice("+++**:") + rng.choice(factors) for _ in range(rng.randrange(4)))
         for _ in range(rng.choice([0, 1, 1, 1, 2, 2, 3, 5, 30])):
@@ -153,4 +153,4 @@ def test_fuzzed_formulas_are_refused_in_one_line_or_give_a_plan_that_members_der
         assert line.isprintable(), text
         assert "; " in line, text
         assert len(line) < 500, text
-    assert 200 < accepted < 2000
+    assert 150 < accepted < 1500

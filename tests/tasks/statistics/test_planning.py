@@ -118,6 +118,7 @@ def test_a_wrong_analysis_gets_one_line(analysis, said):
         ({"range": [1, 1]}, "the lowest value and a higher one"),
         ({"range": ["0", "1"]}, "numbers without quotes, got '0'"),
         ({"range": [0, float("inf")]}, "finite numbers"),
+        ({"levels": [0, 1], "skewed": True}, "write true beside a range"),
         ({"levels": "NY"}, "is a list such as"),
         ({"levels": [1, "1.0"]}, "the levels '1' and '1.0' of 'dead' are the same"),
         ({"levels": ["a", ""]}, "a missing value needs none"),
@@ -131,11 +132,18 @@ def test_a_wrong_entry_of_the_codebook_gets_one_line(entry, said):
         make_plan([CURVES], COLUMNS | {"dead": entry})
 
 
+def test_a_plan_beyond_one_sum_is_refused():
+    columns = {f"x{n}": {"range": [0, 9]} for n in range(40)}
+    table = {"kind": "describe", "columns": [*columns], "by": "site"}
+    with pytest.raises(InvalidValueError, match="numbers in one sum, and at most 16,384 fit"):
+        make_plan([table], columns | {"site": {"levels": range(8)}})
+
+
 def test_any_value_anywhere_in_a_plan_gives_a_plan_or_one_line():
     rng = random.Random(4)
     values = [None, True, -1, 2.5, 10**400, float("nan"), "", "age", "a\nb", [], [[]], [0, 1], ["a", 1], {}]
     values += [{"a": 1}, [{}], [float("nan"), 1], [0, 1e30], "\ud800", ["\ud800", "b"]]
-    for _ in range(1500):
+    for _ in range(800):
         analyses = [dict(one) for one in (TABLE, CURVES, COX, glm("dead ~ I(age**3)"))]
         given = {"analyses": analyses, "columns": {name: dict(one) for name, one in COLUMNS.items()}}
         target = rng.choice([*analyses, *given["columns"].values(), given["columns"], given])

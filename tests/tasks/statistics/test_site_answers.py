@@ -148,7 +148,7 @@ def test_a_site_without_events_or_complete_rows_sends_zeros():
     assert answer("guards") == [(0, 0, 0), [0, 3]]
 
 
-@pytest.mark.parametrize("size", [0, 1, 50, 1e8])
+@pytest.mark.parametrize("size", [0.0, 1.0, 50.0, 4e9])
 def test_extreme_honest_rows_keep_their_bounds_at_any_point(size):
     rng, n = np.random.default_rng(3), 32
     ends = {"age": [18, 114], "body mass": [-5, 5], "visits": [0, 19.5], "dead": [0, 1, 1], "days": [0, 40]}
@@ -201,6 +201,16 @@ def test_table_one_has_the_counts_and_sums_of_pandas():
     assert ages == [cell.sum() for age in columns for cell in (age < 30, age >= 30, age.isna())]
     assert (first, second) == tuple([((age - 18) ** power).sum() for age in columns] for power in (1, 2))
     assert smokers == [count for group in groups for count in (len(group), 0)]
+
+
+def test_a_skewed_column_has_cubic_bins_and_a_long_range_a_unit():
+    columns = {"cost": {"range": [0, 2**30], "skewed": True}}
+    plan = make_plan([{"kind": "describe", "columns": ["cost"]}], columns)
+    answers = SiteAnswers(plan, rows_of({"cost": [2**15 - 32, 2**15, 2**30]}, plan, place="site"), b"")
+    ask = Ask(0, "counts", (Quantity("count", 1),), tuple(map(str, [32, *range(32)])))
+    _, counts, first, _ = answers.answer(ask)
+    assert counts == [1, 1, *[0] * 29, 1, 0]
+    assert first == [(2**16 - 32 + 2**30) / 32]
 
 
 def test_a_life_table_has_bins_that_end_with_their_edge():
