@@ -95,9 +95,9 @@ def read_text(place: str, data: bytes) -> TextTable:
     return text_table(*split_text(place, data))
 
 
-def text_table(sheet: Sheet, dialect: Dialect) -> TextTable:
+def text_table(sheet: Sheet, dialect: Dialect, *, timed: bool = True) -> TextTable:
     """Return the table in a sheet; it raises what `read_text` raises about its rows."""
-    body, on_names = with_row_names(body_of(sheet), quoted=dialect.quoted)
+    body, on_names = with_row_names(body_of(sheet, timed=timed), quoted=dialect.quoted)
     body = without_totals(body)
     body.require_widths(short=False)
     notes = (*dialect.notes, *on_names, *body.notes())

@@ -107,10 +107,14 @@ class Body:
             )
 
 
-def body_of(sheet: Sheet) -> Body:
-    """Return the rows below the names; InvalidValueError: the first row has a date."""
+def body_of(sheet: Sheet, *, timed: bool = True) -> Body:
+    """Return the rows below the names; InvalidValueError: the first row has a date.
+
+    Unless the table is `timed`, dates do not show where its rows are.
+    """
     head = sheet.head()
-    first, time = _first_time(head, is_time, sheet.cells.shape[1]) or (_first_full(head) + 1, None)
+    dated = _first_time(head, is_time, sheet.cells.shape[1]) if timed else None
+    first, time = dated or (_first_full(head) + 1, None)
     return replace(_below(sheet, head, first, lambda _: False), time=time)
 
 

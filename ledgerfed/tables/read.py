@@ -21,7 +21,7 @@ import numpy as np
 
 from ledgerfed.errors import InvalidValueError, LedgerFedError, NotFoundError
 from ledgerfed.tables.dated import Said, dated_table
-from ledgerfed.tables.delimited import Dialect, TextTable, read_text, split_text, text_table
+from ledgerfed.tables.delimited import Dialect, TextTable, split_text, text_table
 from ledgerfed.tables.dialect import DIGITS, PLAIN, Writing
 from ledgerfed.tables.headers import Body, series_body
 from ledgerfed.tables.numbers import cells_of, read_numbers
@@ -49,8 +49,13 @@ _BLOCK: Final = 4096
 """Programs that buffer their output write it in multiples of this, regardless of line ends."""
 
 
-def read_table(place: str, query: str | None = None, *, sheet: str | None = None) -> Table:
+def read_table(
+    place: str, query: str | None = None, *, sheet: str | None = None, timed: bool = True
+) -> Table:
     """Return the table at a path or on a workbook's `sheet`, or a database's answer to a query.
+
+    In a table that is not `timed`, any row may lack a date, such as that of death. So a first or last row is
+    not taken for a title or a total because it has none.
 
     Raises:
         NotFoundError: there is no such file or sheet.
@@ -62,8 +67,8 @@ def read_table(place: str, query: str | None = None, *, sheet: str | None = None
         return _typed(*_values(place, query, path, series=False))
     if path.suffix.lower() in EXCEL:
         cells, notes = read_sheet(path, sheet, series=False)
-        return _read(cells.place, path.stem, text_table(cells, Dialect(notes=notes)))
-    return _from_text(place, path.stem, _whole(path), None)
+        return _read(cells.place, path.stem, text_table(cells, Dialect(notes=notes), timed=timed))
+    return _from_text(place, path.stem, _whole(path), None, timed=timed)
 
 
 def read_dated(
@@ -194,10 +199,10 @@ def _values(
 
 
 @lru_cache(maxsize=1)
-def _from_text(place: str, name: str, data: bytes, said: Said | None) -> Table:
+def _from_text(place: str, name: str, data: bytes, said: Said | None, *, timed: bool = True) -> Table:
     """Return the table in a text file; cached, as a node reads its file often and it seldom changes."""
     if said is None:
-        return _read(place, name, read_text(place, data))
+        return _read(place, name, text_table(*split_text(place, data), timed=timed))
     return _dated(*split_text(place, data, series=True), name, said)
 
 

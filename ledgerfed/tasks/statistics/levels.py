@@ -1,8 +1,8 @@
 """Finds the level of the codebook that a text means, however it was saved.
 
 Rules:
-- a level matches by its label (1, 1.0 and "1" are one), else without regard to letter case and spaces, else
-  by its number (01, 1,5);
+- a level matches by its label (1, 1.0 and "1" are one), else without regard to letter case, width and
+  spaces, else by its number (01, 1,5);
 - two levels that say no and yes, such as 0 and 1, also match every other way to say so: N and Y, False and
   True. Which of two other words is meant is never guessed;
 - a way of matching counts only if it finds exactly one level.
@@ -10,6 +10,7 @@ Rules:
 
 from __future__ import annotations
 
+import unicodedata
 from collections.abc import Collection, Sequence
 from math import isnan, nan
 
@@ -65,4 +66,4 @@ def _is_number(level: str, number: float) -> bool:
 
 
 def _plain(text: str) -> str:
-    return " ".join(label(text).casefold().split())
+    return " ".join(unicodedata.normalize("NFKC", label(text)).casefold().split())

@@ -6,7 +6,9 @@ A site whose names, units or codes differ from the plan's need not edit its tabl
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
+from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
@@ -16,7 +18,8 @@ from ledgerfed.modalities.source import find_name, open_source, source_of
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.tables.read import read_table, settings_beside
 from ledgerfed.tables.source import Source
-from ledgerfed.tables.table import Kind
+from ledgerfed.tables.table import Kind, Table
+from ledgerfed.tables.totals import TOTAL
 from ledgerfed.tasks.statistics.rows import Rows, rows_of
 
 _SECTION: Final = "statistics"
@@ -29,7 +32,7 @@ def read_rows(source: Source, plan: AnalysisPlan) -> Rows:
         NotFoundError: there is no such table, or it lacks a column of the plan.
         InvalidValueError: it is no table, or a cell is outside the codebook.
     """
-    table = read_table(source.place, source.query, sheet=source.sheet)
+    table = read_table(source.place, source.query, sheet=source.sheet, timed=False)
     settings, whose, unused = _settings(source)
     own = {
         variable.name: [variable.name, *(name for name, one in settings.items() if one.name == variable.name)]
@@ -43,7 +46,17 @@ def read_rows(source: Source, plan: AnalysisPlan) -> Rows:
     opened = open_source(_SECTION, with_settings(opened, settings, whose), [_SECTION], time_col="")
     rows = rows_of(opened.frame, plan, place=opened.origin, doubts=opened.doubts)
     notes = (note for note in opened.notes if note not in unused_notes)
-    return replace(rows, notes=(*unused, *notes, *rows.notes))
+    return replace(rows, notes=(*unused, *notes, *_summaries(table), *rows.notes))
+
+
+def _summaries(table: Table) -> Iterator[str]:
+    """Yield a note on each last row that begins as a total or a mean does; only a true sum was left out."""
+    first = next(iter(table.columns.values())).cells
+    for row in takewhile(lambda row: TOTAL.fullmatch(first[row]), reversed(range(len(first)))):
+        yield (
+            f"{table.place}: row {row + 1} begins with {first[row]!r}, and is used like any other; remove it "
+            "if it sums up the rows above"
+        )
 
 
 def _settings(source: Source) -> tuple[ColumnSettings, str, tuple[str, ...]]:

@@ -175,6 +175,28 @@ def test_a_query_gives_the_same_rows(tmp_path):
     np.testing.assert_array_equal([*read_rows(source, PLAN).values.values()], EXPECTED)
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "arm,visits,died_on\na,1,2024-01-13\nb,1,\na,0,2024-02-14\nb,2,\n",  # the last looks like a sum
+        '"","arm","died_on"\n"1","a",NA\n"2","b",NA\n"3","a",2024-01-13\n"4","b",NA\n',  # R's write.csv
+        "sex,arm,died_on\nF,a,\nM,b,\nF,a,2024-01-13\nM,b,\n",
+    ],
+)
+def test_no_patient_is_lost_for_lack_of_a_date(text, tmp_path):
+    (tmp_path / "s.csv").write_text(text)
+    rows = read_rows(Source(str(tmp_path / "s.csv")), plan_of(arm={"levels": ["a", "b"]}))
+    assert (rows.values["arm"].tolist(), rows.notes) == ([0, 1, 0, 1], ())
+
+
+def test_a_last_row_of_sums_is_left_out_and_one_of_means_is_named(tmp_path):
+    for last, values, said in (("Total,30", [10, 20], "is not used"), ("Mean,15", [10, 20, 15], "'Mean'")):
+        (tmp_path / "s.csv").write_text(f"id,crp\nP1,10\nP2,20\n{last}\n")
+        rows = read_rows(Source(str(tmp_path / "s.csv")), plan_of(crp=NUMBER))
+        assert rows.values["crp"].tolist() == values
+        assert said in rows.notes[0]
+
+
 def test_a_number_that_could_mean_two_things_is_not_guessed(tmp_path):
     (tmp_path / "s.csv").write_text("crp;arm\n1.200;a\n1.500;b\n")
     with pytest.raises(InvalidValueError, match="could have a decimal sign or one for thousands"):
