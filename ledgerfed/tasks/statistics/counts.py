@@ -32,7 +32,7 @@ def cell_sizes(plan: AnalysisPlan, table: Describe, rows: Rows) -> Sums:
     for variable in map(plan.variable, table.columns):
         size = HISTOGRAM_BINS if variable.is_numeric else len(variable.levels)
         counts = _counts(group, _places(rows, variable), groups, size + 1)[:, :size]
-        sums.append(_in_windows(counts, aligned=True) if variable.is_numeric else counts.ravel().tolist())
+        sums.append(_in_windows(counts) if variable.is_numeric else counts.ravel().tolist())
     return sums
 
 
@@ -62,7 +62,7 @@ def event_windows(plan: AnalysisPlan, curves: Curves, rows: Rows) -> Sums:
     time, event, group = _followed(plan, curves, rows)
     bins = _time_bins(time[event], curves.edges)
     counts = _counts(group[event], bins, plan.groups(curves.by), len(curves.edges) - 1)
-    return [_in_windows(counts, aligned=False)]
+    return [_in_windows(counts)]
 
 
 def life_table(plan: AnalysisPlan, curves: Curves, rows: Rows, cuts: Sequence[int]) -> Sums:
@@ -113,8 +113,8 @@ def _counts(group: _Indices, place: _Indices, groups: int, places: int) -> _Indi
     return np.bincount(group * places + place, minlength=groups * places).reshape(groups, places)
 
 
-def _in_windows(counts: _Indices, *, aligned: bool) -> list[float]:
+def _in_windows(counts: _Indices) -> list[float]:
     before = np.pad(counts.cumsum(axis=1), ((0, 0), (1, 0)))
-    starts, ends = np.array(windows(counts.shape[1], aligned=aligned)).T
+    starts, ends = np.array(windows(counts.shape[1])).T
     found: list[float] = (before[:, ends] - before[:, starts]).ravel().tolist()
     return found

@@ -1,5 +1,7 @@
 """A site's answers against statsmodels and pandas, on generated rows."""
 
+from itertools import product
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -8,11 +10,16 @@ import statsmodels.formula.api as smf
 
 from ledgerfed.consensus.totals.statistics.cells import windows
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.totals import Ask, Quantity
+from ledgerfed.membership.sum_plan import sum_configuration
+from ledgerfed.protocol.task import STATISTICS, TaskId
+from ledgerfed.protocol.totals import Ask, Quantity, Stake, progress_of
+from ledgerfed.simulation.loop import Until, play_task
+from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.tasks.statistics import likelihoods
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.rows import rows_of
+from ledgerfed.training.answers import AnsweringTask
 
 COLUMNS = {
     "age": {"range": [18, 114]},
@@ -166,9 +173,48 @@ def test_extreme_honest_rows_keep_their_bounds_at_any_point(size):
             assert np.linalg.norm(matrix) <= n * bounds[1]
 
 
+def test_full_sites_with_all_rows_in_one_corner_finish_every_analysis():
+    ends = {"age": [18, 114], "body mass": [-5, 5], "visits": [0, 19.5], "days": [0, 40], "dead": [0, 1]}
+    corners = pd.DataFrame(product(*ends.values()), columns=[*ends])
+    frames = [corners.iloc[[0] * 32], corners.iloc[[-1] * 32], *[corners] * 3]
+    right = 'np.log(age) + I(Q("body mass")**3)'
+    outcomes = {"gaussian": "days", "binomial": "dead", "poisson": "visits"}
+    analyses = [
+        {"kind": "describe", "columns": [*ends]},
+        {"kind": "kaplan_meier", "time": "days", "event": "dead"},
+        {"kind": "cox", "formula": f"days ~ {right}", "event": "dead"},
+        *({"kind": "glm", "name": f, "family": f, "formula": f"{y} ~ {right}"} for f, y in outcomes.items()),
+    ]
+    plan = make_plan(analyses, COLUMNS)
+    config = sum_configuration(
+        name="corners",
+        basis=plan.to_bytes(),
+        task=TaskId(STATISTICS, "1"),
+        stakes=[Stake(32)] * 5,
+        hidden=True,
+    )
+    sites = [SiteAnswers(plan, rows_of(frame, plan, place="site"), bytes(32)) for frame in frames]
+    run = SumRun(config, [*map(AnsweringTask, sites)])
+    played = play_task(run, Until(spent=True, aborted=True), lambda *_: None)
+    tables = progress_of(played.model).tables
+    assert [table["status"] for table in tables] == ["done"] * 6, played.sat_out
+    for table, (family, y) in zip(tables[3:], outcomes.items(), strict=True):
+        pooled = smf.glm(f"{y} ~ {right}", pd.concat(frames, ignore_index=True), family=FAMILIES[family]())
+        np.testing.assert_allclose([*map(float, table["params"])], pooled.fit().params, rtol=1e-4)
+
+
 def test_a_poisson_mean_that_is_held_is_flagged():
     _, answer = site(generated(), {"kind": "glm", "formula": "visits ~ smokes", "family": "poisson"})
     assert answer("matrix", [0, np.log(16 * 20) + 0.01])[2] == [generated()["smokes"].sum()]
+
+
+def test_a_poisson_fit_can_start_from_the_counts():
+    frame = generated().dropna()
+    fit, answer = site(frame, {"kind": "glm", "formula": "visits ~ age", "family": "poisson"})
+    right, (a, b, c) = answer("start", [0.25])
+    z, mean = scaled(sm.add_constant(frame["age"].to_numpy()), fit.terms), frame["visits"].to_numpy() + 0.25
+    step = sm.WLS(np.log(mean) - 0.25 / mean, z, weights=mean).fit()
+    np.testing.assert_allclose(np.linalg.solve([[a, b], [b, c]], right), step.params)
 
 
 def test_guards_count_complete_rows_also_at_the_end_of_a_rounded_range():
@@ -192,7 +238,7 @@ def test_table_one_has_the_counts_and_sums_of_pandas():
     sizes, ages, _, smokers = answer("cells")
     assert sizes == [*map(len, groups)]
     bins = [np.histogram(group["age"].dropna(), 32, (18, 114))[0] for group in groups]
-    assert ages == [one[start:end].sum() for one in bins for start, end in windows(32, aligned=True)]
+    assert ages == [one[start:end].sum() for one in bins for start, end in windows(32)]
     assert smokers == pd.crosstab(frame["arm"], frame["smokes"]).to_numpy().ravel().tolist()
 
     sizes, ages, first, second, smokers = answer("counts", [2, *[0] * 4, *[1] * 28, 0, 1, 0, 0], scale=1)
@@ -218,7 +264,7 @@ def test_a_life_table_has_bins_that_end_with_their_edge():
     frame = pd.DataFrame({"days": days, "dead": dead, "smokes": True})
     curves = {"kind": "kaplan_meier", "time": "days", "event": "dead", "by": "smokes", "times": [10, 20]}
     _, answer = site(frame, curves)
-    spans = windows(3, aligned=False)
+    spans = windows(3)
     assert answer("windows") == [[0] * len(spans) + [sum([2, 1, 1][start:end]) for start, end in spans]]
     assert answer("life", [0, 1, 3], scale=1) == [[0] * 8 + [2, 1, 1, 1, 2, 1, 1, 0], [2]]
     with pytest.raises(InvalidValueError, match="has no step 'matrix'"):
