@@ -153,7 +153,10 @@ def _describe(name: str, entry: _Entry, codebook: Codebook) -> Describe:
         if not isinstance(column, str):
             raise InvalidValueError(f'columns lists names in quotes, such as "age"; got {column!r:.80}')
         find(codebook, column)
-    return Describe(name, tuple(columns), _by(entry, codebook))
+    by = _by(entry, codebook)
+    if by in columns:
+        raise InvalidValueError(f"{by!r} makes the groups, whose sizes are shown; leave it out of columns")
+    return Describe(name, tuple(columns), by)
 
 
 def _curves(name: str, entry: _Entry, codebook: Codebook) -> Curves:

@@ -87,6 +87,7 @@ def test_guards_cover_what_a_matrix_would_open():
         ({"kind": "anova"}, "the kind 'anova'; set kind to one of describe, kaplan_meier, glm, cox"),
         (TABLE | {"group": "arm"}, "no setting 'group'; it takes name, kind, columns, by"),
         (TABLE | {"columns": ["Age"]}, "write 'age' if that is meant, or add under [columns]: Age = {range"),
+        (TABLE | {"by": "dead"}, "'dead' makes the groups, whose sizes are shown; leave it out of columns"),
         (TABLE | {"by": "age"}, "by needs the levels of 'age'"),
         (CURVES | {"event": None}, 'event is missing; write one text, such as event = "dead"'),
         (CURVES | {"event": "stage"}, "has two values, and 'stage' has the levels '1', '2', '3'"),

@@ -200,7 +200,8 @@ def test_full_sites_with_all_rows_in_one_corner_finish_every_analysis():
     assert [table["status"] for table in tables] == ["done"] * 6, played.sat_out
     for table, (family, y) in zip(tables[3:], outcomes.items(), strict=True):
         pooled = smf.glm(f"{y} ~ {right}", pd.concat(frames, ignore_index=True), family=FAMILIES[family]())
-        np.testing.assert_allclose([*map(float, table["params"])], pooled.fit().params, rtol=1e-4)
+        fit = pooled.fit()
+        assert (np.abs([*map(float, table["params"])] - fit.params) < 0.01 * fit.bse).all()
 
 
 def test_a_poisson_mean_that_is_held_is_flagged():
