@@ -17,7 +17,7 @@ from ledgerfed.neural.schedule import Schedule
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.tables.source import Source
-from ledgerfed.tasks.forecast.refresh import ForecastRecord as Renewing
+from ledgerfed.tasks.forecast.refresh import ForecastRecord
 from ledgerfed.tasks.forecast.settings import Decisions
 
 if TYPE_CHECKING:
@@ -90,9 +90,9 @@ def recorder(
     names: Callable[[], dict[int, str]],
     tell: Callable[[Progress], None],
     say: Reporter,
-) -> Renewing:
+) -> ForecastRecord:
     """Return what renews the member's forecasts."""
-    return Renewing(home, data, names, tell, say)
+    return ForecastRecord(home, data, names, tell, say)
 
 
 keep_released(__name__)
