@@ -23,7 +23,7 @@ def concerns_of(desk: Desk, *, at_home: bool = False) -> tuple[Concern, ...]:
 
 
 def _standing(view: View) -> LedgerSummary | None:
-    """Return how the index stands; to have no batch for a secure sum is no absence."""
+    """Return how the index stands; to have nothing for a sum is no absence."""
     certified = view.state.certified
     last = read_round(view.connection, view.id, certified[-1].round) if certified else None
-    return LedgerSummary.of(view.state, () if last is None or view.is_hidden else view.verdicts(last))
+    return LedgerSummary.of(view.state, () if last is None or view.has_sums else view.verdicts(last))

@@ -128,7 +128,7 @@ def _table(table: Element, styles: Any, letters: Lettering) -> Any:
         [Paragraph(letters.markup(_text(cell)), long if cell.attrib else plain) for cell in row]
         for row in table[1:]
     ]
-    grid = Table([head, *rows], colWidths=column_widths(table), repeatRows=1, hAlign="LEFT")
+    grid = Table([head, *rows], colWidths=column_widths(table), repeatRows=1, splitInRow=1, hAlign="LEFT")
     grid.setStyle(
         [("LINEBELOW", (0, 0), (-1, -1), 0.3, colors.lightgrey), ("VALIGN", (0, 0), (-1, -1), "TOP")]
     )
@@ -146,6 +146,8 @@ def column_widths(table: Element) -> list[float]:
         for column in columns
     ]
     least = [_PADDING + _LETTER * min(_LONGEST_WORD, letters) for letters in words]
+    if sum(least) > _WIDTH:  # so many columns that words must break
+        return [room * _WIDTH / sum(least) for room in least]
     longest = [min(60, max(1, *(len(_text(cell)) for cell in column))) for column in columns]
     rest = (_WIDTH - sum(least)) / sum(longest)
     return [room + rest * length for room, length in zip(least, longest, strict=True)]

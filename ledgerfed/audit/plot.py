@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from math import ceil, floor, log, log10
+from unicodedata import east_asian_width
 
 from markupsafe import Markup, escape
 
@@ -13,8 +14,8 @@ from ledgerfed.display.text import visible, without_middle
 INK, GRID, MAIN, OTHER = "currentColor", "#9999994d", "#1f78c1", "#c77700"
 """Colours that show on a light and on a dark page."""
 _RIGHT, _TOP, _BOTTOM = 20, 12, 42
-_ROW, _LETTER, _KEY = 20, 6.6, 28
-"""The height of a row, the width of a letter, and the length of a line in the legend."""
+_ROW, _KEY, _LEAST_AXIS = 20, 28, 260
+"""The height of a row, the length of a line in the legend, and that of an axis beside long labels."""
 
 Point = tuple[float, float]
 
@@ -87,8 +88,7 @@ class Plot:
         self._shapes += [
             f'<polyline points="{through}" {look} />' for through in (self._through(points), key)
         ]
-        room = int((self.width - start) / _LETTER)
-        self._shapes.append(_text(start, y + 4, without_middle(visible(label), room), "start"))
+        self._shapes.append(_text(start, y + 4, fitted(label, self.width - start), "start"))
         self._keys += 1
 
     def band(self, lower: Sequence[Point], upper: Sequence[Point], colour: str = MAIN) -> None:
@@ -114,7 +114,7 @@ class Plot:
             grid.line([(self.x.low, value), (self.x.high, value)], GRID)
             texts.append(_text(self.left - 6, self._at((self.x.low, value))[1] + 4, label, "end"))
         texts.append(_text((self.left + self.width - _RIGHT) / 2, self.height - 6, self.x.title, "middle"))
-        texts.append(_text(12, (_TOP + floor_at) / 2, self.y.title, "middle", upright=True))
+        texts.append(_text(14, (_TOP + floor_at) / 2, self.y.title, "middle", upright=True))
         size = f'viewBox="0 0 {self.width} {self.height + _ROW * self._keys}" width="{self.width}"'
         opening = f'<svg class="plot" {size} role="img"><title>{escape(visible(self.title))}</title>'
         return Markup("".join([opening, *grid._shapes, *self._shapes, *texts, "</svg>"]))
@@ -133,8 +133,23 @@ def plot_with_rows(
 ) -> Plot:
     """Return a plot with a row for each label; a long one loses its middle, and a table has it whole."""
     short = [without_middle(text, longest) for text in labels]
-    left = round(16 + _LETTER * max(map(len, short)))
-    return Plot(title, x, rows_axis(short), width, 58 + _ROW * len(labels), left)
+    left = round(16 + max(map(_width, short)))
+    return Plot(title, x, rows_axis(short), max(width, left + _LEAST_AXIS), 58 + _ROW * len(labels), left)
+
+
+def fitted(text: str, room: float) -> str:
+    """Return a user's text as it is shown, without as much of its middle as it needs to fit the room."""
+    shown = visible(text)
+    shorter = (without_middle(shown, letters) for letters in range(min(len(shown), int(room)), 3, -1))
+    return next((one for one in shorter if _width(one) <= room), without_middle(shown, 4))
+
+
+def _width(text: str) -> float:
+    """Return about how wide a label is, in a wide font."""
+    return sum(
+        12 if east_asian_width(c) in "WF" or c in "MW@%…mw" else 9 if c.isupper() or c in "<=>+~#&" else 6.8
+        for c in text
+    )
 
 
 def _text(x: float, y: float, words: str, anchor: str, *, upright: bool = False) -> str:

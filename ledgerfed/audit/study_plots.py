@@ -12,8 +12,19 @@ from typing import Any, Final
 
 from markupsafe import Markup
 
-from ledgerfed.audit.plot import INK, MAIN, OTHER, Axis, Plot, Point, linear_axis, log_axis, plot_with_rows
-from ledgerfed.display.text import visible, without_middle
+from ledgerfed.audit.plot import (
+    INK,
+    MAIN,
+    OTHER,
+    Axis,
+    Plot,
+    Point,
+    fitted,
+    linear_axis,
+    log_axis,
+    plot_with_rows,
+)
+from ledgerfed.display.text import visible
 from ledgerfed.measures.study import Shown
 from ledgerfed.measures.study_fits import RATIOS
 from ledgerfed.measures.study_text import by_group
@@ -21,26 +32,29 @@ from ledgerfed.protocol.analysis_plan import Curves, Regression
 
 _COLOURS: Final = (MAIN, OTHER, "#1a9e77", "#c4569f", "#8673d9", "#d6453d", "#8f8a00", "#808080")
 _DASHES: Final = ("", "7 3", "2 2")
-_WIDTH, _LONGEST, _LONGEST_TITLE = 460, 26, 50
-"""A plot that is still legible on a phone, and the letters of a row's label and of an axis' title."""
+_WIDTH, _LONGEST, _TITLE = 460, 26, 380
+"""A plot that is still legible on a phone, the letters of a row's label, and the room for an axis' title."""
 _TICKS: Final = ((0.5, 0.67, 0.8, 1, 1.25, 1.5, 2), (0.1, 0.2, 0.5, 1, 2, 5, 10))
 _MOST_DECADES: Final = 6
 
 
 def survival_plot(shown: Shown) -> Markup:
-    """Return each group's curve in its pointwise interval; a step stands at the end of its bin."""
+    """Return each group's curve in its pointwise interval; it joins the estimates at the bins' ends.
+
+    A step at a bin's end would overstate survival all through a long bin.
+    """
     assert isinstance(shown.analysis, Curves)
     groups, by = by_group(shown), shown.analysis.by
     known = {group: [row for row in rows if row["survival"] is not None] for group, rows in groups.items()}
     lowest = min((_end(row, "low") for rows in known.values() for row in rows), default=0.0)
     last = max(row["time"] for rows in groups.values() for row in rows)
-    x = linear_axis(without_middle(visible(shown.analysis.time), _LONGEST_TITLE), 0, last)
+    x = linear_axis(fitted(shown.analysis.time, _TITLE), 0, last)
     y = linear_axis("survival", 0.0 if lowest < 0.5 else min(lowest, 0.95), 1, ".0%")
     plot = Plot(shown.title, x, y, _WIDTH)
     for rows, colour in zip(known.values(), cycle(_COLOURS)):
-        plot.band(_steps(rows, "low"), _steps(rows, "high"), colour)
+        plot.band(_points(rows, "low"), _points(rows, "high"), colour)
     for (group, rows), colour, dashes in zip(known.items(), cycle(_COLOURS), cycle(_DASHES)):
-        plot.curve(_steps(rows, "survival"), group if by is None else f"{by} = {group}", colour, dashes)
+        plot.curve(_points(rows, "survival"), group if by is None else f"{by} = {group}", colour, dashes)
     return plot.svg()
 
 
@@ -68,11 +82,8 @@ def _end(row: Mapping[str, Any], name: str) -> float:
     return float(row["survival"] if row[name] is None else row[name])
 
 
-def _steps(rows: Sequence[Mapping[str, Any]], name: str) -> list[Point]:
-    points = [(0.0, 1.0)]
-    for row in rows:
-        points += [(row["time"], points[-1][1]), (row["time"], _end(row, name))]
-    return points
+def _points(rows: Sequence[Mapping[str, Any]], name: str) -> list[Point]:
+    return [(0.0, 1.0), *((row["time"], _end(row, name)) for row in rows)]
 
 
 def _ratio_axis(title: str, ends: Sequence[float]) -> Axis:

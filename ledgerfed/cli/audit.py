@@ -267,8 +267,8 @@ def _write_report(
         output.write_bytes(_for_people(report, names, output.suffix.lower()))
     else:
         report.require_passed()
-        hidden = report.privacy is not None
-        write_table(output, event_columns(history().events, namer(names), hidden=hidden))
+        hidden, planned = report.privacy is not None, report.study is not None
+        write_table(output, event_columns(history().events, namer(names), hidden=hidden, planned=planned))
 
 
 def _exported(report: AuditReport) -> Iterator[bytes] | None:

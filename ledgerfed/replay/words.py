@@ -20,10 +20,12 @@ def namer(names: Sequence[str]) -> Names:
     return lambda member: names[member] if member < len(names) else f"member {member}"
 
 
-def told(kind: str, values: Mapping[str, Any], names: Names, *, hidden: bool = False) -> str:
+def told(
+    kind: str, values: Mapping[str, Any], names: Names, *, hidden: bool = False, planned: bool = False
+) -> str:
     """Return a sentence about an event of the ledger; `kind` is its name, `values` are its fields.
 
-    `hidden`: the federation opens only sums of updates.
+    `hidden`: the federation opens only sums of updates. `planned`: it adds them up by a plan.
     """
     match kind:
         case "Genesis":
@@ -37,9 +39,10 @@ def told(kind: str, values: Mapping[str, Any], names: Names, *, hidden: bool = F
         case "Forced":
             return f"{names(values['index'])} put its own fingerprint in, which had been left out."
         case "Scored":
-            return "The holders' receipts were fixed." if hidden else "The committee's scores were fixed."
+            of_committee = f"The committee's {'receipts' if planned else 'scores'} were fixed."
+            return "The holders' receipts were fixed." if hidden else of_committee
         case "Certified":
-            result = "a secure sum" if hidden else "a new shared model"
+            result = "a secure sum" if hidden else "a sum" if planned else "a new shared model"
             return f"Most of the committee signed the result: {result}."
         case "Aborted":
             if values["phase"] == Phase.OPEN:
@@ -61,7 +64,7 @@ def told(kind: str, values: Mapping[str, Any], names: Names, *, hidden: bool = F
 
 
 def event_columns(
-    events: Iterable[LedgerEvent], names: Names, *, hidden: bool = False
+    events: Iterable[LedgerEvent], names: Names, *, hidden: bool = False, planned: bool = False
 ) -> dict[str, list[Any]]:
     """Return a table of events: time, round, description, member, kind, block and transaction.
 
@@ -75,7 +78,7 @@ def event_columns(
         row = (
             datetime.fromtimestamp(at.timestamp, UTC).replace(tzinfo=None),  # Excel knows no time zones
             values.get("round"),
-            told(kind, values, names, hidden=hidden),
+            told(kind, values, names, hidden=hidden, planned=planned),
             names(values["index"]) if "index" in values else None,
             kind,
             at.block_number,

@@ -34,7 +34,7 @@ from ledgerfed.replay.words import namer
 
 PAGES = ("/", "/results", "/history", "/rounds", "/rounds/0", "/rounds/1", "/members/1", "/trail")
 OF_TRAINING = re.compile(
-    r"forecast|\brisks?\b|\btrain|hold-out|new batch|scored|declared cases", re.IGNORECASE
+    r"forecast|\brisks?\b|\btrain|hold-out|new batch|shared model|scored by|declared cases", re.IGNORECASE
 )
 
 
@@ -167,6 +167,6 @@ def test_no_route_fails_and_no_page_speaks_of_training(serve, plug_in, hidden, s
         if path != "/v1/federations/{federation}/events":  # a stream without end
             assert client.get(path.format(**known)).status_code < 500, path
     for page in (*PAGES, *["/sums"] * hidden):
-        assert OF_TRAINING.findall(words(client.get(page))) == [] or page == "/trail", page
+        assert OF_TRAINING.findall(words(client.get(page))) == [], page
     for link in re.findall('href="(/v1/[^"]*/results[^"]*)"', client.get("/docs").text):
         assert client.get(link).status_code == 200, link

@@ -14,11 +14,12 @@ from support.shown_studies import (
     hostile_walk,
     study_of,
     walk_of,
+    wide_walk,
 )
 
 from ledgerfed.audit.claims import Standing
 from ledgerfed.audit.page import report_page
-from ledgerfed.audit.pdf import pdf_of
+from ledgerfed.audit.pdf import column_widths, pdf_of
 from ledgerfed.audit.provenance import lineage, model_provenance
 from ledgerfed.audit.study_plots import forest_plot, survival_plot
 from ledgerfed.audit.trust import TrustInputs
@@ -67,6 +68,14 @@ def test_hostile_names_stay_text_in_page_plots_and_pdf(verify):
     assert MARKUP in text_of(page)
     assert any("<script>" in label.text for label in tree.iter("text"))
     assert pdf_of(page).startswith(b"%PDF")
+
+
+@pytest.mark.slow
+def test_eight_groups_and_a_cell_higher_than_a_page_fit_the_pdf(verify, tmp_path):
+    page = report_page(verify(wide_walk().history()))
+    for widths in map(column_widths, ElementTree.fromstring(page).iter("table")):
+        assert (min(widths) > 15, sum(widths)) == (True, pytest.approx(480))
+    assert (tmp_path / "report.pdf").write_bytes(pdf_of(page))
 
 
 @pytest.mark.parametrize("hidden", [False, True], ids=["open", "hidden"])

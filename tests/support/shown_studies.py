@@ -108,6 +108,20 @@ def hostile_walk() -> PlanWalk:
     return walk_of(analyses, columns=columns, rows=rows.rename(columns={"arm": arm, "days": days})).finish()
 
 
+def wide_walk() -> PlanWalk:
+    """Return a finished federation with eight groups of long names, and levels that merge into a long one."""
+    wards = [f"{'Ward' * 6} number {k}" for k in range(8)]
+    kinds = [f"{'a rare and long kind ' * 3}{k}" for k in range(32)]
+    rows = trial().assign(ward=lambda own: np.array(wards)[own.index % 8], kind=kinds[0])
+    analyses = [
+        {"name": "table1", "kind": "describe", "columns": ["age", "stage", "kind"], "by": "ward"},
+        {"name": "survival", "kind": "kaplan_meier", "time": "days", "event": "dead", "by": "ward"},
+        {"name": "death", "kind": "glm", "formula": "dead ~ age + ward", "family": "binomial"},
+    ]
+    columns = COLUMNS | {"ward": {"levels": wards}, "kind": {"levels": kinds}}
+    return walk_of(analyses, columns=columns, rows=rows, min_cell=1).finish()
+
+
 def study_of(walk: PlanWalk) -> Study:
     return Study(walk.standing.config, walk.standing.model)
 

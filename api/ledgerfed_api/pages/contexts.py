@@ -257,7 +257,7 @@ class Page:
         except LedgerFedError:
             return None
         return [
-            (paid_for(tx.kind, hidden=view.is_hidden), names.get(tx.sender, to_hex(tx.sender)), tx.gas_used)
+            (paid_for(tx.kind, hidden=view.has_sums), names.get(tx.sender, to_hex(tx.sender)), tx.gas_used)
             for tx in found
         ]
 
@@ -302,7 +302,9 @@ class Page:
             {
                 "when": _time(event.timestamp),
                 "round": event.round,
-                "words": told(event.kind, event.arguments, self.name, hidden=view.is_hidden),
+                "words": told(
+                    event.kind, event.arguments, self.name, hidden=view.is_hidden, planned=view.has_plan
+                ),
                 "transaction": to_hex(event.tx_hash),
                 "block": event.block_number,
                 "canonical": event.canonical,

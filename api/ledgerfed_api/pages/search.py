@@ -107,7 +107,13 @@ class Search:
     def _of_events(self) -> Iterator[Hit]:
         for event in read_trail(self._view.connection, self._view.id, after=None, limit=_ALL):
             if event.tx_hash.hex().startswith(self._digits):
-                words = told(event.kind, event.arguments, self._name, hidden=self._view.is_hidden)
+                words = told(
+                    event.kind,
+                    event.arguments,
+                    self._name,
+                    hidden=self._view.is_hidden,
+                    planned=self._view.has_plan,
+                )
                 back = "" if event.canonical else " The chain took it back."
                 link = f"/trail?kind={event.kind}&of_round={event.round or ''}"
                 yield Hit(f"Transaction in block {event.block_number}: {words}{back}", link, event.tx_hash)

@@ -95,7 +95,7 @@ def get_event_table(desk: DeskOf, federation: FederationId, ending: TableEnding)
     try:
         with desk.look(federation) as view:
             events = canonical_events(view.connection, view.id)
-            columns = event_columns(events, namer(view.names), hidden=view.is_hidden)
+            columns = event_columns(events, namer(view.names), hidden=view.is_hidden, planned=view.has_plan)
         table = encode_table(f".{ending}", columns)
     finally:
         _WRITING.release()
