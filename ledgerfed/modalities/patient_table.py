@@ -131,14 +131,17 @@ def open_patients(name: str, data: Data, roles: Roles) -> PatientTable:
     """Return a table with ids, its own or its rows' numbers; it raises what `open_source` raises."""
     import pandas as pd
 
-    source = open_source(name, data, (roles.id_col, roles.member_col, roles.outcome), roles.time_col)
+    def read(id_col: str) -> Source:  # any patient may lack a date, such as that of death
+        return open_source(name, data, (id_col, roles.member_col, roles.outcome), roles.time_col, timed=False)
+
+    source = read(roles.id_col)
     taken = {*map(source.find, (roles.outcome, roles.member_col, roles.time_col))}
     usual = (found for found in map(source.find, ID_HEADINGS) if found not in taken)
     if (named := source.find(roles.id_col)) is not None:
         return PatientTable(source, roles, named, has_ids=True)
     if (found := next(filter(None, usual), None)) is not None:
         # again, since only a column that is named stays text: 007 and 7 are two ids
-        source = open_source(name, data, (found, roles.member_col, roles.outcome), roles.time_col)
+        source = read(found)
         return PatientTable(source, roles, found, has_ids=True)
     numbers = np.array([f"row {number}" for number in range(1, len(source.frame) + 1)], dtype=object)
     numbered = replace(source, frame=pd.concat([pd.DataFrame({roles.id_col: numbers}), source.frame], axis=1))

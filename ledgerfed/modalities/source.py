@@ -102,13 +102,19 @@ def plain(name: str) -> str:
 
 
 def open_source(
-    name: str, data: Data, texts: Collection[str | None], time_col: str, query: str | None = None
+    name: str,
+    data: Data,
+    texts: Collection[str | None],
+    time_col: str,
+    query: str | None = None,
+    *,
+    timed: bool = True,
 ) -> Source:
     """Return a table. `name` is what a frame is called in messages, and a database's table without `query`.
 
     In a file, the columns `texts` stay text whatever they look like. A folder is the table of its recordings
     or images, whose names are the ids in the first of those columns; or that of its Parquet files.
-    The ids and times of MEDS and REDCap get the names that are asked for.
+    The ids and times of MEDS and REDCap get the names that are asked for. `timed` is `read_table`'s.
     Raises:
         NotFoundError: there is no such file.
         InvalidValueError: it is no table, or has no rows.
@@ -118,14 +124,16 @@ def open_source(
     id_col = next(filter(None, texts))
     if isinstance(data, Changed):
         own = [own for own, usual in data.names.items() if usual in (*texts, time_col)]
-        return data.change(open_source(name, data.data, (*texts, *own), time_col, query))
-    source = _opened(name, data, (*texts, *IDS), time_col, query)
+        return data.change(open_source(name, data.data, (*texts, *own), time_col, query, timed=timed))
+    source = _opened(name, data, (*texts, *IDS), time_col, query, timed=timed)
     headings = usual_headings(source.frame, id_col, time_col)
     doubts = {headings.get(column, column): doubt for column, doubt in source.doubts.items()}
     return replace(source, frame=source.frame.rename(columns=headings), doubts=doubts) if headings else source
 
 
-def _opened(name: str, data: Data, texts: Collection[str | None], time_col: str, query: str | None) -> Source:
+def _opened(
+    name: str, data: Data, texts: Collection[str | None], time_col: str, query: str | None, *, timed: bool
+) -> Source:
     keys = {*texts, time_col}
     if not isinstance(data, str | os.PathLike):
         return _checked(Source(f"the table {name!r}", _pandas(name, data)), keys)
@@ -142,7 +150,7 @@ def _opened(name: str, data: Data, texts: Collection[str | None], time_col: str,
         return Source(str(path), frame, path, notes)
     if query is None and path.is_file() and (frame := _directly(path, keys)) is not None:
         return _checked(Source(str(path), frame, path.parent), keys)
-    return source_of(read_table(str(path), query), path.parent, texts, time_col)
+    return source_of(read_table(str(path), query, timed=timed), path.parent, texts, time_col)
 
 
 def _of_shards(folder: Path, shards: Collection[Path]) -> Source:

@@ -13,6 +13,7 @@ import ledgerfed as lf
 from ledgerfed.errors import InvalidValueError, LedgerFedError
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.modalities.encoder import Work
+from ledgerfed.modalities.patient_table import Roles, open_patients
 from ledgerfed.risk.cohort import read_cohort
 from ledgerfed.risk.data import RiskData
 from ledgerfed.risk.founding import propose_basis
@@ -220,3 +221,11 @@ def test_init_pins_the_chosen_columns_and_names_the_file_once(tmp_path, monkeypa
     assert (founder.places, founder.modalities["attributes"].chosen["variables"]) == ({}, BASELINE)
     assert "attributes: AGE" in called("config", "show").out
     assert "belong to --task risk" in called("init", "north.csv", "--predictors", "AGE", "--file", "x").err
+
+
+def test_patients_without_a_date_of_death_are_no_header(tmp_path):
+    dates = ["NA"] * 3 + [f"2020-01-{day:02}" for day in range(1, 10)]
+    rows = [f'"{number + 1}",{number % 2},{50 + number},{date}' for number, date in enumerate(dates)]
+    (tmp_path / "r.csv").write_text("\n".join(['"","y","age","died_on"', *rows, ""]))
+    frame = open_patients("outcomes", tmp_path / "r.csv", Roles("y")).source.frame
+    assert [*frame["age"]] == [*range(50, 62)]
