@@ -125,7 +125,7 @@ def _table(table: Element, styles: Any, letters: Lettering) -> Any:
     long = ParagraphStyle("hash", plain, fontName=MONO, fontSize=6, leading=8, wordWrap="CJK")
     head = [Paragraph(f"<b>{letters.markup(_text(cell))}</b>", plain) for cell in table[0]]
     rows = [
-        [Paragraph(letters.markup(_text(cell)), long if cell.attrib else plain) for cell in row]
+        [Paragraph(letters.markup(_text(cell)), long if cell.get("class") else plain) for cell in row]
         for row in table[1:]
     ]
     grid = Table([head, *rows], colWidths=column_widths(table), repeatRows=1, splitInRow=1, hAlign="LEFT")
@@ -142,12 +142,14 @@ def column_widths(table: Element) -> list[float]:
     """
     columns = list(zip(*table, strict=True))
     words = [
-        0 if column[-1].attrib else max(len(word) for cell in column for word in ("", *_text(cell).split()))
+        0
+        if column[-1].get("class")
+        else max(len(word) for cell in column for word in ("", *_text(cell).split()))
         for column in columns
     ]
     least = [_PADDING + _LETTER * min(_LONGEST_WORD, letters) for letters in words]
     if sum(least) > _WIDTH:  # so many columns that words must break
-        return [room * _WIDTH / sum(least) for room in least]
+        return [_WIDTH / len(columns)] * len(columns)
     longest = [min(60, max(1, *(len(_text(cell)) for cell in column))) for column in columns]
     rest = (_WIDTH - sum(least)) / sum(longest)
     return [room + rest * length for room, length in zip(least, longest, strict=True)]

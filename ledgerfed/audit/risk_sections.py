@@ -13,7 +13,7 @@ from markupsafe import Markup
 
 from ledgerfed.audit import risk_plots
 from ledgerfed.audit.networks import Design
-from ledgerfed.audit.sums import VERIFIED, SumFigures, given_up_words
+from ledgerfed.audit.sums import SumFigures, given_up_words, verified_words
 from ledgerfed.audit.task_words import words_of
 from ledgerfed.display.text import on_page
 from ledgerfed.measures.defence_notes import notes_on
@@ -69,7 +69,7 @@ def sum_sections(figures: SumFigures, name: Callable[[int], str]) -> Markup:
         .get_template("sums.html")
         .render(
             figures=figures,
-            verified=VERIFIED,
+            verified=verified_words(figures.config),
             given_up=given_up_words(figures.config),
             name=name,
             listed=lambda nodes: ", ".join(map(name, nodes)),

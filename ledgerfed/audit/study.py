@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
+from functools import lru_cache
 from itertools import zip_longest
 from typing import Any, Final, Literal
 
@@ -113,8 +114,7 @@ class Study:
         if isinstance(plan := self.config.plan, FixedPlan):
             found = tuple(self._totals(plan, number) for number in range(len(plan.sums)))
         else:
-            names = {node: name(node) for node in range(len(self.config.roster))}
-            found = shown_tables(self.config, self.model, names)
+            found = _analyses(self.config, self.model, tuple(map(name, range(len(self.config.roster)))))
         return dict(zip(file_stems([shown.name for shown in found]), found, strict=True))
 
     def table(self, wanted: str, name: Names) -> tuple[str, Shown]:
@@ -165,3 +165,9 @@ class Study:
             is_whole = quantity.kind in (COUNT, FLAG)
             for position, total in enumerate(totals):
                 yield place, quantity.kind, position, total if is_whole else total / (1 << UNIT_BITS)
+
+
+@lru_cache(maxsize=4)
+def _analyses(config: FederationConfig, model: GlobalModel, names: tuple[str, ...]) -> tuple[Shown, ...]:
+    """Return the tables once for all parts of a page, which an open browser asks for again and again."""
+    return shown_tables(config, model, dict(enumerate(names)))

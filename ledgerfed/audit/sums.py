@@ -13,12 +13,17 @@ from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.noise_budget import LIMITS, Budget, budget_of
 from ledgerfed.protocol.privacy import SECURE_SUM
+from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.epochs import Epoch
 
 VERIFIED: Final = (
     "Updates are hidden, and only their sum is opened. Verified means proved to be bounded: a member that "
     "poisons its update is limited by the bound, but neither noticed nor named."
+)
+VERIFIED_IN_A_PLAN: Final = (
+    "Updates are hidden, and only their sum is opened. Verified means proved to be bounded: a false answer "
+    "within the bounds passes, and shows at most as a large pull on a fit."
 )
 RELIABILITY: Final = (
     "Reputation means reliability. Being in a sum raises it, and an update that is withheld or refused "
@@ -159,7 +164,7 @@ class SumFigures:
             "sums": [*map(asdict, self.sums)],
             "given_up": [*map(asdict, self.given_up)],
             "differential_privacy": None if self.budget is None else asdict(self.budget),
-            "notes": [VERIFIED, self.promise, RELIABILITY, *self.spending],
+            "notes": [verified_words(self.config), self.promise, RELIABILITY, *self.spending],
         }
 
     def lines(self) -> Iterator[str]:
@@ -167,7 +172,12 @@ class SumFigures:
         then = "its values enter no other sum" if self.config.plan is None else "its question is asked again"
         for lost in self.given_up:
             yield f"batch {lost.batch} was given up in round {lost.round}; {then}"
-        yield from (VERIFIED, self.promise, *self.spending)
+        yield from (verified_words(self.config), self.promise, *self.spending)
+
+
+def verified_words(config: FederationConfig | None) -> str:
+    """Return what it means that a hidden update is verified."""
+    return VERIFIED_IN_A_PLAN if config is not None and config.task_name == STATISTICS else VERIFIED
 
 
 def given_up_words(config: FederationConfig | None) -> str:

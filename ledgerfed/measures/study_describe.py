@@ -9,8 +9,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from math import sqrt
 from typing import Any, Final
 
+from ledgerfed.measures.study_quartiles import quartiles_of
 from ledgerfed.measures.study_words import ALL, Row, Table, figure, group_names, rows_left_out
-from ledgerfed.protocol.analysis_plan import AnalysisPlan, Describe, Variable
+from ledgerfed.protocol.analysis_plan import MILLION, AnalysisPlan, Describe, Variable
 
 HEADER: Final = (
     *("column", "level", "group", "count", "missing", "percent"),
@@ -28,7 +29,7 @@ def rows(analysis: Describe, table: Table, plan: AnalysisPlan) -> Iterator[Row]:
             continue
         variable = plan.variable(column["name"])
         if variable.is_numeric:
-            yield from (_of_numbers(column, place, group) for place, group in enumerate(groups))
+            yield from (_of_numbers(variable, column, place, group) for place, group in enumerate(groups))
             continue
         for cell, levels in enumerate(_cells(variable, column["cell_of"])):
             for place, group in enumerate(groups):
@@ -39,7 +40,7 @@ def rows(analysis: Describe, table: Table, plan: AnalysisPlan) -> Iterator[Row]:
 
 
 def notes(analysis: Describe, table: Table, plan: AnalysisPlan) -> Iterator[str]:
-    """Yield what was left out, withheld, merged or interpolated."""
+    """Yield what was left out, withheld, merged or estimated."""
     yield from rows_left_out(table, f"{analysis.by}")
     enough = f"{plan.min_cell} rows" + ("" if analysis.by is None else " in every group")
     remedy = "lower min_cell" if analysis.by is None else "use fewer groups, or lower min_cell"
@@ -65,7 +66,7 @@ def notes(analysis: Describe, table: Table, plan: AnalysisPlan) -> Iterator[str]
     if histograms:
         coarse = ", ".join(f"{name} has {cells}" for name, cells in histograms.items() if cells < _COARSE)
         rough = f", and rough with few bins: {coarse}" if coarse else ""
-        yield f"means and SDs are exact; medians and quartiles are interpolated in histograms{rough}"
+        yield f"means and SDs are exact; quartiles and medians are estimated from histograms{rough}"
 
 
 def _groups(analysis: Describe, plan: AnalysisPlan) -> Sequence[str]:
@@ -94,9 +95,12 @@ def _joined(levels: Sequence[str], variable: Variable) -> str:
     return name
 
 
-def _of_numbers(column: Mapping[str, Any], place: int, group: str) -> Row:
-    variance = figure(column["variance"][place])
-    quartiles = map(figure, column["quartiles"][place] or [None] * 3)
-    counted = sum(column["counts"][place]), column["missing"][place], None
-    moments = figure(column["mean"][place]), None if variance is None else sqrt(variance)
-    return column["name"], None, group, *counted, *moments, *quartiles
+def _of_numbers(variable: Variable, column: Mapping[str, Any], place: int, group: str) -> Row:
+    """Return a numeric column's row, with closer quartiles than the table's, which spread rows evenly."""
+    counts, mean, variance = column["counts"][place], figure(column["mean"][place]), column["variance"][place]
+    sd = None if variance is None else sqrt(float(variance))
+    quartiles: Sequence[float | None] = [mean] * 3  # of no row, one, or equal ones
+    if mean is not None and sd:
+        edges = [edge / MILLION for edge in variable.edges]
+        quartiles = quartiles_of(edges, column["cell_of"], counts, mean=mean, sd=sd)
+    return variable.name, None, group, sum(counts), column["missing"][place], None, mean, sd, *quartiles

@@ -83,7 +83,10 @@ def _too_few(analysis: Analysis, about: str, least: int) -> str:
             remedy = f"check the column {analysis.event or analysis.outcome.name!r}"
     if least <= 1:
         return f"there are no {what}; {remedy}"
-    return f"too few {what}: no sum shows min_cell = {least} of them; {remedy}, or lower min_cell"
+    return (
+        f"too few {what}: no sum shows min_cell = {least} of them (spread over small members, it takes "
+        f"several times as many); {remedy}, or lower min_cell"
+    )
 
 
 def _collinear(fit: Regression, about: str) -> str:

@@ -74,7 +74,7 @@ def test_hostile_names_stay_text_in_page_plots_and_pdf(verify):
 def test_eight_groups_and_a_cell_higher_than_a_page_fit_the_pdf(verify, tmp_path):
     page = report_page(verify(wide_walk().history()))
     for widths in map(column_widths, ElementTree.fromstring(page).iter("table")):
-        assert (min(widths) > 15, sum(widths)) == (True, pytest.approx(480))
+        assert (min(widths) > 20, sum(widths)) == (True, pytest.approx(480))
     assert (tmp_path / "report.pdf").write_bytes(pdf_of(page))
 
 

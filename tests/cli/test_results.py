@@ -4,17 +4,24 @@ import json
 import shutil
 
 import pytest
+from fastapi.testclient import TestClient
+from ledgerfed_api import Settings, create_app
 from support.audited_federation import Walk, make_config
 from support.shown_studies import NAMES, finished_walk, hostile_walk, index, study_of, walk_of
+from support.small_study import small_study, small_totals
 
 from ledgerfed.audit.bundle import write_bundle
 from ledgerfed.cli.app import run
 from ledgerfed.display.text import visible
 from ledgerfed.measures.study_csv import csv_of
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.observer import Finality, observe
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.replay.words import namer
+from ledgerfed.runtime.storage.workspace import chain_of, connect
 from ledgerfed.runtime.summing import MODEL
+from ledgerfed.store import open_store
 
 
 @pytest.fixture
@@ -52,6 +59,27 @@ def test_node_and_bundle_give_the_same_json_and_files(results, node, tmp_path):
         assert {path.name: path.read_bytes().decode() for path in folder.iterdir()} == tables
         assert len(said["files"]) == 5
     assert said["verdict"].startswith("VERIFIED")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("play", "hidden"), [(small_study, True), (small_totals, False)])
+def test_a_workspace_with_a_chain_its_bundle_and_its_server_give_the_same(
+    results, tmp_path, tmp_path_factory, play, hidden
+):
+    played = play(tmp_path_factory, hidden=hidden)
+    shutil.copytree(played.workspace, home := tmp_path / "workspace")
+    own = json.loads(results("--dir", home, "--json")[1])
+    assert {one["status"] for one in own["results"]} == {"done"}
+    audited = json.loads(results("--bundle", played.bundle, "--names", ",".join(played.names), "--json")[1])
+    file = read_federation_file(home / FOUNDED)
+    with chain_of(home, None) as url, open_store(home) as store:
+        observe(store, connect(url, file), file.federation, file.deployed_in, Finality(0)).advance()
+    with TestClient(
+        create_app(Settings(workspace=home)), "http://localhost", client=("127.0.0.1", 1)
+    ) as client:
+        served = client.get(f"/v1/federations/0x{file.federation.contract.hex()}/results").json()
+    assert own == {key: audited[key] for key in own} == {key: served[key] for key in own}
+    assert run(["audit", "report", "--dir", str(home), "-o", str(tmp_path / "report.pdf")]) == 0
 
 
 def test_one_analysis_is_shown_alone_and_an_unknown_one_lists_the_others(results, node, tmp_path):

@@ -58,6 +58,13 @@ def test_table_one_has_the_pooled_counts_and_moments_and_names_merged_levels():
     assert (grid.rows[0][::3], grid.rows[3][::3]) == (("n", "680"), ("age, missing", "7"))
 
 
+@pytest.mark.parametrize("mean", ["-1e30", "6e1", "1e30"])
+@pytest.mark.parametrize("variance", [None, "0e0", "1e-40", "1e60"])
+def test_moments_that_contradict_the_histogram_still_give_finite_figures(mean, variance):
+    age = shown("table1").table["columns"][0] | {"mean": [mean] * 3, "variance": [variance] * 3}
+    assert np.isfinite(shown("table1", columns=[age]).rows[0][-3:]).all()
+
+
 def test_a_withheld_column_and_rows_without_a_group_are_noted():
     rows = trial().assign(stay=20.0)
     rows.loc[:2, "arm"] = None

@@ -12,7 +12,7 @@ from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.networks import COVERED, Design
 from ledgerfed.audit.risk_sections import network_sections, predicted, questions, risk_sections, sum_sections
 from ledgerfed.audit.study_sections import study_sections
-from ledgerfed.audit.sums import RELIABILITY, VERIFIED, given_up_words
+from ledgerfed.audit.sums import RELIABILITY, given_up_words, verified_words
 from ledgerfed.errors import LedgerFedError, NewerVersionError
 from ledgerfed.ledger.transactions import ObservedTransaction
 from ledgerfed.measures.figures import NO_DEVICE, RiskRound
@@ -105,7 +105,11 @@ class Page:
             "no_device": NO_DEVICE,
             "hidden": self.view.is_hidden,
             "planned": self.view.has_plan,
-            "of_sums": {"verified": VERIFIED, "reputation": RELIABILITY, "given_up": given_up_words(config)},
+            "of_sums": {
+                "verified": verified_words(config),
+                "reputation": RELIABILITY,
+                "given_up": given_up_words(config),
+            },
         }
 
     def _trains(self) -> str | None:
