@@ -25,6 +25,12 @@ _NO_ROOM: Final = {
 }
 _SQLITE_FULL, _SQLITE_IOERR, _SQLITE_CANTOPEN = 13, 10, 14
 _PROBE_BYTES: Final = 1 << 16
+_TOML_HINTS: Final = {
+    "Invalid value": 'a text needs straight quotes, as in "control"',
+    "Cannot overwrite": "a name stands twice: keep one, or begin each of several tables with [[NAME]]",
+    "Cannot declare": "a table begins twice: join its lines, or begin each of several with [[NAME]]",
+}
+"""What usually mends a file, by the first words of the parser's complaint."""
 _REPLACE_PAUSES: Final = (0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0)
 _NO_FULL_SYNC: Final = (errno.ENOTSUP, errno.EINVAL, errno.ENOTTY)
 
@@ -163,7 +169,8 @@ def read_toml(path: Path, remedy: str, revised: Callable[[str], str] = str) -> d
     except FileNotFoundError as error:
         raise NotFoundError(f"there is no {path}; {remedy}") from error
     except (OSError, ValueError) as error:
-        raise ConfigurationError(f"{path} cannot be read: {error}") from error
+        hints = (f"; {hint}" for begin, hint in _TOML_HINTS.items() if str(error).startswith(begin))
+        raise ConfigurationError(f"{path} cannot be read: {error}{next(hints, '')}") from error
 
 
 def replace_file(draft: Path, path: Path) -> None:

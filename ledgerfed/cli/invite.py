@@ -37,7 +37,9 @@ def invite(
     """
     from ledgerfed.membership.invitees import GuestBook
     from ledgerfed.pins import split_pin
+    from ledgerfed.protocol.task import STATISTICS
     from ledgerfed.runtime.members.inviting import invite_partners
+    from ledgerfed.runtime.storage.task_files import task_name_in
 
     invitations = invite_partners(directory, file, names, again=again, new_key=new_key, door=door)
     lines = {name: f"ledgerfed join {invitation.to_text()}" for name, invitation in invitations.items()}
@@ -46,8 +48,10 @@ def invite(
         if guests[name].approved and guests[name].replaces is None:
             say(f"{name} has joined already; another partner needs a name of its own, a lost key --new-key.")
     if not as_json:
+        is_study = task_name_in(directory, [file]) == STATISTICS
+        further = "" if is_study else ", and --modality for each further file, or else its own --client"
         sys.stderr.write(
-            "Send each partner its line; the partner adds its own table, and --modality for each further "
-            f"file, or else its own --client. It must reach {split_pin(invitations[names[0]].url)[0]}.\n"
+            f"Send each partner its line; the partner adds its own table{further}. It must reach "
+            f"{split_pin(invitations[names[0]].url)[0]}.\n"
         )
     emit({"invitations": lines}, as_json=as_json, lines=lines.values())

@@ -12,7 +12,7 @@ from ledgerfed.membership.secure_settings import SecureSettings, require_mode
 from ledgerfed.membership.task import require_task
 from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
-from ledgerfed.protocol.task import FORECAST, IMPLIED, RISK, TRANSFORMER
+from ledgerfed.protocol.task import FORECAST, IMPLIED, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Request, Written, write_proposal
 from ledgerfed.runtime.task import refuse_options, task_named
@@ -71,6 +71,8 @@ def _implied_task(wanted: InitOptions, source: Source, options: Mapping[str, Any
         )
     if has_client:
         return _network_task(wanted, options)
+    if "plan" in wanted.client.options:
+        raise ConfigurationError(f"--option plan=FILE belongs to --task {STATISTICS}; write that")
     if wanted.task in (NETWORK, TRANSFORMER) or not wanted.client.is_empty or "plan" in options:
         raise ConfigurationError(
             "a network and its options need a client; add --client FILE.py:NAME, or --client transformer"

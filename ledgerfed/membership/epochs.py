@@ -37,10 +37,7 @@ def resized(config: FederationConfig, members: Sequence[bytes]) -> FederationCon
     committee = present[: _seats(config, len(present))]
     if config.roster:
         stakes = stakes_among(config, members)
-        summands = sum(stake.size > 0 for stake in stakes)
-        while 2 * faults_among(len(committee)) >= summands and len(committee) > FEWEST_HOLDERS:
-            committee = committee[:-1]
-        return with_roster(config, stakes, committee)
+        return with_roster(config, stakes, committee[: _most_seats(sum(stake.size > 0 for stake in stakes))])
     return task_of_federation(config).resized(config, committee, members=len(present), places=len(members))
 
 
@@ -48,6 +45,14 @@ def _seats(config: FederationConfig, members: int) -> int:
     if not config.has_sums:
         return MAX_COMMITTEE
     return members if members <= HOLDERS else len(config.committee)
+
+
+def _most_seats(summands: int) -> int:
+    """Return the size of the largest committee for which a sum of so many members has 2f + 1."""
+    fitting = (
+        seats for seats in range(FEWEST_HOLDERS, MAX_COMMITTEE + 1) if 2 * faults_among(seats) < summands
+    )
+    return max(fitting, default=FEWEST_HOLDERS)
 
 
 def _present(members: Sequence[bytes]) -> tuple[int, ...]:

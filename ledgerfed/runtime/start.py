@@ -10,6 +10,7 @@ from ledgerfed.ledger.endpoint import require_endpoint
 from ledgerfed.membership.door_note import read_door_note
 from ledgerfed.membership.federation_file import FOUNDED
 from ledgerfed.membership.founder_file import Founder
+from ledgerfed.membership.modality_tables import spelled
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_file import read_founder
 from ledgerfed.network.peer import peer_url
@@ -67,8 +68,9 @@ def start_node(
         if startup is None:
             _require_no_partners_options(file, anchor_chain, family, listen)
             if not client.is_empty:
+                example = f", as options = {spelled(client.options)}" if client.options else ""
                 raise ConfigurationError(
-                    f"--client and its options are for partners; set them under [own] in {file}"
+                    f"--client and its options are for partners; set them under [own] in {file}{example}"
                 )
             _start_founder(
                 directory, file, run, control, rpc, public_rpc, keep_unusual=keep_unusual, private=private

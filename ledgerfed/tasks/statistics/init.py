@@ -74,7 +74,7 @@ def _read_plan(path: Path) -> tuple[WrittenPlan, AnalysisPlan]:
 
 def _columns_of(source: Source) -> dict[str, str]:
     """Return the columns of numbers and texts, each with the key that its entry is likely to need."""
-    table = read_table(source.place, source.query, sheet=source.sheet)
+    table = read_table(source.place, source.query, sheet=source.sheet, timed=False)
     keys = dict.fromkeys(table.of(Kind.NUMBER), "range") | dict.fromkeys(table.of(Kind.TEXT), "levels")
     return {name: keys[name] for name in table.columns if name in keys}
 

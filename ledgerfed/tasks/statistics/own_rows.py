@@ -9,12 +9,13 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.errors import ConfigurationError, LedgerFedError
+from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError
 from ledgerfed.membership.modality_tables import Places
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.document import field_names
 from ledgerfed.runtime.site import Site
+from ledgerfed.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.runtime.summing import SummingTask
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.statistics.plan_file import require_known
@@ -53,10 +54,15 @@ def table_rows(site: Site, plan: AnalysisPlan) -> Rows:
 
 
 def snapshot_rows(site: Site, plan: AnalysisPlan) -> Rows:
-    """Return the rows of the snapshot, which the first call makes; say if the table has others by now."""
+    """Return the rows of the snapshot, which the first call makes; say if the table has others by now.
+
+    Raises:
+        LedgerFedError: the snapshot is damaged; or there is none, and the table fits neither plan nor size.
+    """
     path = site.home / SNAPSHOT
     if not path.exists():
         rows = table_rows(site, plan)
+        _require_size(site, rows)
         path.parent.mkdir(mode=0o700, exist_ok=True)
         rows.save(path, b"")
         return rows
@@ -64,6 +70,17 @@ def snapshot_rows(site: Site, plan: AnalysisPlan) -> Rows:
     if (difference := _difference(site, plan, rows)) is not None:
         site.tell.once("note", f"{difference}. {_kept(path)}")
     return rows
+
+
+def _require_size(site: Site, rows: Rows) -> None:
+    """Raise InvalidValueError if a table has outgrown the size with which its member joined."""
+    file, address = require_founded(site.home), own_signer(site.home).address
+    size = sum(file.config.size_of(index) for index, known in enumerate(file.addresses) if known == address)
+    if len(rows) > size > 0:
+        raise InvalidValueError(
+            f"your table has {len(rows)} rows by now, and you joined with the size {size}, which cannot "
+            "change; bring back the table that you joined with"
+        )
 
 
 def _difference(site: Site, plan: AnalysisPlan, kept: Rows) -> str | None:
@@ -75,4 +92,7 @@ def _difference(site: Site, plan: AnalysisPlan, kept: Rows) -> str | None:
 
 
 def _kept(path: Path) -> str:
-    return f"The node answers from its snapshot {path}, since all sums of a plan must have the same rows"
+    return (
+        f"The node answers from its snapshot {path}, since all sums of a plan must have the same rows. If it "
+        "has given no answer from that file, delete it to use the table"
+    )

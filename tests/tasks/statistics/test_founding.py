@@ -15,7 +15,7 @@ from support.keyed_endpoint import answering
 from support.node_processes import called
 
 import ledgerfed as lf
-from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.keys import demo_key
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
 from ledgerfed.membership.invitation import Invitation
@@ -125,6 +125,8 @@ def test_a_plan_is_copied_in_and_shown_and_sums_are_secure_unless_the_founder_sa
     ("right", "wrong", "said"),
     [
         ("[[analysis]]", "[[analyses]]", "'analyses' is no setting of a study; write analysis"),
+        ('"describe"', "describe", 'a text needs straight quotes, as in "control"'),
+        ("\n[columns]", "\n[columns]\n[columns]", "a table begins twice"),
         ("min_cell = 3", "mincell = 3", "'mincell' is no setting of a study; write min_cell"),
         ("min_cell = 3", "min_cases = 3", "has no use for min_cases; remove it"),
         ("min_cell = 3", "epsilon = 3", "has no use for epsilon; remove it"),
@@ -153,6 +155,7 @@ def test_a_mistake_in_the_founders_file_gets_one_line_from_config_show_and_from_
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
+        (("--task", "risk", "--option", "plan=plan.toml"), "belongs to --task statistics"),
         (("--target", "dead"), "the plan names; leave out --target"),
         (("--modality", "labs=north.csv"), "leave out --modality"),
         (("--client", "a.py:b"), "leave out --client"),
@@ -244,6 +247,14 @@ def test_a_node_answers_from_its_private_snapshot_whatever_becomes_of_the_table(
     Path("north.csv").unlink()
     assert digest_in(HOME, file, heard) == first
     assert [event.detail[:22] for event in heard] == ["your table has changed", "your table cannot be u"]
+
+
+def test_a_table_that_has_outgrown_its_size_makes_no_snapshot():
+    file = found_by_hand()
+    Path("north.csv").write_text(TABLE + TABLE.partition("\n")[2])
+    with pytest.raises(InvalidValueError, match="22 rows by now, and you joined with the size 16"):
+        digest_in(HOME, file, [])
+    assert not (HOME / SNAPSHOT).exists()
 
 
 def test_a_backup_has_the_snapshot_and_no_command_overwrites_it():
