@@ -121,15 +121,17 @@ def models(
     _require_absent({**of_tables, **timing, "members": members, "keep-unusual": keep_unusual})
     here = next(filter(_is_node, (options.DEFAULT_NODE, Path())), None)
     node = directory or here or options.DEFAULT_NODE
+    if export is not None:
+        from ledgerfed.files import require_spared
+        from ledgerfed.runtime.storage.inputs import node_inputs
+
+        require_spared(node_inputs(node), [export])
     asks_for_node = (directory, export, series, steps) != (None, None, None, None)
     if asks_for_node:
         _require_built_in(node)
     if export is not None:
-        from ledgerfed.files import require_spared
-        from ledgerfed.runtime.storage.inputs import node_inputs
         from ledgerfed.tasks.products import is_risk
 
-        require_spared(node_inputs(node), [export])
         if is_risk(node) and not is_network(node):
             if series is not None or steps is not None:
                 raise ConfigurationError("--series and --horizon are for forecasts; leave them out")

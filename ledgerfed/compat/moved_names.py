@@ -140,3 +140,12 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "tasks.transformer.risk": {"tasks.transformer.risk": "keeper=recorder"},
 }
 """For each module, where its released names are today; `old=new` where a name has changed."""
+RENAMED: Final = {
+    "runtime.chain.access": {"ChainAccess.reached": "own=setup"},
+    "runtime.chain.recovery": {"take_over": "own=index"},
+    "runtime.chain.replica": {"still_missing": "own=index", "best_history": "own=present"},
+    "runtime.chain.votes": {"newest_place": "own=known", "number_to_follow": "own=cast"},
+    "runtime.health.state_reporter": {"StateReporter.__init__": "own=setup"},
+    "runtime.members.roster": {"Roster.__init__": "own=setup"},
+}
+"""For the functions and methods of each module, a parameter's released name and today's."""

@@ -102,9 +102,13 @@ def test_a_subclass_of_fitted_may_define_the_optional_members_in_any_way():
     assert not hasattr(Own((), 0.0), "family")
 
 
-NAMESAKES = {"cli.init": {"decide"}, "simulation.federation": {"Member", "NetworkMember"}}
-"""Other things than `ledgerfed` exports under the same name: this `decide` chose a founder's settings, and
-these members are nodes to simulate."""
+NAMESAKES = {
+    "cli.init": {"decide"},
+    "cli.options": {"Family"},
+    "simulation.federation": {"Member", "NetworkMember"},
+}
+"""Other things than `ledgerfed` exports under the same name: this `decide` chose a founder's settings, this
+`Family` is a flag, and these members are nodes to simulate."""
 
 
 @pytest.mark.parametrize("module", NAMES)

@@ -20,6 +20,7 @@ from ledgerfed.network import Links, Message, Peer
 from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.node import NodeAgent, Ports, Progress
 from ledgerfed.store import open_store
+from ledgerfed.tasks.forecast.learner import forecast_task
 
 pytestmark = pytest.mark.integration
 
@@ -93,8 +94,8 @@ def test_the_old_machine_of_a_member_that_has_moved_signs_nothing(new_world, tmp
         stack.callback(network.close)
         until(lambda: all(sight.delay is not None for sight in network.sights()))
         ports = Ports(world.key(moved), world.gateway(store), network, store.journal, store.blobs)
-        there = (world.rows(moved), load_family("ar"), world.deployed_in)
-        old = NodeAgent(world.config, moved, ports, *there, on_progress=steps.append, news_rows=0)
+        task = forecast_task(world.rows(moved), family=load_family("ar"), news_rows=0)
+        old = NodeAgent(world.config, moved, ports, task, world.deployed_in, on_progress=steps.append)
         for number in (3, 4):  # it would sit out the first round in any case
             for _ in range(3):
                 old.step()

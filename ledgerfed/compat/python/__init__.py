@@ -15,8 +15,7 @@ from importlib import import_module
 from operator import attrgetter
 from typing import Any, Final
 
-from ledgerfed.compat.moved_names import NAMES
-from ledgerfed.compat.python.keywords import keep_keywords
+from ledgerfed.compat.moved_names import NAMES, RENAMED
 
 __all__ = ["AMENDED", "AMENDED_MODULES", "NAMES", "keep"]
 AMENDED: Final = ("consensus", "exchange", "network", "node", "series")
@@ -42,7 +41,8 @@ def keep(package: str) -> None:
         namespace["__getattr__"] = partial(_find, namespace, homes)
         public = namespace.get("__all__", () if "__path__" in namespace else filter(_is_public, namespace))
         namespace["__all__"] = sorted({*public, *homes})
-    keep_keywords(sys.modules[package])
+    if short in RENAMED:
+        import_module(f"{__name__}.keywords").keep_keywords(sys.modules[package])
     if short in AMENDED:
         import_module(f"{__name__}.{short}")
     if short in AMENDED_MODULES:

@@ -8,19 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import wraps
 from types import ModuleType
-from typing import Any, Final
+from typing import Any
 
+from ledgerfed.compat.moved_names import RENAMED
 from ledgerfed.compat.notes import warn
-
-RENAMED: Final = {
-    "runtime.chain.access": {"ChainAccess.reached": "own=setup"},
-    "runtime.chain.recovery": {"take_over": "own=index"},
-    "runtime.chain.replica": {"still_missing": "own=index", "best_history": "own=present"},
-    "runtime.chain.votes": {"newest_place": "own=known", "number_to_follow": "own=cast"},
-    "runtime.health.state_reporter": {"StateReporter.__init__": "own=setup"},
-    "runtime.members.roster": {"Roster.__init__": "own=setup"},
-}
-"""For the functions and methods of each module, a parameter's released name and today's."""
 
 
 def keep_keywords(module: ModuleType) -> None:

@@ -36,9 +36,11 @@ class DirectoryTasks:
 
     def spared(self) -> list[Path]:
         """Return what no command may overwrite for the tasks' sake."""
+        readers = (*self.tasks, *map(task_named, BUILT_IN))  # another node of this machine may run these
+        inputs = [path for task in readers for path in task.inputs()]
         if self.failure is not None:
-            return [path for path in self.home.glob("*") if path.name != "bundles"]
-        return [*self.files(), *(path for task in self.tasks for path in task.inputs())]
+            return [*(path for path in self.home.glob("*") if path.name != "bundles"), *inputs]
+        return [*self.files(), *inputs]
 
 
 def tasks_of(home: Path, founders_files: Sequence[Path] = ()) -> DirectoryTasks:
