@@ -121,7 +121,9 @@ class SummingTask(Task):
                 f"{home} has no totals yet; they come with the first certified round, while its node runs"
             ) from error
         except (InvalidValueError, OSError) as error:
-            raise ConfigurationError(f"{path} cannot be read: {error}; restore a backup") from error
+            raise ConfigurationError(
+                f"{path} cannot be read: {error}; the node writes it again when it starts (`ledgerfed up`)"
+            ) from error
         return model
 
     def open(self, home: Path) -> object:
@@ -152,7 +154,7 @@ def totals_of(plan: FixedPlan, progress: Progress) -> list[list[list[float]]]:
     ]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, eq=False)
 class TotalsRecord:
     """Keeps the newest certified model of the directory `home` at `path`; `results_call` shows it."""
 
@@ -160,22 +162,37 @@ class TotalsRecord:
     path: Path
     seat: Seat
     results_call: str
+    _kept: bytes = b""
 
     def after_round(self, manifest: Manifest, /) -> None:
-        data = BlobStore(self.home / "blobs").get(manifest.model)
-        self.path.parent.mkdir(mode=0o700, exist_ok=True)
-        write_whole(self.path, data, private=True)
-        progress = progress_of(decode_model(data))
+        """Keep the round's model, and say which sum it has."""
+        progress = progress_of(decode_model(self._keep(manifest.model)))
         members = sum(verdict.admitted for verdict in manifest.verdicts)
         self._say(manifest, "round", f"sum {len(progress.sums)} has the answers of all {members} members")
         if not progress.asks:
             self._say(manifest, "converged", f"the plan is complete; `{self.results_call}` gives the results")
 
     def look(self, agent: NodeAgent, /) -> None:
-        """Do nothing between rounds."""
+        """Write the model in force again after a start or a fork; the file may be lost or out of date."""
+        view = agent.view
+        is_due = bool(view.certified) and view.model != self._kept and agent.node.ports.blobs.has(view.model)
+        if is_due and agent.witnesses.confirm_epoch():
+            self._keep(view.model)
+
+    def _keep(self, digest: bytes) -> bytes:
+        data = BlobStore(self.home / "blobs").get(digest)
+        self.path.parent.mkdir(mode=0o700, exist_ok=True)
+        write_whole(self.path, data, private=True)
+        self._kept = digest
+        return data
 
     def _say(self, manifest: Manifest, step: str, line: str) -> None:
         self.seat.on_progress(reporting.Progress(manifest.round, self.seat.index, step, line))
+
+
+def usual_size(rows: int) -> int:
+    """Return the size that a member with so many rows states, unless it chooses one."""
+    return max(SMALLEST_SIZE, 1 << (rows - 1).bit_length())
 
 
 def _size(options: Mapping[str, Any], rows: int) -> int:
@@ -183,7 +200,7 @@ def _size(options: Mapping[str, Any], rows: int) -> int:
         raise InvalidValueError(
             f"a member brings at most {MAX_SIZE} rows, got {rows}; divide them among several members"
         )
-    size = options.get(SIZE, max(SMALLEST_SIZE, 1 << (rows - 1).bit_length()))
+    size = options.get(SIZE, usual_size(rows))
     least = max(1, rows)
     if type(size) is not int or not least <= size <= MAX_SIZE:
         raise InvalidValueError(

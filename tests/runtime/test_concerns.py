@@ -9,7 +9,7 @@ import pytest
 from ledgerfed.replay.words import namer
 from ledgerfed.runtime.chain.watch import ChainSight
 from ledgerfed.runtime.health.concerns import concerns
-from ledgerfed.runtime.health.standing import LedgerSummary, NodeSight
+from ledgerfed.runtime.health.standing import Attends, LedgerSummary, NodeSight, RosterSummary, Turnout
 from ledgerfed.runtime.health.weak_points import Dependencies, weak_points
 
 NAME = namer(("north", "south", "east", "west", "isle"))
@@ -102,3 +102,35 @@ def test_a_sound_federation_has_no_single_point_of_failure() -> None:
 def test_each_single_point_of_failure_is_named(change: dict, kind: str, words: str) -> None:
     (found,) = weak_points(replace(SOUND, **change), NAME)
     assert (found.kind, words in found.what) == (kind, True)
+
+
+def with_roster(**changes: object) -> LedgerSummary:
+    """Return a standing in which isle has size 0, and south allows a restart."""
+    return replace(STANDING, min_updates=4, owner=None, roster=RosterSummary((0, 1, 2, 3), (1,), **changes))
+
+
+def test_a_fixed_roster_waits_for_each_member_with_rows_and_for_no_other() -> None:
+    node = replace(NODE, standing=with_roster())
+    assert said(replace(node, away=frozenset({4}))) == {}
+    (found,) = said(replace(node, away=frozenset({1, 4}))).values()
+    assert found.startswith("Every sum needs all 4 members of the roster. Not heard: south. Nothing is lost")
+
+
+def test_a_member_of_size_0_does_not_stand_in_for_one_that_is_held_back() -> None:
+    turnout = Turnout(1, said={2: Attends.HELD, 4: Attends.WAITING}, sent=(0, 1, 3), since=0.0)
+    found = said(replace(NODE, standing=with_roster(), turnout=turnout))
+    assert "Heard, but sitting out: east. " in found["too-few-updates"]
+
+
+def test_a_complete_plan_needs_nobody_and_a_halted_one_says_only_that() -> None:
+    node = replace(NODE, away=frozenset({1, 2, 3}), turnout=Turnout(1, said={0: Attends.HELD}))
+    assert said(replace(node, standing=with_roster(is_complete=True))) == {}
+    (found,) = said(replace(node, standing=with_roster(halted_by=(4,)))).values()
+    assert found.startswith("The plan is halted: isle left without having agreed to a restart.")
+
+
+def test_each_member_that_allows_no_restart_is_a_weak_point_until_the_plan_is_complete() -> None:
+    (point,) = weak_points(replace(SOUND, standing=with_roster()), NAME)
+    assert point.kind == "fixed-roster"
+    assert point.what.endswith("may not start again without north, east, west.")
+    assert weak_points(replace(SOUND, standing=with_roster(is_complete=True)), NAME) == ()

@@ -63,7 +63,7 @@ def pooled(*names):
 def done(line):
     ended = called(*line.split())
     assert ended.code == 0, ended.err
-    return ended.out
+    return ended.out + ended.err
 
 
 def refusal(line):
@@ -132,7 +132,7 @@ def test_totals_that_are_missing_or_damaged_get_one_line():
         task.kept_model(Path("north"))
     path.parent.mkdir(parents=True)
     path.write_bytes(b"LFT1" + bytes(40))
-    with pytest.raises(lf.ConfigurationError, match=r"cannot be read: .*; restore a backup"):
+    with pytest.raises(lf.ConfigurationError, match=r"cannot be read: .*; the node writes it again"):
         task.kept_model(Path("north"))
 
 
@@ -227,7 +227,7 @@ def test_nodes_start_again_without_a_member_that_has_agreed_once_all_accept(node
         assert "the plan starts again without hill, which has agreed" in done(f"remove hill --dir {name}")
     for name in FOUR:
         hear(nodes[name], "terms", "falls from 5 to 4")
-        (offer,) = json.loads(done(f"terms --dir {name} --json"))["changes"]
+        (offer,) = json.loads(called("terms", "--dir", name, "--json").out)["changes"]
         done(f"terms accept {offer['id']} --dir {name}")
     assert_complete(nodes, FOUR)
 
@@ -246,4 +246,9 @@ def test_nodes_halt_without_a_member_that_has_not_agreed(nodes):
     assert "without hill the plan halts for good" in done("remove hill --halt --dir north")
     halted = concern("east", "The plan is halted: hill left without having agreed to a restart.")
     assert status("east")["concerns"] == [halted]
+
+    nodes["east"].kill()
+    (kept := Path("east/totals/model.bin")).unlink()
+    nodes["east"] = started("up --dir east")
+    until(kept.exists, nodes["east"].last_words, seconds=SECONDS)
     assert lf.open("east") == pooled(*LOTS) | {"spread": None}

@@ -34,7 +34,8 @@ _ONCE: Final = 1
 """The journal's round for a record that holds for all rounds."""
 OTHER_ROWS: Final = (
     "this member's rows differ from those of its earlier answers, and the next total would show the "
-    "difference; bring the earlier rows back or restore a backup, and start the node again"
+    "difference; restore a backup, or bring the earlier rows back and delete any snapshot of the new ones. "
+    "Then start the node again"
 )
 IN_DOUBT: Final = (
     "this node's directory is newer than the member's earlier answers, so it cannot tell whether the rows "
