@@ -27,7 +27,6 @@ from ledgerfed.protocol.entry import is_within
 from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.totals import COUNT, FLAG, PULL, Ask, Progress, Quantity
-from ledgerfed.series.arrays import Floats
 from ledgerfed.training.flags import flags_of
 from ledgerfed.training.spent import Span
 from ledgerfed.training.sum_task import Summand, SumStart
@@ -135,7 +134,9 @@ def halted_by(leavers: Sequence[int]) -> str:
     )
 
 
-def _numbers(name: str, quantity: Quantity, given: Sequence[float] | NDArray[np.generic]) -> Floats:
+def _numbers(
+    name: str, quantity: Quantity, given: Sequence[float] | NDArray[np.generic]
+) -> NDArray[np.float64]:
     wanted = f"{name} is a list of {quantity.size} numbers, and this member's task gives"
     try:
         numbers = np.asarray(given, dtype=np.float64)
@@ -150,14 +151,16 @@ def _numbers(name: str, quantity: Quantity, given: Sequence[float] | NDArray[np.
     return numbers
 
 
-def _vote(name: str, pulls: Floats) -> int:
+def _vote(name: str, pulls: NDArray[np.float64]) -> int:
     vote = max(1, ceil(float(np.abs(pulls).max())))
     if vote > MAX_VOTE:
         raise FitError(f"{name} is a pull above {MAX_VOTE} standard errors; the totals do not fit the rows")
     return vote
 
 
-def _encoded(config: FederationConfig, quantity: Quantity, numbers: Floats, *, seed: bytes) -> list[int]:
+def _encoded(
+    config: FederationConfig, quantity: Quantity, numbers: NDArray[np.float64], *, seed: bytes
+) -> list[int]:
     """Return the integers that `consensus.totals.quantities` describes."""
     if quantity.kind == FLAG:
         counts = np.minimum(numbers, quantity.bound).astype(np.int64)

@@ -16,7 +16,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ledgerfed.consensus.totals.plan import blocking_leavers
+from ledgerfed.consensus.totals.plan import blocking_leavers, standing
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError
 from ledgerfed.node.messages import ATTENDANCE
 from ledgerfed.node.reporting import ALL_SPENT, IN_DOUBT, NO_UPDATE, OLD_ROWS, SIT_OUT, TERMS
@@ -25,7 +25,6 @@ from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.runtime.health.standing import Attends, RosterSummary, Turnout
 from ledgerfed.runtime.task import task_for
-from ledgerfed.training.answers import is_complete
 from ledgerfed.training.task import Awaited
 
 if TYPE_CHECKING:
@@ -179,5 +178,6 @@ def roster_summary(node: NodeContext) -> RosterSummary | None:
         with suppress(InvalidValueError, NotFoundError, StoreError):  # the roles that need it report that
             model = node.archive.model(digest)
             leavers = blocking_leavers(config, model)
-            return replace(summary, is_complete=is_complete(config, model), halted_by=leavers)
+            is_complete = not leavers and not standing(config, model).asks
+            return replace(summary, is_complete=is_complete, halted_by=leavers)
     return summary
