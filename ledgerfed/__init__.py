@@ -56,6 +56,7 @@ _HOME = {
     "RoundInput": "consensus.RoundInput",
     "RiskTransformerSimulation": "tasks.transformer.simulation.risk.RiskTransformerSimulation",
     "Simulation": "tasks.forecast.simulation.trained_federation.Simulation",
+    "StatisticsMember": "tasks.statistics.member.StatisticsMember",
     "Study": "tasks.statistics.study.Study",
     "SurvivalCurves": "tasks.statistics.results.SurvivalCurves",
     "TorchClient": "neural.torch_client.TorchClient",

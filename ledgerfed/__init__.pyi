@@ -29,6 +29,7 @@ from ledgerfed.tasks.network.member import NetworkMember
 from ledgerfed.tasks.network.simulation.simulate import NetworkSimulation, simulate_network
 from ledgerfed.tasks.risk.member import RiskMember
 from ledgerfed.tasks.risk.simulation.simulate import RiskSimulation, simulate_risk
+from ledgerfed.tasks.statistics.member import StatisticsMember
 from ledgerfed.tasks.statistics.results import Description, RegressionResult, SurvivalCurves
 from ledgerfed.tasks.statistics.study import Study, simulate_statistics
 from ledgerfed.tasks.transformer.simulation.risk import RiskTransformerSimulation, simulate_risk_transformer
@@ -65,6 +66,7 @@ __all__ = [
     "RiskTransformerSimulation",
     "RoundInput",
     "Simulation",
+    "StatisticsMember",
     "Study",
     "SurvivalCurves",
     "TorchClient",

@@ -11,8 +11,10 @@ import statsmodels.api as sm
 import statsmodels.formula.api as smf
 from statistics_reference import curve_error, fit_errors, generated, pooled_cox, pooled_glm, table_errors
 from statsmodels.duration.survfunc import SurvfuncRight, survdiff
+from typer.testing import CliRunner
 
 import ledgerfed as lf
+from ledgerfed.cli.app import app
 
 ROWS = generated([400, 250, 120, 3], missing=0.1)
 MODEL = "dead ~ age + C(arm)"
@@ -167,6 +169,7 @@ def test_on_a_ledger_each_analysis_leaves_a_workspace_and_gives_the_same_table(r
     first, second = study.describe(["age", "sex"], by="arm"), study.describe(["sex"])
     pd.testing.assert_frame_equal(first.table, results[0].table, check_exact=True)
     assert (first.workspace.name, second.workspace.name) == ("describe", "describe-2")
-    assert (first.workspace / "federation.json").exists()
+    printed = CliRunner().invoke(app, ["results", "--dir", str(first.workspace)]).output
+    assert all(line in printed for line in first.summary().splitlines()[:-1])
     with pytest.raises(lf.ConfigurationError, match="is not empty"):
         study_of(ledger=True, directory=tmp_path / "study")

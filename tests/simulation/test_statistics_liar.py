@@ -1,5 +1,7 @@
 """A member with 22 patients lies in a logistic regression: what the closing sum shows, and what it misses."""
 
+from itertools import cycle
+
 import numpy as np
 import pytest
 from statistics_reference import generated
@@ -12,14 +14,16 @@ ROWS = generated([413, 164, 22, 3])
 LIAR, SIZE, EFFECT = "hospital 03", 32, "C(arm)[T.treated]"
 
 
-def fit_with(monkeypatch, *, push=0.0, inflates=False, confesses=True):
+def fit_with(monkeypatch, *, push=0.0, wavers=False, inflates=False, confesses=True):
     """Return the fit in which the liar pushes the effect by that share of its bound, or inflates its matrix."""
+
+    signs = cycle([1, 1, -1] if wavers else [1])
 
     class Lying(SiteAnswers):
         def answer(self, ask, progress=None, /):
             sums = super().answer(ask, progress)
             if ask.step in ("gradient", "matrix") and push:
-                sums[0] = self.lie = push * SIZE * ask.quantities[0].bound * np.array([-0.4, 0.9, 0.0])
+                sums[0] = self.lie = next(signs) * push * SIZE * ask.quantities[0].bound * np.array([-0.4, 0.9, 0.0])
             if ask.step == "matrix" and inflates:
                 sums[1] = np.array([0, 0, 0, 0.99, 0, 0]) * SIZE * ask.quantities[1].bound
             if ask.step == "pull" and push and confesses:
@@ -67,6 +71,11 @@ def test_a_liar_that_hides_its_pull_leaves_the_pulls_unbalanced_and_the_result_s
 def test_a_lie_beyond_the_bound_of_its_size_is_refused_and_not_clipped(monkeypatch):
     with pytest.raises(lf.FitError, match=f"'{LIAR}' cannot answer: .* exceeds its bound"):
         fit_with(monkeypatch, push=1.1)
+
+
+def test_answers_that_waver_end_the_fit_with_one_line_on_convergence(monkeypatch):
+    with pytest.raises(lf.FitError, match=r"^no convergence after 9 sums, least of all for '.+'; drop .*$"):
+        fit_with(monkeypatch, push=0.1, wavers=True)
 
 
 def test_an_inflated_matrix_narrows_the_interval_unseen(monkeypatch):

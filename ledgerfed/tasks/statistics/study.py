@@ -48,6 +48,7 @@ from ledgerfed.tasks.statistics.results import (
     result_of,
 )
 from ledgerfed.tasks.statistics.rows import Rows, rows_of
+from ledgerfed.tasks.statistics.settings import StatisticsSettings
 from ledgerfed.training.answers import AnsweringTask
 
 OPEN: Final = "open"
@@ -189,7 +190,7 @@ class Study:
         config = sum_configuration(
             name=NAME,
             basis=plan.to_bytes(),
-            task=TaskId(STATISTICS, "1"),
+            task=TaskId(STATISTICS, StatisticsSettings.VERSION),
             stakes=[Stake(max(SMALLEST_SIZE, 1 << (len(own) - 1).bit_length())) for own in sites.values()],
             hidden=self.privacy == SECURE_SUM,
         )
