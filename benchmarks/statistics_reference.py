@@ -1,4 +1,4 @@
-"""Generated sites, and how far a study's results are from those of statsmodels and pandas on the pooled rows."""
+"""Generated sites, and how far a study's results are from statsmodels and pandas on the pooled rows."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ def pooled_cox(rows: pd.DataFrame, formula: str, event: str, strata: str) -> tup
 
 
 def fit_errors(fit: lf.RegressionResult, pooled: tuple[pd.Series, pd.Series]) -> tuple[float, float]:
-    """Return the largest error of a coefficient in standard errors, and the relative one of a standard error."""
+    """Return the largest errors: of a coefficient, in SEs, and of an SE, as a share."""
     params, bse = pooled
     if sorted(fit.params.index) != sorted(params.index):
         raise AssertionError(f"the terms are {[*fit.params.index]}, and statsmodels has {[*params.index]}")

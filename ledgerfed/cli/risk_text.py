@@ -21,7 +21,9 @@ SHOWN: Final = 20
 """So many cases or terms are printed, unless --top says otherwise."""
 _NAMED: Final = 10
 NO_DEVICE: Final = "a statistical estimate, not a diagnosis; ledgerfed is no certified medical device"
-FOR_INFERENCE: Final = "this model is built to predict; to estimate and test an effect, use `--task statistics`"
+FOR_INFERENCE: Final = (
+    "this model is built to predict; to estimate and test an effect, use `--task statistics`"
+)
 
 
 def ranked(risks: pd.DataFrame) -> pd.DataFrame:

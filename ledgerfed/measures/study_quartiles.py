@@ -65,4 +65,5 @@ def _newton_step(
     sums = np.add.reduceat(mass[:, None] * moments, np.searchsorted(cells, range(len(shares))))
     centred = moments - (sums / np.where(shares > 0, shares, 1)[:, None])[cells]
     curvature = (centred.T * mass) @ centred + _RIDGE * np.eye(2)
-    return np.linalg.lstsq(curvature, sums.sum(axis=0) + _RIDGE * tilt)[0]
+    step: Floats = np.linalg.lstsq(curvature, sums.sum(axis=0) + _RIDGE * tilt)[0]
+    return step

@@ -30,7 +30,10 @@ MISTAKES = [
     (lambda: study_of(columns={"agee": {"range": [0, 1]}}), "no column 'agee'; did you mean 'age'?"),
     (lambda: lf.simulate_statistics(ROWS), "say which it is with member_col"),
     (lambda: study_of(ROWS[:300]), "'hospital' names 2 members, and a federation is founded with 4 to"),
-    (lambda: having(hospital=ROWS.hospital.where(ROWS.index > 3)), "4 rows have no member in 'hospital'; fill"),
+    (
+        lambda: having(hospital=ROWS.hospital.where(ROWS.index > 3)),
+        "4 rows have no member in 'hospital'; fill",
+    ),
     (lambda: study_of("rows.csv"), "a pandas, polars or pyarrow frame, got str"),
     (lambda: study_of(privacy="hidden"), "privacy is 'secure-sum' or 'open', got 'hidden'"),
     (lambda: study_of(directory="here"), "give ledger=True, too"),
@@ -43,7 +46,10 @@ MISTAKES = [
     (lambda: having(x=pd.Timestamp("2020")).describe("x"), "give numbers or text, such as the days"),
     (lambda: having(x=ROWS.age * 1e-9).describe("x"), "give the column in a smaller unit"),
     (lambda: having(x=ROWS.age.where(ROWS.index > 0, np.inf)).describe("x"), "'x', row 1: inf is outside"),
-    (lambda: study_of(columns={"age": {"range": [40, 70]}}).describe("age"), "77 is outside the range [40, 70]"),
+    (
+        lambda: study_of(columns={"age": {"range": [40, 70]}}).describe("age"),
+        "77 is outside the range [40, 70]",
+    ),
     (lambda: study_of().glm("dead ~ age", family="logit"), "or \"poisson\", got 'logit'"),
     (lambda: study_of().glm("sex ~ age"), "'female', 'male', where the analysis needs numbers; convert"),
     (lambda: logistic(having(dead=ROWS.dead + 1)), "as in columns={'dead': {'levels': [1, 2]}}"),
@@ -52,7 +58,10 @@ MISTAKES = [
     (lambda: logistic(study_of(), "__import__('os')"), "cannot have '__import__'"),
     (lambda: logistic(study_of()).conf_int(95), "such as 0.05 for 95 %; got 95"),
     (lambda: having(time=ROWS.time - 5).kaplan_meier("time", "dead"), "'time' holds -4"),
-    (lambda: study_of().kaplan_meier("time", "dead", times=30), "times is a list such as [30, 90, 365], got 30"),
+    (
+        lambda: study_of().kaplan_meier("time", "dead", times=30),
+        "times is a list such as [30, 90, 365], got 30",
+    ),
 ]
 NO_RESULT = [
     (lambda: logistic(having(dead=0)), "too few events", "check the column 'dead'"),
@@ -63,7 +72,11 @@ NO_RESULT = [
     (lambda: having(dead=ROWS.dead * SPARED).cox("time ~ C(stage)", "dead"), "separation", "'C(stage)[T.3]'"),
     (lambda: logistic(having(months=12 * ROWS.age), "age + months"), "collinear", "'months'"),
     (lambda: logistic(study_of(), "hospital"), "too few rows with hospital = hospital 04", "merge"),
-    (lambda: logistic(study_of(rows_per_column=200)), "need 400 complete rows, and there are 383", "drop terms"),
+    (
+        lambda: logistic(study_of(rows_per_column=200)),
+        "need 400 complete rows, and there are 383",
+        "drop terms",
+    ),
 ]
 
 
@@ -90,7 +103,9 @@ def test_a_site_that_lacks_a_level_or_has_no_events_counts_like_any_other():
     is_third = ROWS.hospital == "hospital 03"
     rows = ROWS.assign(stage=ROWS.stage.where(ROWS.hospital != "hospital 01", 1), dead=ROWS.dead * ~is_third)
     study = study_of(rows)
-    assert max(fit_errors(logistic(study, "C(stage)"), pooled_glm(rows, "dead ~ C(stage)", "binomial"))) < 0.01
+    assert (
+        max(fit_errors(logistic(study, "C(stage)"), pooled_glm(rows, "dead ~ C(stage)", "binomial"))) < 0.01
+    )
     cox = study.cox("time ~ C(stage)", "dead")
     assert max(fit_errors(cox, pooled_cox(rows, "time ~ C(stage)", "dead", "hospital"))) < 0.01
 

@@ -15,7 +15,7 @@ LIAR, SIZE, EFFECT = "hospital 03", 32, "C(arm)[T.treated]"
 
 
 def fit_with(monkeypatch, *, push=0.0, wavers=False, inflates=False, confesses=True):
-    """Return the fit in which the liar pushes the effect by that share of its bound, or inflates its matrix."""
+    """Return the fit with a liar, which uses the share `push` of its gradient's bound."""
 
     signs = cycle([1, 1, -1] if wavers else [1])
 
@@ -23,7 +23,9 @@ def fit_with(monkeypatch, *, push=0.0, wavers=False, inflates=False, confesses=T
         def answer(self, ask, progress=None, /):
             sums = super().answer(ask, progress)
             if ask.step in ("gradient", "matrix") and push:
-                sums[0] = self.lie = next(signs) * push * SIZE * ask.quantities[0].bound * np.array([-0.4, 0.9, 0.0])
+                sums[0] = self.lie = (
+                    next(signs) * push * SIZE * ask.quantities[0].bound * np.array([-0.4, 0.9, 0.0])
+                )
             if ask.step == "matrix" and inflates:
                 sums[1] = np.array([0, 0, 0, 0.99, 0, 0]) * SIZE * ask.quantities[1].bound
             if ask.step == "pull" and push and confesses:

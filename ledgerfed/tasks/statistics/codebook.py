@@ -95,7 +95,8 @@ def column_of(series: nw.Series[Any]) -> Column:
     """Return a frame's column; InvalidValueError: it has no value, or holds dates or durations."""
     if series.dtype.is_temporal() or series.dtype.is_nested():
         raise InvalidValueError(
-            f"the column {series.name!r} holds {series.dtype}; give numbers or text, such as the days since entry"
+            f"the column {series.name!r} holds {series.dtype}; give numbers or text, such as the days since "
+            "entry"
         )
     codes, found = distinct(series)
     own = [None if is_missing(value) else value for value in found]
@@ -145,7 +146,7 @@ def entry_of(column: Column, uses: Collection[Use]) -> dict[str, Any]:
 
 
 def reaching(entry: Mapping[str, Any], times: object) -> dict[str, Any]:
-    """Return a time's entry with a range that holds the ends of the bins; InvalidValueError: they are none."""
+    """Return a time's entry with a range that holds all `times`; InvalidValueError: they are no numbers."""
     ends = (millionths(end, "times") / MILLION for end in items_of(times, "times", "[30, 90, 365]"))
     low, high = entry["range"]
     return {"range": [low, max(high, float(max(ends)))]}
@@ -194,13 +195,19 @@ def _range(column: Column, uses: Collection[Use]) -> dict[str, Any]:
     if Use.FROM_ZERO in uses and most > 0 and (finite == finite.max()).sum() > 1:
         high = most  # where follow-up ends for many, the last bin must end too
     if set(uses) == {Use.DESCRIBED} and finite.size:
-        is_whole = (finite == np.rint(finite)).all()
-        is_skewed = np.median(finite) < float(low) + _SKEWED * float(high - low)
-        if is_skewed and not (is_whole and most - low < HISTOGRAM_BINS):
-            return {"range": [_plain(low), _plain(high)], "skewed": True}
-        if is_whole and most - low < HISTOGRAM_BINS**2:
-            width = (most - low) // HISTOGRAM_BINS + 1
-            low, high = low - _HALF, low - _HALF + width * HISTOGRAM_BINS
+        return _for_histogram(finite, low, high)
+    return {"range": [_plain(low), _plain(high)]}
+
+
+def _for_histogram(values: Floats, low: Decimal, high: Decimal) -> dict[str, Any]:
+    """Return the entry whose bins give the closest quartiles."""
+    is_whole = (values == np.rint(values)).all()
+    width = int(values.max() - float(low)) // HISTOGRAM_BINS + 1
+    is_skewed = np.median(values) < float(low) + _SKEWED * float(high - low)
+    if is_skewed and not (is_whole and width == 1):
+        return {"range": [_plain(low), _plain(high)], "skewed": True}
+    if is_whole and width <= HISTOGRAM_BINS:
+        low, high = low - _HALF, low - _HALF + width * HISTOGRAM_BINS
     return {"range": [_plain(low), _plain(high)]}
 
 
@@ -224,7 +231,8 @@ def _require_events(column: Column) -> None:
     else:
         remedy = "make a column that is 1 for the event and else 0"
     raise InvalidValueError(
-        f"the column {column.name!r} holds {_some(column.values)}, which does not say what the event is; {remedy}"
+        f"the column {column.name!r} holds {_some(column.values)}, which does not say what the event is; "
+        f"{remedy}"
     )
 
 

@@ -80,7 +80,7 @@ class StatisticsResult:
         return Summary("\n".join(summary_lines(self._shown)))
 
     def to_csv(self, path: str | Path | None = None) -> str | None:
-        """Write `table` to a CSV file, or return its text; a spreadsheet takes no name in it for a formula."""
+        """Write `table` to a CSV file, or return its text; no spreadsheet takes a name for a formula."""
         text = csv_of(self._shown)
         if path is None:
             return text
@@ -118,7 +118,7 @@ class SurvivalCurves(StatisticsResult):
 
     @property
     def survival_function(self) -> pd.DataFrame:
-        """The share that survives each bin's end, with a column for each group; NaN where a curve has ended."""
+        """The share that survives each bin's end, by group; NaN where a curve has ended."""
         table = self.table
         return table.pivot(index="time", columns="group", values="survival")[table["group"].unique()]
 
@@ -130,7 +130,7 @@ class SurvivalCurves(StatisticsResult):
 
 
 class RegressionResult(StatisticsResult):
-    """A generalised linear model or a Cox model. Tests and intervals are Wald's, on the normal distribution."""
+    """A generalised linear model or a Cox model. Tests and intervals are Wald's, and normal."""
 
     @property
     def params(self) -> pd.Series:

@@ -67,7 +67,7 @@ def simulate_statistics(
     ledger: bool = False,
     directory: str | Path | None = None,
 ) -> Study:
-    """Return a study among the members that `member_col` names, whose analyses equal those of the pooled rows.
+    """Return a study among the members that `member_col` names, whose analyses equal the pooled ones.
 
     Args:
         df: a pandas, polars or pyarrow frame with a row for each patient or machine.
