@@ -29,7 +29,7 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.privacy import SECURE_SUM
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import MAX_SIZE, Stake
-from ledgerfed.runtime.summing import SMALLEST_SIZE
+from ledgerfed.runtime.summing import usual_size
 from ledgerfed.series.arrays import Integers
 from ledgerfed.simulation.loop import NAME, Until, play_task
 from ledgerfed.simulation.record import PlayedRounds
@@ -191,7 +191,7 @@ class Study:
             name=NAME,
             basis=plan.to_bytes(),
             task=TaskId(STATISTICS, StatisticsSettings.VERSION),
-            stakes=[Stake(max(SMALLEST_SIZE, 1 << (len(own) - 1).bit_length())) for own in sites.values()],
+            stakes=[Stake(usual_size(len(own))) for own in sites.values()],
             hidden=self.privacy == SECURE_SUM,
         )
         secrets = {name: keccak(own.digest + name.encode(errors="replace")) for name, own in sites.items()}
