@@ -2115,7 +2115,7 @@ class Regressed:
         self.names, self.r = [term["name"] for term in self.terms], isqrt(self.d) + 1
         self.most = max(1, -(-int(analysis["outcome"]["high"]) // 10**6))
         self.theta, self.gradient, self.inverse, self.units = [0] * self.d, None, None, None
-        self.is_exact, self.dispersion, self.events = False, FINE, None
+        self.is_exact, self.dispersion, self.events, self.weight = False, FINE, None, None
         table.update(family=self.family, terms=self.names, sums=0, matrices=0)
 
     def ask(self, step, quantities, numbers=()):
@@ -2151,16 +2151,22 @@ class Regressed:
         self.is_exact = self.table["sums"] > 2 and not (self.family == "poisson" and more[1][0])
 
     def step(self):
-        """Return the step, its decrement, reach and move as fractions, and its term."""
+        """Return the step, its decrement, reach, move and stride as fractions, and its term."""
         s = fine_times(self.inverse, self.gradient)
-        moves = [abs(s[j]) * self.units[j] // FINE for j in range(self.d)]
-        term = max(range(self.d), key=moves.__getitem__)
-        sizes = fine_dot(self.gradient, s), sum(map(abs, s)), moves[term]
+        moves, partial = ([abs(s[j]) * units[j] // FINE for j in range(self.d)] for units in self.units)
+        term, decrement = max(range(self.d), key=moves.__getitem__), fine_dot(self.gradient, s)
+        stride = max(*partial, fine_root(decrement * FINE // (4 * self.weight)))
+        sizes = decrement, sum(map(abs, s)), moves[term], min(stride, moves[term])
         return s, *(Fraction(size, FINE) for size in sizes), term
 
-    def set_units(self, variances):
-        pairs = zip(self.terms, variances, strict=True)
-        self.units = [FINE if term["is_indicator"] else fine_root(variance) for term, variance in pairs]
+    def set_units(self, variances, weight):
+        self.units, self.weight = ([], []), weight
+        for j, variance in enumerate(variances):
+            is_slope = j > 0 or self.family == "cox"
+            unit = is_slope * (FINE if self.terms[j]["is_indicator"] else fine_root(variance))
+            inflation = variance * weight * self.inverse[j, j] >> 256
+            self.units[0].append(unit)
+            self.units[1].append(min(unit, 2 * unit * FINE // max(1, fine_root(inflation))))
 
     def steps(self):
         guards, d = self.analysis["guards"], self.d
@@ -2183,7 +2189,7 @@ class Regressed:
         ends_if(self.events < 1, "inconsistent")
         self.settle(self.theta, gradient, more)
         information = fine_triangle(more[0], self.d)
-        self.set_units(information[j, j] // self.events for j in range(self.d))
+        self.set_units([information[j, j] // self.events for j in range(self.d)], self.events * FINE)
 
     def begin_glm(self, n):
         d, is_poisson = self.d, self.family == "poisson"
@@ -2203,10 +2209,10 @@ class Regressed:
         self.theta[0] = (ln(e * U) - ln(others * U)) * (FINE // U)
         self.gradient = [q[j] - products[0, j] * e // n for j in range(d)]
         self.inverse = {pair: value * n**2 // (e * others) for pair, value in self.inverse.items()}
-        self.set_units(products[j, j] // n - (products[0, j] // n) ** 2 // FINE for j in range(d))
-        self.units[0] = 0
-        _, decrement, _, move, _ = self.step()
-        if is_poisson and (2 * move > 1 or (8 * move > 1 and decrement > n)):
+        variances = [products[j, j] // n - (products[0, j] // n) ** 2 // FINE for j in range(d)]
+        self.set_units(variances, FINE * e * others // n)
+        _, decrement, _, _, stride, _ = self.step()
+        if is_poisson and (2 * stride > 1 or (8 * stride > 1 and decrement > n)):
             yield from self.begin_again(min(e * FINE // (10 * n), self.most * FINE))
 
     def begin_again(self, added):
@@ -2220,26 +2226,32 @@ class Regressed:
         self.settle(theta, *(yield from self.derivatives("matrix", theta)))
 
     def climb(self):
-        plateaus, before = 0, None
+        plateau = before = None  # the decrement of the point before, if that is exact and its move long
         while True:
-            t, (s, decrement, reach, move, term) = self.table["sums"], self.step()
-            is_short = reach * 2**6 < 1 and decrement * reach**2 * 2**14 < 1
-            if self.is_exact and (is_short or (move * 2**8 < 1 and decrement * 2**11 < 1)):
+            t, (s, decrement, reach, move, stride, term) = self.table["sums"], self.step()
+            limits = (reach * 2**6, decrement * reach**2 * 2**14), (move * 2**8, decrement * 2**11)
+            if self.is_exact and min(map(max, (*limits, (stride * 2**8, decrement * 2**16)))) < 1:
                 break
-            plateaus = plateaus + 1 if self.is_exact and 2 * move >= 1 and 4 * decrement < 1 else 0
-            ends_if(plateaus == 2, "separation", self.names[term])
+            now = decrement if self.is_exact and 2 * move >= 1 else None
+            if None not in (now, plateau):
+                ends_if(
+                    all(4 * one < 1 and one < 8 * now for one in (now, plateau)),
+                    "separation",
+                    self.names[term],
+                )
             if t == 9:
-                is_rough = self.is_exact and decrement < 1 and 8 * move < 1
+                is_rough = (
+                    self.is_exact and min(max(decrement, 8 * move), max(64 * decrement, 8 * stride)) < 1
+                )
                 grows = 2 * move >= 1 and dot(self.gradient, before) >= 0
                 ends_if(not is_rough, "separation" if grows else "no-convergence", self.names[term])
                 self.table.update(status="rough", about=self.names[term])
                 break
-            is_near = reach * 2**5 < 1 or (move * 2**7 < 1 and decrement * 2**9 < 1)
-            is_far = move * 2**t > 8 or t >= 7 or (t == 6 and 4 * decrement > 1)
-            has_matrix = is_near or (is_far and (t > 2 or self.family == "cox"))
-            divisor = 1 + move if (t, self.family) == (2, "cox") else max(1, move / 2)
-            yield from self.go([value // divisor for value in s], has_matrix, term)
-            before = s
+            is_near = min(reach * 2**5, decrement * 2**14, max(move * 2**7, decrement * 2**9)) < 1
+            is_far = stride * 2**t > 8 or t >= 7 or (t == 6 and 4 * decrement > 1)
+            divisor = 1 + stride if (t, self.family) == (2, "cox") else max(1, stride / 2)
+            yield from self.go([value // divisor for value in s], is_near or (is_far and t > 2), term)
+            plateau, before = now, s
         self.theta = [*map(sum, zip(self.theta, s, strict=True))]
 
     def go(self, x, has_matrix, term):

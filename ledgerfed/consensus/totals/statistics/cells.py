@@ -14,13 +14,12 @@ Window = tuple[int, int]
 """The bins from the first up to, but not including, the second."""
 
 
-def windows(bins: int, *, aligned: bool = True) -> tuple[Window, ...]:
+def windows(bins: int) -> tuple[Window, ...]:
     """Return the windows whose length is a power of two, and the whole, by length and then by start.
 
     A window starts at a multiple of its length. So a bin is in at most seven, too few to average out the
     noise of their flags.
     """
-    del aligned
     lengths = sorted({bins, *(1 << power for power in range(bins.bit_length()))})
     return tuple(
         (start, start + length) for length in lengths for start in range(0, bins - length + 1, length)

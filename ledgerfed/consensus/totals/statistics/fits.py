@@ -36,13 +36,13 @@ from ledgerfed.consensus.totals.statistics.linear import (
     inverse_of,
     least_pivot,
     over,
-    root,
     symmetric,
     times,
     triangle_size,
     widened,
 )
-from ledgerfed.consensus.totals.statistics.newton import Found, Point, Search, Step, is_plausible, step_from
+from ledgerfed.consensus.totals.statistics.newton import Found, Search, is_plausible
+from ledgerfed.consensus.totals.statistics.step_sizes import Point, Step, Units
 from ledgerfed.consensus.totals.statistics.user_units import in_user_units
 from ledgerfed.consensus.totals.steps import Reply, Steps
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, GAUSSIAN, POISSON, AnalysisPlan, Regression
@@ -91,7 +91,7 @@ def _cox(search: Search) -> _Finding:
         return Found(INCONSISTENT)
     if isinstance(point, int):
         return Found(COLLINEAR, point)
-    units = [ONE if term.is_indicator else root(matrix[j][j] // events) for j, term in enumerate(terms)]
+    units = Units.of(terms, [row[j] // events for j, row in enumerate(matrix)], point, events * ONE)
     return replace((yield from search.climb(point, units)), events=events)
 
 
@@ -118,8 +118,8 @@ def _glm(search: Search, rows: int) -> _Finding:
         gradient=[both - one * events // rows for both, one in zip(with_outcome, products[0], strict=True)],
         inverse=[[value * rows * rows // (events * others) for value in row] for row in inverse],
     )
-    units = _units(analysis, products, rows)
-    is_steep = analysis.family == POISSON and _is_steep(step_from(point, units), rows)
+    units = Units.of(analysis.slopes, _variances(products, rows), point, ONE * events * others // rows)
+    is_steep = analysis.family == POISSON and _is_steep(units.step_from(point), rows)
     start = (yield from _start_at_the_counts(search, ONE * events // (10 * rows))) if is_steep else point
     if isinstance(start, int):
         return Found(NO_CONVERGENCE, start)
@@ -134,17 +134,14 @@ def _least_squares(inverse: Matrix, with_outcome: Vector, squares: int, rows: in
     return Found(DONE, theta=theta, inverse=inverse, dispersion=residual // (rows - len(theta)))
 
 
-def _units(analysis: Regression, products: Matrix, rows: int) -> list[int]:
-    """Return 0 for the intercept, 1 for an indicator, and the standard deviation of any other term."""
+def _variances(products: Matrix, rows: int) -> list[int]:
     means = [total // rows for total in products[0]]
-    deviations = [root(products[j][j] // rows - times(mean, mean)) for j, mean in enumerate(means)]
-    slopes = zip(analysis.slopes, deviations[1:], strict=True)
-    return [0, *(ONE if term.is_indicator else deviation for term, deviation in slopes)]
+    return [products[j][j] // rows - times(mean, mean) for j, mean in enumerate(means)]
 
 
 def _is_steep(step: Step, rows: int) -> bool:
     """Return whether effects are strong, or moderate and larger than the noise of a single count."""
-    return step.move > ONE >> 1 or (step.move > ONE >> 3 and step.decrement > rows * ONE)
+    return step.stride > ONE >> 1 or (step.stride > ONE >> 3 and step.decrement > rows * ONE)
 
 
 def _start_at_the_counts(search: Search, added: int) -> Generator[Ask, Reply, Point | int]:

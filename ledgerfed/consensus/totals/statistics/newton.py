@@ -1,10 +1,10 @@
 """The maximum of a likelihood by Newton and BFGS steps, in at most nine sums of a plan.
 
-A matrix shows more about single rows than a gradient does, so most fits open only a first and a last one.
+A matrix shows more about single rows than a gradient does, so an easy fit opens only a first and a last one.
 
 Rules:
 - a sum has the matrix only if the fit is about to end, or is too far from its end for the sums that remain;
-- a step moves no term by more than 2 of its units. One that lands where the likelihood falls faster than it
+- no stride is longer than 2 (`step_sizes`). A step that lands where the likelihood falls faster than it
   rose at the start is taken back, and tried again shorter;
 - a fit is `done` only at a matrix, and only if the step from there is too short to change that matrix.
 """
@@ -21,7 +21,6 @@ from ledgerfed.consensus.totals.statistics.linear import (
     ONE,
     Matrix,
     Vector,
-    applied,
     as_numbers,
     inner,
     inverse_of,
@@ -32,6 +31,7 @@ from ledgerfed.consensus.totals.statistics.linear import (
     updated_inverse,
     widened,
 )
+from ledgerfed.consensus.totals.statistics.step_sizes import Point, Step, Units
 from ledgerfed.consensus.totals.steps import Reply
 from ledgerfed.protocol.analysis_plan import BINOMIAL, COX, POISSON, Regression
 from ledgerfed.protocol.totals import COUNT, FLAG, REAL, Ask, Quantity
@@ -40,51 +40,11 @@ LAST_SUM: Final = 9
 """The tenth is for the pulls."""
 HELD_AT: Final = 16
 """Members hold a Poisson mean at so many times the largest outcome, and say so."""
-_LONGEST_MOVE: Final = 2 * ONE
+_FIRST_MATRIX: Final = 2
+"""The sum after the guards."""
+_LONGEST_STRIDE: Final = 2 * ONE
 _LARGEST: Final = ONE << 32
 """No honest coefficient comes near it."""
-
-
-@dataclass(frozen=True, slots=True)
-class Point:
-    """Coefficients `theta` in scaled units, with the gradient and the `inverse` information there.
-
-    The inverse `is_exact` if it is that of a matrix at `theta`, in which no mean was held.
-    """
-
-    theta: Vector
-    gradient: Vector
-    inverse: Matrix
-    is_exact: bool = True
-
-
-@dataclass(frozen=True, slots=True)
-class Step:
-    """Newton's step from a point, with its `decrement`, the squared length in standard errors.
-
-    `move` is its largest change of a term, in that term's unit, and `term` the first with that change.
-    """
-
-    change: Vector
-    decrement: int
-    move: int
-    term: int
-
-    @property
-    def reach(self) -> int:
-        """The most by which it changes the linear predictor of any row within the ranges."""
-        return sum(map(abs, self.change))
-
-    @property
-    def is_negligible(self) -> bool:
-        """Whether the matrix at its start stands for the one at its end."""
-        is_proved = self.reach < ONE >> 6 and self.decrement * self.reach**2 < ONE**3 >> 14
-        return is_proved or (self.move < ONE >> 8 and self.decrement < ONE >> 11)
-
-    @property
-    def is_on_a_plateau(self) -> bool:
-        """Whether it is long and gains almost nothing, as steps towards an infinite coefficient are."""
-        return self.move >= ONE >> 1 and self.decrement < ONE >> 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,21 +98,20 @@ class Search:
         was_held = self.analysis.family == POISSON and bool(reply.values[2][0])
         return Point(theta, widened(reply.values[0]), inverse, is_exact=not was_held)
 
-    def climb(self, point: Point, units: Vector) -> Generator[Ask, Reply, Found]:
-        """Step from a first point until the fit ends; a term's unit is its usual spread."""
-        was_on_a_plateau = has_turned = False
+    def climb(self, point: Point, units: Units) -> Generator[Ask, Reply, Found]:
+        """Step from a first point until the fit ends."""
+        exact_before: Step | None = None
+        has_turned = False
         while True:
-            step = step_from(point, units)
-            theta = _moved(point.theta, step.change)
-            is_first = self.sums == 2
-            if point.is_exact and step.is_negligible and not is_first:
-                return Found(DONE, theta=theta, inverse=point.inverse)
-            is_on_a_plateau = point.is_exact and step.is_on_a_plateau and not is_first
-            if is_on_a_plateau and was_on_a_plateau:
+            step = units.step_from(point)
+            is_exact = point.is_exact and self.sums > _FIRST_MATRIX
+            if is_exact and step.is_negligible:
+                return Found(DONE, theta=_moved(point.theta, step.change), inverse=point.inverse)
+            if is_exact and exact_before is not None and step.runs_off(exact_before):
                 return Found(SEPARATION, step.term)
             if self.sums == LAST_SUM:
                 return _last(point, step, has_turned=has_turned)
-            was_on_a_plateau = is_on_a_plateau
+            exact_before = step if is_exact else None
             after = yield from self._advance(point, step)
             if isinstance(after, int):
                 return Found(NO_CONVERGENCE, after)
@@ -179,27 +138,16 @@ class Search:
         return Point(theta, gradient, updated_inverse(point.inverse, change, fallen), is_exact=False)
 
     def _shortened(self, step: Step) -> list[int]:
-        if self.analysis.family == COX and self.sums == 2:
+        if self.analysis.family == COX and self.sums == _FIRST_MATRIX:
             # At 0 the matrix has not yet met the far tail of a skewed covariate, and the step is too long.
-            return [over(value, ONE + step.move) for value in step.change]
-        return [value * _LONGEST_MOVE // max(step.move, _LONGEST_MOVE) for value in step.change]
+            return [over(value, ONE + step.stride) for value in step.change]
+        return [value * _LONGEST_STRIDE // max(step.stride, _LONGEST_STRIDE) for value in step.change]
 
     def _needs_matrix(self, step: Step) -> bool:
         """Return whether the next sum has the matrix."""
-        if step.reach < ONE >> 5 or (step.move < ONE >> 7 and step.decrement < ONE >> 9):
-            return True
-        if self.sums == 2 and self.analysis.family != COX:
-            return False
-        is_far = step.move > 8 * ONE >> self.sums
+        is_far = self.sums > _FIRST_MATRIX and step.stride > 8 * ONE >> self.sums
         is_late = self.sums >= LAST_SUM - 2 or (self.sums == LAST_SUM - 3 and step.decrement > ONE >> 2)
-        return is_far or is_late
-
-
-def step_from(point: Point, units: Vector) -> Step:
-    """Return Newton's step."""
-    change = applied(point.inverse, point.gradient)
-    moves = [times(abs(value), unit) for value, unit in zip(change, units, strict=True)]
-    return Step(change, inner(point.gradient, change), max(moves), moves.index(max(moves)))
+        return step.is_nearly_last or is_far or is_late
 
 
 def is_plausible(theta: Vector) -> bool:
@@ -209,7 +157,7 @@ def is_plausible(theta: Vector) -> bool:
 
 def _last(point: Point, step: Step, *, has_turned: bool) -> Found:
     """Return how a fit ends whose sums have run out; it `has_turned` if its last step went too far."""
-    if point.is_exact and step.decrement < ONE and step.move < ONE >> 3:
+    if point.is_exact and step.is_small:
         return Found(ROUGH, step.term, _moved(point.theta, step.change), point.inverse)
     keeps_growing = step.move >= ONE >> 1 and not has_turned
     return Found(SEPARATION if keeps_growing else NO_CONVERGENCE, step.term)

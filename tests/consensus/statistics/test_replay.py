@@ -1,0 +1,136 @@
+"""Both verifiers replay a plan alike: on the golden vectors, and on totals that no rows give."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from random import Random
+
+import pytest
+from statistics_runs import configuration_of
+from support.second_verifier import second_verifier
+from support.study_replies import UNIT, arbitrary, played
+
+from ledgerfed.consensus.totals.plan import replay
+from ledgerfed.consensus.totals.statistics.analyses import most_numbers, require_within_limits
+from ledgerfed.errors import InvalidValueError
+from ledgerfed.protocol.analysis_plan import (
+    FAMILIES,
+    MILLION,
+    AnalysisPlan,
+    Curves,
+    Describe,
+    Regression,
+    Term,
+    Variable,
+)
+from ledgerfed.protocol.canonical import document_hash
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.totals import Answered
+
+VECTORS = json.loads((Path(__file__).parents[2] / "vectors" / "statistics.json").read_text("utf-8"))
+CODEBOOK = (
+    Variable("x", -(10**20), 7, skewed=True),
+    Variable("time", 0, 9 * MILLION),
+    Variable("arm", levels=("a", "b", "c")),
+    Variable("dead", levels=("0", "1")),
+)
+TERMS = (Term("Intercept", 0, MILLION, True), Term("b", 0, MILLION, True), Term("x", -3, 10**30, False))
+
+
+def fit_of(family, terms=TERMS):
+    is_cox, outcome = family == "cox", Term("y", 0, 10**9 * MILLION, False)
+    return Regression(family, family, "", outcome, "dead" if is_cox else None, terms[is_cox:], ("events",))
+
+
+PLAN = AnalysisPlan(
+    CODEBOOK,
+    describe=(Describe("table", ("x", "dead"), "arm"),),
+    curves=(Curves("curves", "time", "dead", "arm", (0, 1, 5, MILLION, 4 * MILLION, 9 * MILLION)),),
+    regressions=tuple(map(fit_of, FAMILIES)),
+)
+
+
+@pytest.mark.parametrize("name", VECTORS)
+def test_the_golden_sums_give_the_golden_asks_and_tables(name):
+    vector = VECTORS[name]
+    config = configuration_of(AnalysisPlan.from_document(vector["plan"]), vector["sizes"])
+    sums = tuple(map(Answered.from_document, vector["sums"]))
+    history = [replay(config, sums[:k]) for k in range(len(sums) + 1)]
+    assert [to_hex(progress.hash()) for progress in history] == vector["progress_hashes"]
+    assert [*history[-1].tables] == vector["tables"]
+
+
+@pytest.mark.parametrize("name", VECTORS)
+def test_the_second_verifier_finds_them_too(name):
+    vector = VECTORS[name]
+    roster = [{"size": size, "allows_restart": False} for size in vector["sizes"]]
+    run = second_verifier().PlanRun({"basis": vector["plan"], "roster": roster})
+    hashes = [to_hex(document_hash(run.progress()))]
+    for answered in vector["sums"]:
+        run.add(answered["total"], answered["declared"])
+        hashes.append(to_hex(document_hash(run.progress())))
+    assert hashes == vector["progress_hashes"]
+
+
+@pytest.mark.parametrize("index", range(len(PLAN.analyses)), ids=[one.name for one in PLAN.analyses])
+def test_any_bounded_totals_end_in_the_same_table_within_ten_sums(index):
+    reply_to, ends = partial(arbitrary, rng=Random(index)), Counter()
+    for _ in range(150):
+        table, asks = played(PLAN, reply_to, index)
+        assert len(asks) <= 10
+        ends[table["status"]] += 1
+    assert {"too-few", "inconsistent"} <= ends.keys()
+    assert index == 0 or ends["done"] + ends["no-convergence"]
+
+
+def test_table_one_bears_any_moments_beside_counts_that_add_up():
+    rng = Random(0)
+
+    def reply_to(ask):
+        totals = arbitrary(ask, rng)
+        if ask.step == "counts":
+            sizes = totals[0] = [rng.choice([0, 1, 2, 900]) for _ in range(4)]
+            for quantity, counts in zip(ask.quantities[1:], totals[1:], strict=True):
+                if quantity.kind == "count":
+                    cells = quantity.size // 3
+                    drawn = [Counter(rng.choices(range(cells), k=size)) for size in sizes[:3]]
+                    counts[:] = [group[cell] for group in drawn for cell in range(cells)]
+        return totals
+
+    assert {played(PLAN, reply_to)[0]["status"] for _ in range(40)} == {"done", "too-few"}
+
+
+def constant_slope(gradient, *, held=0):
+    """Return the replies of a Poisson likelihood whose gradient never falls."""
+    replies = {
+        "guards": [[1], [100, 0]],
+        "products": [[UNIT * value for value in (100, 0, 1, 100, 0, 100)]],
+        "gradient": [[0, gradient]],
+        "matrix": [[0, gradient], [100 * UNIT, 0, 100 * UNIT], [held]],
+        "pull": [[-UNIT // 2]],
+    }
+    fit = replace(fit_of("poisson", TERMS[:2]), outcome=Term("y", 0, 100 * MILLION, False))
+    return played(AnalysisPlan((), regressions=(fit,)), lambda ask: replies[ask.step])[0]
+
+
+def test_a_fit_that_has_not_quite_converged_is_only_rough():
+    table = constant_slope(5 * UNIT)
+    assert (table["status"], table["about"], table["sums"]) == ("rough", "b", 10)
+    assert (table["pulls"], float(table["unexplained"])) == ([1, 0, 3], 0.5)
+
+
+def test_a_matrix_in_which_a_mean_was_held_gives_no_result():
+    assert [constant_slope(0, held=held)["status"] for held in (0, 1)] == ["done", "no-convergence"]
+
+
+def test_a_plan_that_does_not_fit_into_a_sum_is_refused_beforehand():
+    terms = (TERMS[0], *(Term(f"x{j}", 0, 1, False) for j in range(39)))
+    fits = [replace(fit_of("binomial", terms), name=f"fit{k}") for k in range(10)]
+    assert most_numbers(AnalysisPlan((), regressions=(fits[0],))) == 41 * 42
+    require_within_limits(AnalysisPlan((), regressions=tuple(fits[:9])))
+    with pytest.raises(InvalidValueError, match=r"needs 17,220 numbers in one sum.*fewer analyses"):
+        require_within_limits(AnalysisPlan((), regressions=tuple(fits)))
