@@ -1,4 +1,7 @@
-"""What the API says of a plan's results."""
+"""What the API says of a plan's results.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The results of a federation of the scheme `sum`, read from the index and its documents."""
+"""The results of a federation of the scheme `sum`, read from the index and its documents.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 

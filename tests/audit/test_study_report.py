@@ -78,6 +78,7 @@ def test_eight_groups_and_a_cell_higher_than_a_page_fit_the_pdf(verify, tmp_path
     assert (tmp_path / "report.pdf").write_bytes(pdf_of(page))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hidden", [False, True], ids=["open", "hidden"])
 def test_a_plan_before_its_first_sum_and_a_plug_in_in_the_middle_have_reports(verify, hidden):
     waiting = verify(walk_of(ANALYSES[:3], hidden=hidden).history())

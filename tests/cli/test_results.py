@@ -109,6 +109,7 @@ def test_hostile_names_steer_no_terminal_and_stay_in_the_folder(results, node, t
     assert written == {"etc-passwd.csv", "script-alert-1-script.csv", "東京-csv.csv"}
 
 
+@pytest.mark.slow
 def test_a_bundle_of_another_federation_or_task_gives_no_tables(results, tmp_path):
     write_bundle(walk_of().history(), bundle := tmp_path / "bundle.zip")
     code, out, error = results("--bundle", bundle, "--genesis", "0x" + "11" * 32, "--csv", tmp_path / "t")

@@ -1,4 +1,7 @@
-"""The results of a federation that runs a plan of analyses."""
+"""The results of a federation that runs a plan of analyses.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 
