@@ -93,7 +93,11 @@ class Case:
         ).max()
 
     def has_maximum(self) -> bool:
-        """Return False if statsmodels runs off towards an infinite coefficient."""
+        """Return False if a level has no events, or statsmodels runs off towards an infinite coefficient."""
+        events = self.frame["event" if self.family == "cox" else "y"]
+        binary = (self.frame[name] for name in self.covariates if self.frame[name].nunique() == 2)
+        if any(events.groupby(levels).sum().min() == 0 for levels in binary):
+            return False
         try:
             _, bse = self.pooled()
         except np.linalg.LinAlgError:
