@@ -173,7 +173,7 @@ def after_the_first_sum(nodes, names, privacy, options=""):
     done(f"init north.csv --task defect_rate --members {len(names)} --privacy {privacy}")
     nodes["north"] = started("up --dir north")
     for name, more in {**dict.fromkeys(others, "--rounds 99"), last: f"--rounds 1 {options}"}.items():
-        join = done(f"invite {name} --dir north").removeprefix("ledgerfed ")
+        join = called("invite", name, "--dir", "north").out.removeprefix("ledgerfed ")
         nodes[name] = started(f"{join} {name}.csv --task defect_rate --dir {name} {more}")
     for name in partners:
         hear(nodes[name], "asked")
