@@ -173,3 +173,11 @@ def test_on_a_ledger_each_analysis_leaves_a_workspace_and_gives_the_same_table(r
     assert all(line in printed for line in first.summary().splitlines()[:-1])
     with pytest.raises(lf.ConfigurationError, match="is not empty"):
         study_of(ledger=True, directory=tmp_path / "study")
+
+
+def test_a_year_and_its_square_are_fitted_although_they_are_nearly_collinear():
+    rows = ROWS.assign(year=np.random.default_rng(0).integers(2015, 2024, len(ROWS)))
+    fit = study_of(rows).glm("relapse ~ year + I(year**2)", family="binomial")
+    params, bse = pooled_glm(rows.assign(year=rows.year - 2019), "relapse ~ year + I(year**2)", "binomial")
+    square = "I(year ** 2)"
+    assert (fit.params[square], fit.bse[square]) == pytest.approx((params[square], bse[square]), rel=0.01)
