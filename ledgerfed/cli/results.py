@@ -44,7 +44,7 @@ def results(
     ] = None,
     as_json: options.AsJson = False,
 ) -> None:
-    """Show a study's certified results: Table 1, survival curves and fits.
+    """Show a study's Table 1, survival curves and fits.
 
     An analysis that failed has its reason and remedy. A plug-in's totals are shown as plain numbers.
 

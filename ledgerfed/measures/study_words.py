@@ -62,7 +62,7 @@ def problem_of(analysis: Analysis, table: Table, plan: AnalysisPlan) -> str | No
     if status == "separation":
         return (
             f"separation: the coefficient of {about!r} grows without end, because that term predicts the "
-            "outcome (almost) perfectly; drop it, or merge its rare levels"
+            "outcome (almost) perfectly; drop it, merge its rare levels, or look for an extreme value in it"
         )
     return (
         f"no convergence after {table['sums']} sums" + f", least of all for {about!r}" * bool(about) + "; "

@@ -18,6 +18,7 @@ from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import own_signer, require_founded
 from ledgerfed.runtime.summing import SummingTask
 from ledgerfed.tables.source import Source
+from ledgerfed.tasks.statistics.own_levels import single_level_notes
 from ledgerfed.tasks.statistics.plan_file import require_known
 from ledgerfed.tasks.statistics.rows import Rows
 from ledgerfed.tasks.statistics.site_file import read_rows
@@ -48,7 +49,7 @@ def table_rows(site: Site, plan: AnalysisPlan) -> Rows:
     if not site.source.place:
         raise ConfigurationError("this member's rows are part of the study; name your table")
     rows = read_rows(site.source, plan)
-    for note in rows.notes:
+    for note in (*rows.notes, *single_level_notes(plan, rows)):
         site.tell.once("table", note)
     return rows
 

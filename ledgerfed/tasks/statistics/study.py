@@ -39,6 +39,7 @@ from ledgerfed.tables.frame_columns import opened, require_columns
 from ledgerfed.tables.keys import distinct
 from ledgerfed.tasks.statistics.answers import SiteAnswers
 from ledgerfed.tasks.statistics.codebook import column_of, entry_of, is_missing, reaching, uses_in
+from ledgerfed.tasks.statistics.own_levels import lone_level_notes
 from ledgerfed.tasks.statistics.planning import make_plan
 from ledgerfed.tasks.statistics.results import (
     Description,
@@ -167,7 +168,8 @@ class Study:
         codebook = {name: derived[name] if name in derived else self._columns[name] for name in uses}
         plan = make_plan([analysis], codebook, min_cell=self.min_cell, rows_per_column=self.rows_per_column)
         rows = rows_of({name: column.cells for name, column in read.items()}, plan, place="the table")
-        run, workspace = self._members_in(plan, rows), self._workspace(kind)
+        sites = {name: rows[own] for name, own in self._members.items()}
+        run, workspace = self._run_of(plan, sites), self._workspace(kind)
         played = play_task(
             run,
             Until(spent=True, aborted=True),
@@ -178,15 +180,15 @@ class Study:
         )
         self._require_answers(played)
         [shown] = shown_tables(run.config, played.model, dict(enumerate(self.members)))
-        shown = replace(shown, notes=(*rows.notes, *shown.notes, *_note_on(derived)))
+        of_levels = lone_level_notes(plan, sites) if self.privacy == SECURE_SUM else ()
+        shown = replace(shown, notes=(*rows.notes, *shown.notes, *of_levels, *_note_on(derived)))
         result = result_of(shown, codebook=codebook, workspace=workspace)
         if isinstance(result, RegressionResult) and not result.converged:
             warnings.warn("the fit has not fully converged; its `notes` say more", stacklevel=3)
         return result
 
-    def _members_in(self, plan: AnalysisPlan, rows: Rows) -> SumRun:
+    def _run_of(self, plan: AnalysisPlan, sites: Mapping[str, Rows]) -> SumRun:
         """Return the members, each with its own rows, as a run of the plan."""
-        sites = {name: rows[own] for name, own in self._members.items()}
         config = sum_configuration(
             name=NAME,
             basis=plan.to_bytes(),
