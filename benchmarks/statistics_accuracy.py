@@ -103,7 +103,8 @@ def curve_line(study: lf.Study, case: Case, by: str | None) -> Line:
     error = curve_error(curves, case.rows, case.time, case.event, by)
     survival = curves.survival_function
     ends = "/".join(f"{survival[group].last_valid_index() or 0:g}" for group in survival)
-    line = f"curves by {by}: {error:.4f}, {len(survival)} bins, shown until {ends}"
+    bins = "/".join(map(str, curves.table.groupby("group", sort=False).size()))
+    line = f"curves by {by}: {error:.4f}, {bins} bins, shown until {ends}"
     if by is not None:
         known = case.rows.dropna(subset=[case.time, case.event, by])
         exact, _ = survdiff(known[case.time], known[case.event], known[by].factorize()[0])

@@ -145,7 +145,9 @@ def between_cuts(frame: pd.DataFrame) -> int:
     curves = {"kind": "kaplan_meier", "time": "days", "event": "dead"}
     reached: dict[float, int] = {}
     for table in _run(frame, curves, curves | {"by": "arm"}).tables:
-        reached |= zip(map(float, table["edges"][1:]), accumulate(np.sum(table["events"], 0)), strict=True)
+        groups = zip(table["edges"], table["events"], strict=True)
+        until = [dict(zip(edges[1:], accumulate(events), strict=True)) for edges, events in groups]
+        reached |= {float(end): sum(own[end] for own in until) for end in table["common"][1:]}
     return sum(0 < later - earlier < LEAST for earlier, later in pairwise(sorted(reached.values())))
 
 

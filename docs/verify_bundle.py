@@ -2004,12 +2004,12 @@ def kaplan_meier(at_risk, cells):
     return lists
 
 
-def log_rank(at_risk, lives):
-    free = len(lives) - 1
+def log_rank(exposed, events):
+    """Return the statistic; both arguments map each group's common cuts to its count in the cell before."""
+    free = len(events) - 1
     excess, variance = [0] * free, dict.fromkeys(upper_pairs(free), 0)
-    for k in range(len(lives[0])):
-        n = [rows[k] - life[k][1] for rows, life in zip(at_risk, lives, strict=True)]
-        d = [life[k][0] for life in lives]
+    for cut in set().union(*events):
+        n, d = ([group.get(cut, 0) for group in counts] for counts in (exposed, events))
         if (whole := sum(n)) < 2:
             continue
         factor = Fraction(sum(d) * (whole - sum(d)), whole - 1)
@@ -2023,29 +2023,82 @@ def log_rank(at_risk, lives):
     return as_figure(Fraction(max(0, fine_dot(excess, fine_times(inverse, excess))), FINE))
 
 
+def first_end(passing, cut):
+    return min((end for start, end in passing if start >= cut), default=0)
+
+
+def cuts_of_curves(passing, bins, is_closed):
+    """Return the common cuts, and each group's."""
+    common, goes_on = [0], all if is_closed else any
+    while goes_on(ends := [first_end(own, common[-1]) for own in passing]):
+        common.append(max(ends))
+    if is_closed:
+        common[-1] = bins
+    found = [[0] for _ in passing]
+    for own, cuts in zip(passing, found, strict=True):
+        for limit in common[1:]:
+            before = len(cuts)
+            while 0 < (end := first_end(own, cuts[-1])) <= limit:
+                cuts.append(end)
+            if len(cuts) > before:
+                cuts[-1] = limit
+    return common, found
+
+
+def shares_its_event(plan, analysis):
+    event = analysis["event"]
+    outcomes = [one["outcome"]["name"] for one in plan["regressions"]]
+    return (
+        sum(one["event"] == event for one in plan["curves"] + plan["regressions"]) > 1
+        or any(one["by"] == event or event in one["columns"] for one in plan["describe"])
+        or any(form.format(event) in outcomes for form in ("{}", "Q('{}')", 'Q("{}")'))
+    )
+
+
 def survival_curves(plan, analysis, table):
     names, bins = group_names(plan, analysis["by"]), len(analysis["edges"]) - 1
-    windows = len(windows_of(bins))
-    (flags,), _ = yield asked("windows", [("flag", len(names) * windows, plan["min_cell"])])
-    cuts = cuts_of(flags, bins)
-    for name, own in zip(names, chunks(flags, windows), strict=True):
-        ends_if(not cuts and not own[-1], "too-few", name)
-    size = 4 * len(names) * (len(cuts) - 1)
-    (counts, (left_out,)), _ = yield asked("life", [("count", size, 1), ("count", 1, 1)], cuts)
-    ends_if(min(counts) < 0 or left_out < 0, "inconsistent")
-    lives = chunks(chunks(counts, 4), len(cuts) - 1)
-    at_risk = [[*accumulate(map(sum, reversed(life)))][::-1] for life in lives]
+    windows = windows_of(bins)
+    (flags,), _ = yield asked("windows", [("flag", len(names) * len(windows), plan["min_cell"])])
+    passing = [passing_of(own, windows) for own in chunks(flags, len(windows))]
+    for name, own in zip(names, passing, strict=True):
+        ends_if(not own, "too-few", name)
+    common, found = cuts_of_curves(passing, bins, shares_its_event(plan, analysis))
+    shared = [[cut for cut in common if cut <= cuts[-1]] for cuts in found]
+    cells, common_cells = (sum(len(cuts) - 1 for cuts in lists) for lists in (found, shared))
+    quantities = [("count", size, 1) for size in (4 * cells, common_cells, len(names), 1)]
+    numbers = [number for cuts in [common, *found] for number in [len(cuts), *cuts]]
+    totals, _ = yield asked("life", quantities, numbers)
+    ends_if(min(map(min, totals)) < 0, "inconsistent")
+    counts, early, beyond, (left_out,) = totals
+    fours, early = iter(chunks(counts, 4)), iter(early)
+    lives, at_risk, exposed, events = [], [], [], []
+    for cuts, marks, rest in zip(found, shared, beyond, strict=True):
+        ends_if(rest > 0 and cuts[-1] == bins, "inconsistent")
+        life = {cut: next(fours) for cut in cuts[:-1]}
+        rows = {cut: rest + sum(sum(life[later]) for later in life if later >= cut) for cut in cuts}
+        n, d = {}, {}
+        for start, end in pairwise(marks):
+            n[end] = rows[start] - next(early)
+            d[end] = sum(cell[0] for cut, cell in life.items() if start <= cut < end)
+            ends_if(n[end] - d[end] < rows[end], "inconsistent")
+        lives.append([*life.values()])
+        at_risk.append([rows[cut] for cut in life])
+        exposed.append(n)
+        events.append(d)
     survival, greenwood = map(list, zip(*map(kaplan_meier, at_risk, lives), strict=True))
+    times = [as_figure(int(edge) * MILLIONTH) for edge in analysis["edges"]]
     table.update(
-        rows=sum(counts),
+        rows=sum(counts) + sum(beyond),
         left_out=left_out,
-        edges=[as_figure(int(analysis["edges"][cut]) * MILLIONTH) for cut in cuts],
+        common=[times[cut] for cut in common],
+        edges=[[times[cut] for cut in cuts] for cuts in found],
         at_risk=at_risk,
         events=[[cell[0] for cell in life] for life in lives],
         censored=[[sum(cell[1:]) for cell in life] for life in lives],
+        beyond=[*beyond],
         survival=survival,
         greenwood=greenwood,
-        chi2=log_rank(at_risk, lives),
+        chi2=log_rank(exposed, events),
     )
 
 

@@ -1,7 +1,7 @@
 """Kaplan-Meier curves as rows, with log-log intervals from Greenwood's sum, and the log-rank test.
 
 A row is a group in a time bin: `time` is the bin's end, `at_risk` counts at its start, and `survival` is that
-at its end.
+at its end. Each group has its own bins.
 
 Internal: it may change in any release.
 """
@@ -32,8 +32,8 @@ class LogRank:
 
 def rows(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[Row]:
     """Yield every bin of every group; where a curve has ended, only its counts."""
-    ends = [*map(float, table["edges"][1:])]
     for place, group in enumerate(group_names(analysis.by, plan)):
+        ends = map(float, table["edges"][place][1:])
         columns = (table[key][place] for key in ("at_risk", "events", "censored", "survival", "greenwood"))
         for end, *counts, survival, greenwood in zip_longest(ends, *columns):
             yield group, end, *counts, figure(survival), *_interval(figure(survival), figure(greenwood))
@@ -43,18 +43,28 @@ def notes(analysis: Curves, table: Table, plan: AnalysisPlan) -> Iterator[str]:
     """Yield what was left out and merged, and where curves end early."""
     needed = [analysis.time, analysis.event, *filter(None, [analysis.by])]
     yield from rows_left_out(table, f"{', '.join(needed[:-1])} or {needed[-1]}")
-    bins, planned = len(table["edges"]) - 1, len(analysis.edges) - 1
-    enough = f"{plan.min_cell} events or more" + ("" if analysis.by is None else " in every group")
-    merged = f", merged from {planned} so that each has {enough}" if bins < planned else ""
-    yield f"times are in {bins} bin{'s' * (bins != 1)}{merged}; survival is estimated at their ends"
+    bins, planned = [len(edges) - 1 for edges in table["edges"]], len(analysis.edges) - 1
+    counted = f"{min(bins)} to {max(bins)}" if min(bins) < max(bins) else f"{bins[0]}"
+    counted += f" bin{'s' * (max(bins) != 1)}{' for each group' * (len(bins) > 1)}"
+    merged = f", merged from {planned} so that each has {plan.min_cell} events or more"
+    yield f"times are in {counted}{merged * (min(bins) < planned)}; survival is estimated at their ends"
+    has_test = table["chi2"] is not None
     for place, survival in enumerate(table["survival"]):
-        if len(survival) < bins and table["at_risk"][place][len(survival)]:
-            group, end = plan.group_name(analysis.by, place), float(table["edges"][len(survival)])
+        group, edges = plan.group_name(analysis.by, place), [*map(float, table["edges"][place])]
+        of_group = f" of {group}" * bool(group)
+        if len(survival) < bins[place] and table["at_risk"][place][len(survival)]:
             yield (
-                f"the curve{f' of {group}' * bool(group)} ends at {readable(end)}: in the next bin, the "
+                f"the curve{of_group} ends at {readable(edges[len(survival)])}: in the next bin, the "
                 "unknown order of events and censoring would matter; give other times"
             )
-    if table["chi2"] is None and table["survival"][1:]:
+        if beyond := table["beyond"][place]:
+            yield (
+                f"after {readable(edges[-1])}, with {beyond:,}{of_group} still at risk, no bin is shown to "
+                f"have enough events: any are left out of the table{' and the log-rank test' * has_test}"
+            )
+    if has_test and (common := len(table["common"]) - 1) < max(bins):
+        yield f"the log-rank test compares the groups in {common} common bin{'s' * (common != 1)}"
+    if not has_test and table["survival"][1:]:
         yield "there is no log-rank test, because a group is never at risk of an event beside the others"
 
 

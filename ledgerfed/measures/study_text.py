@@ -73,7 +73,8 @@ def basis_of(shown: Shown) -> str:
     events = sum(row["events"] for row in shown.records()) if "events" in shown.header else None
     events = shown.table.get("events") if events is None else events
     has_events = events is not None and getattr(shown.analysis, "family", "") not in ("gaussian", "poisson")
-    words = f"{shown.rows_used:,} rows" + (f", {events:,} events." if has_events else ".")
+    at_least = "at least " * any(shown.table.get("beyond", ()))
+    words = f"{shown.rows_used:,} rows" + (f", {at_least}{events:,} events." if has_events else ".")
     if (test := shown.logrank) is None:
         return words
     freedom = f"{test.df} degree{'s' * (test.df != 1)} of freedom"
@@ -83,16 +84,15 @@ def basis_of(shown: Shown) -> str:
 
 
 def numbers_at_risk(shown: Shown) -> Grid:
-    """Return how many of each group are at risk at a few of the bins' starts, spread over the curve."""
-    groups = by_group(shown)
-    ends = [row["time"] for row in next(iter(groups.values()))]
-    starts = [0.0, *ends[:-1]]
-    wanted = (ends[-1] * part / _TIMES for part in range(_TIMES + 1))
-    bins = sorted({_nearest(starts, time) for time in wanted})
-    return Grid(
-        ("at risk after", *(readable(starts[k]) for k in bins)),
-        tuple((group, *(f"{rows[k]['at_risk']:,}" for k in bins)) for group, rows in groups.items()),
-    )
+    """Return how many of each group are at risk at a few of the common bins' starts, spread over them."""
+    *starts, last = map(float, shown.table["common"])
+    times = sorted({starts[_nearest(starts, last * part / _TIMES)] for part in range(_TIMES + 1)})
+    lines = []
+    for place, group in enumerate(by_group(shown)):
+        counts = (*shown.table["at_risk"][place], shown.table["beyond"][place])
+        at_risk = dict(zip(map(float, shown.table["edges"][place]), counts, strict=True))
+        lines.append((group, *(_number(at_risk.get(time), ",") for time in times)))
+    return Grid(("at risk after", *map(readable, times)), tuple(lines))
 
 
 def by_group(shown: Shown) -> dict[str, list[dict[str, Any]]]:

@@ -28,7 +28,7 @@ from ledgerfed.display.text import is_formula, visible
 from ledgerfed.measures.study import shown_table, shown_tables
 from ledgerfed.measures.study_csv import csv_of, file_stems
 from ledgerfed.measures.study_curves import chi_square_tail
-from ledgerfed.measures.study_text import grid_of, numbers_at_risk, summary_lines
+from ledgerfed.measures.study_text import basis_of, grid_of, numbers_at_risk, summary_lines
 
 
 def tables_of(walk):
@@ -83,17 +83,18 @@ def test_a_level_that_is_called_all_stays_apart_from_all_rows():
 def test_curves_intervals_and_the_test_are_those_of_the_binned_rows():
     found, rows = shown("survival"), trial()
     table = pd.DataFrame(found.records())
-    ends = table["time"].unique()
-    binned, dead = ends[np.searchsorted(ends, rows["days"])], rows["dead"].astype(int)
+    dead = rows["dead"].astype(int)
     for group, own in table.groupby("group"):
+        binned = own["time"].to_numpy()[np.searchsorted(own["time"], rows["days"])]
         pooled = SurvfuncRight(binned[rows["arm"] == group], dead[rows["arm"] == group])
         spread = norm.ppf(0.975) * pooled.surv_prob_se / pooled.surv_prob / np.log(pooled.surv_prob)
         assert [*own["at_risk"]] == [*pooled.n_risk]
         assert [*own["survival"]] == pytest.approx(pooled.surv_prob)
         assert [*own["low"]] == pytest.approx(pooled.surv_prob ** np.exp(-spread))
         assert [*own["high"]] == pytest.approx(pooled.surv_prob ** np.exp(spread))
+    common = np.array(found.table["common"][1:], float)
     assert (found.logrank.statistic, found.logrank.pvalue) == pytest.approx(
-        survdiff(binned, dead, rows["arm"])
+        survdiff(common[np.searchsorted(common, rows["days"])], dead, rows["arm"])
     )
     at_risk = numbers_at_risk(found)
     treated = rows.loc[rows["arm"] == "treated", "days"]
@@ -109,7 +110,24 @@ def test_a_curve_that_ends_early_keeps_its_counts_and_says_so():
         *(table[key][1][-1] for key in ("at_risk", "events", "censored")),
         *[None] * 3,
     )
-    assert found.notes[-1].startswith(f"the curve of arm = treated ends at {float(table['edges'][2]):g}:")
+    assert f"the curve of arm = treated ends at {float(table['edges'][1][2]):g}:" in "".join(found.notes)
+
+
+def test_events_after_a_groups_last_bin_are_said_to_be_left_out():
+    rows = trial()
+    is_late = (rows["arm"] == "treated") & (rows["days"] > 100) & (rows["dead"] == "1")
+    rows = rows.drop(rows.index[is_late][2:])
+    curves = {"name": "one", "kind": "kaplan_meier", "time": "days", "event": "dead", "by": "arm"}
+    found = tables_of(walk_of([curves | {"times": [100, 200, 300]}], rows=rows).finish())["one"]
+    left = ((rows["arm"] == "treated") & (rows["days"] > 100)).sum()
+    assert [row[:2] for row in found.rows if row[0] == "treated"] == [("treated", 100)]
+    assert (
+        f"after 100, with {left} of arm = treated still at risk, no bin is shown to have enough events: "
+        "any are left out of the table and the log-rank test"
+    ) in found.notes
+    assert basis_of(found).startswith(f"{len(rows)} rows, at least {(rows['dead'] == '1').sum() - 2} events.")
+    at_risk = numbers_at_risk(found)
+    assert (at_risk.header[1:], at_risk.rows[1][2:]) == (("0", "100", "200", "300"), (str(left), "–", "–"))
 
 
 @pytest.mark.parametrize("df", range(1, 8))

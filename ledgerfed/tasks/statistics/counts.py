@@ -65,19 +65,35 @@ def event_windows(plan: AnalysisPlan, curves: Curves, rows: Rows) -> Sums:
     return [_in_windows(counts)]
 
 
-def life_table(plan: AnalysisPlan, curves: Curves, rows: Rows, cuts: Sequence[int]) -> Sums:
-    """Return the life table on the edges with the indices `cuts`, and the number of incomplete rows.
+def life_table(plan: AnalysisPlan, curves: Curves, rows: Rows, numbers: Sequence[int]) -> Sums:
+    """Return each group's bins, its early censored in the common bins, its rows beyond, and those left out.
 
-    Each group and bin has its events, and those censored up to its middle, later within it, and at its end.
+    `numbers` has the common cuts and then each group's, each list after its length. A group's bin has its
+    events, and those censored up to its middle, later within it, and at its end.
     """
     time, event, group = _followed(plan, curves, rows)
-    edges = [curves.edges[cut] for cut in cuts]
+    asked = iter(numbers)
+    common, *found = ([curves.edges[next(asked)] for _ in range(length)] for length in asked)
+    counts: list[float] = []
+    early: list[float] = []
+    beyond: list[float] = []
+    for place, edges in enumerate(found):
+        is_own = group == place
+        is_within = is_own & ((time <= edges[-1] / MILLION) | (edges[-1] == curves.edges[-1]))
+        followed = time[is_within], event[is_within]
+        counts += _fates(*followed, edges).ravel().tolist()
+        early += _fates(*followed, [edge for edge in common if edge <= edges[-1]])[:, 1].tolist()
+        beyond.append(int(is_own.sum() - is_within.sum()))
+    return [counts, early, beyond, [len(rows) - len(time)]]
+
+
+def _fates(time: Floats, event: Booleans, edges: Sequence[int]) -> _Indices:
+    """Return the counts [bins, FATES] of rows whose times lie within the edges."""
     middles = np.array([(start + end) / (2 * MILLION) for start, end in pairwise(edges)])
     bins = _time_bins(time, edges)
     ends = np.array([edge / MILLION for edge in edges[1:]])
     fate = np.select([event, time <= middles[bins], time < ends[bins]], [0, 1, 2], 3)
-    counts = _counts(group, FATES * bins + fate, plan.groups(curves.by), FATES * len(ends))
-    return [counts.ravel().tolist(), [len(rows) - len(time)]]
+    return _counts(bins, fate, len(ends), FATES)
 
 
 def _grouped(rows: Rows, by: str | None) -> tuple[Rows, _Indices]:

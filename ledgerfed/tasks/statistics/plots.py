@@ -39,6 +39,7 @@ def curves_figure(shown: Shown) -> Figure:
     label, style = _lettering([shown.title, *groups])
     figure = Figure(figsize=(8, 4.8 + 0.25 * len(groups)), layout="constrained")
     chart, below = figure.subplots(2, sharex=True, height_ratios=[4, 0.25 * len(groups)])
+    last = max(rows[-1]["time"] for rows in groups.values())
     for k, rows in enumerate(groups.values()):
         times = [0.0, *(row["time"] for row in rows)]
         survival, low, high = (
@@ -46,7 +47,7 @@ def curves_figure(shown: Shown) -> Figure:
         )
         chart.plot(times, survival, color=f"C{k}", marker=".", markersize=4)
         chart.fill_between(times, low, high, color=f"C{k}", alpha=0.18, linewidth=0)
-        for at in _spread(times):
+        for at in _spread(times, last):
             below.text(times[at], k, f"{rows[at]['at_risk']:,}", ha="center", va="center", color=f"C{k}")
     for text in chart.legend(chart.lines, [*map(label, groups)], frameon=False).get_texts():
         text.set(**style)
@@ -113,10 +114,10 @@ def _as_ratios(chart: Axes) -> None:
     chart.xaxis.set_minor_formatter(NullFormatter())
 
 
-def _spread(edges: list[float]) -> list[int]:
+def _spread(edges: list[float], last: float) -> list[int]:
     """Return the bins, the first among them, whose starts are far enough apart for a number each."""
     chosen = [0]
     for at, start in enumerate(edges[:-1]):
-        if start - edges[chosen[-1]] >= edges[-1] / (_TIMES + 1):
+        if start - edges[chosen[-1]] >= last / (_TIMES + 1):
             chosen.append(at)
     return chosen

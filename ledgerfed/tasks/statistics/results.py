@@ -118,7 +118,7 @@ class SurvivalCurves(StatisticsResult):
 
     @property
     def survival_function(self) -> pd.DataFrame:
-        """The share that survives each bin's end, by group; NaN where a curve has ended."""
+        """The share that survives each bin's end, by group; NaN where a group has no estimate."""
         table = self.table
         return table.pivot(index="time", columns="group", values="survival")[table["group"].unique()]
 

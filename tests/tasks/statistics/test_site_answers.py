@@ -267,6 +267,9 @@ def test_a_life_table_has_bins_that_end_with_their_edge():
     _, answer = site(frame, curves)
     spans = windows(3)
     assert answer("windows") == [[0] * len(spans) + [sum([2, 1, 1][start:end]) for start, end in spans]]
-    assert answer("life", [0, 1, 3], scale=1) == [[0] * 8 + [2, 1, 1, 1, 2, 1, 1, 0], [2]]
+    whole = [[0] * 4 + [2, 1, 1, 1, 2, 1, 1, 0], [0, 3], [0, 0], [2]]
+    assert answer("life", [2, 0, 3, 2, 0, 3, 3, 0, 1, 3], scale=1) == whole
+    ended = [[0] * 8 + [2, 1, 1, 1], [0, 0, 1], [0, 4], [2]]
+    assert answer("life", [3, 0, 1, 3, 3, 0, 1, 3, 2, 0, 1], scale=1) == ended
     with pytest.raises(InvalidValueError, match="has no step 'matrix'"):
         answer("matrix")

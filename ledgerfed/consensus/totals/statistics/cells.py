@@ -1,7 +1,9 @@
 """Which levels and bins are merged, so that no count below the least cell size is asked for.
 
 Rules:
-- a level or a window of bins passes if its flag is raised in every group;
+- in Table 1, a level or a window of bins passes if its flag is raised in every group;
+- each group of survival curves has its own cuts, which refine the common ones, so that a common bin's count
+  is a sum of the group's own;
 - what fails is merged with what passes, never blanked, so no margin gives its count back.
 """
 
@@ -42,6 +44,31 @@ def cuts(windows: Sequence[Window], passing: Sequence[bool], bins: int) -> tuple
         if start >= found[-1]:
             found.append(end)
     return (*found[:-1], bins) if found[1:] else ()
+
+
+def common_cuts(passing: Sequence[Sequence[Window]], bins: int, *, to_the_end: bool) -> tuple[int, ...]:
+    """Return the cuts on which groups are compared, given each group's `passing` windows, one at least.
+
+    The next cut is the first before which every group that has a window left has one. With `to_the_end`, they
+    stop as soon as one group has none left, and the last becomes `bins`.
+    """
+    found = [0]
+    while True:
+        left = [[end for start, end in own if start >= found[-1]] for own in passing]
+        if to_the_end and not all(left):
+            return (*found[:-1], bins)
+        if not any(left):
+            return tuple(found)
+        found.append(max(min(ends) for ends in left if ends))
+
+
+def own_cuts(passing: Sequence[Window], common: Sequence[int]) -> tuple[int, ...]:
+    """Return a group's cuts: each common bin is cut by its `passing` windows, until one holds none."""
+    found = [0]
+    for first, last in pairwise(common):
+        within = [(start, end) for start, end in passing if first <= start and end <= last]
+        found += cuts(within, [True] * len(within), last)[1:]
+    return tuple(found)
 
 
 def cells_of_bins(found: Sequence[int]) -> tuple[int, ...]:

@@ -1,19 +1,23 @@
 """Kaplan-Meier curves and the log-rank test in two sums: flags on windows of time, and then a life table.
 
 Rules:
+- each group has its own bins, and the log-rank test uses the common ones, which they refine;
+- after a group's last bin, only its rows at risk are asked for, and it leaves the test. If the plan also
+  counts the events elsewhere, subtraction would show those later ones, so the last bins run to the end;
 - a row that is censored in the first half of a bin is not at risk of that bin's events; any other is;
 - a curve ends before the first bin in which the order of events and censoring could move it by more than
   1/32, or in which nobody is at risk;
-- survival and Greenwood's sum are exact fractions. The log-rank test uses all bins.
+- survival and Greenwood's sum are exact fractions.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import compress, islice, pairwise, zip_longest
 from typing import Final
 
-from ledgerfed.consensus.totals.statistics.cells import cuts, passing_in_all, windows
+from ledgerfed.consensus.totals.statistics.cells import common_cuts, own_cuts, windows
 from ledgerfed.consensus.totals.statistics.figures import (
     DONE,
     INCONSISTENT,
@@ -46,39 +50,89 @@ class _Bin:
     def exposed(self) -> int:
         return self.at_risk - self.early
 
+    @property
+    def censored(self) -> int:
+        return self.early + self.late + self.at_end
+
+
+@dataclass(frozen=True, slots=True)
+class _Compared:
+    """One group in one common bin; without rows after the group's last."""
+
+    exposed: int = 0
+    events: int = 0
+
 
 def curve_steps(plan: AnalysisPlan, analysis: Curves, index: int) -> Steps:
     """Ask for `windows` and `life`, and return the table."""
     groups, bins = plan.groups(analysis.by), len(analysis.edges) - 1
     candidates = windows(bins)
     reply = yield Ask(index, "windows", (Quantity(FLAG, groups * len(candidates), plan.min_cell),))
-    found = cuts(candidates, passing_in_all(reply.values[0], groups), bins)
-    if not found:
-        group = [flags[-1] for flags in pieces(reply.values[0], len(candidates))].index(0)
-        return table_of(analysis, TOO_FEW, about=plan.group_name(analysis.by, group))
+    passing = [[*compress(candidates, flags)] for flags in pieces(reply.values[0], len(candidates))]
+    if not all(passing):
+        return table_of(analysis, TOO_FEW, about=plan.group_name(analysis.by, passing.index([])))
 
-    size = FATES * (len(found) - 1)
-    reply = yield Ask(
-        index, "life", (Quantity(COUNT, groups * size), Quantity(COUNT, 1)), (*map(str, found),)
-    )
-    counts, (left_out,) = reply.values
-    if min(*counts, left_out) < 0:
+    common = common_cuts(passing, bins, to_the_end=_is_counted_elsewhere(plan, analysis))
+    found = [own_cuts(own, common) for own in passing]
+    sizes = [FATES * (len(own) - 1) for own in found]
+    shared = [common.index(own[-1]) for own in found]
+    quantities = tuple(Quantity(COUNT, size) for size in (sum(sizes), sum(shared), groups, 1))
+    numbers = tuple(str(number) for own in (common, *found) for number in (len(own), *own))
+    reply = yield Ask(index, "life", quantities, numbers)
+    counts, early, beyond, (left_out,) = reply.values
+    outlives_the_range = any(rows and own[-1] == bins for rows, own in zip(beyond, found, strict=True))
+    if min(*counts, *early, *beyond, left_out) < 0 or outlives_the_range:
         return table_of(analysis, INCONSISTENT)
-    lives = [*map(_life, pieces(counts, size))]
+    lives = [*map(_life, _runs(counts, sizes), beyond)]
+    compared = [
+        _on_common_bins(life, [own.index(cut) for cut in common if cut in own], censored)
+        for life, own, censored in zip(lives, found, _runs(early, shared), strict=True)
+    ]
+    if None in compared:
+        return table_of(analysis, INCONSISTENT)
     estimates = [*map(_estimate, lives)]
-    return table_of(analysis, DONE, rows=sum(counts), left_out=left_out) | {
-        "edges": [figure(analysis.edges[cut], MILLION) for cut in found],
+    return table_of(analysis, DONE, rows=sum(counts) + sum(beyond), left_out=left_out) | {
+        "common": [figure(analysis.edges[cut], MILLION) for cut in common],
+        "edges": [[figure(analysis.edges[cut], MILLION) for cut in own] for own in found],
         "at_risk": [[one.at_risk for one in life] for life in lives],
         "events": [[one.events for one in life] for life in lives],
-        "censored": [[one.early + one.late + one.at_end for one in life] for life in lives],
+        "censored": [[one.censored for one in life] for life in lives],
+        "beyond": [*beyond],
         "survival": [survival for survival, _ in estimates],
         "greenwood": [greenwood for _, greenwood in estimates],
-        "chi2": _log_rank(lives),
+        "chi2": _log_rank([*filter(None, compared)]),
     }
 
 
-def _life(counts: Sequence[int]) -> list[_Bin]:
-    return [_Bin(sum(counts[at:]), *counts[at : at + FATES]) for at in range(0, len(counts), FATES)]
+def _is_counted_elsewhere(plan: AnalysisPlan, curves: Curves) -> bool:
+    """Return whether another analysis of the plan opens how many rows have the event."""
+    counted = {name for table in plan.describe for name in (*table.columns, table.by)}
+    counted |= {other.event for other in plan.curves if other.name != curves.name}
+    counted |= {fit.event for fit in plan.regressions}
+    spellings = (curves.event, f'Q("{curves.event}")', f"Q('{curves.event}')")
+    return curves.event in counted or any(fit.outcome.name in spellings for fit in plan.regressions)
+
+
+def _runs(values: Sequence[int], sizes: Sequence[int]) -> list[list[int]]:
+    rest = iter(values)
+    return [[*islice(rest, size)] for size in sizes]
+
+
+def _life(counts: Sequence[int], beyond: int) -> list[_Bin]:
+    starts = range(0, len(counts), FATES)
+    return [_Bin(sum(counts[at:]) + beyond, *counts[at : at + FATES]) for at in starts]
+
+
+def _on_common_bins(
+    life: Sequence[_Bin], places: Sequence[int], early: Sequence[int]
+) -> list[_Compared] | None:
+    """Return a group's bins merged between `places`; None if more are censored `early` than at all."""
+    merged = []
+    for (start, end), censored in zip(pairwise(places), early, strict=True):
+        if censored > sum(one.censored for one in life[start:end]):
+            return None
+        merged.append(_Compared(life[start].at_risk - censored, sum(one.events for one in life[start:end])))
+    return merged
 
 
 def _estimate(life: Sequence[_Bin]) -> tuple[list[str], list[str | None]]:
@@ -99,12 +153,12 @@ def _estimate(life: Sequence[_Bin]) -> tuple[list[str], list[str | None]]:
     return survival, greenwood
 
 
-def _log_rank(lives: Sequence[Sequence[_Bin]]) -> str | None:
+def _log_rank(lives: Sequence[Sequence[_Compared]]) -> str | None:
     """Return the chi-square statistic; None for one group, or if the groups cannot all be compared."""
     compared = range(len(lives) - 1)
     excess = [0 for _ in compared]
     variance = [[0 for _ in compared] for _ in compared]
-    for groups in zip(*lives, strict=True):
+    for groups in zip_longest(*lives, fillvalue=_Compared()):
         exposed, events = sum(one.exposed for one in groups), sum(one.events for one in groups)
         if exposed <= 1:
             continue
