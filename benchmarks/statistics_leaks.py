@@ -141,14 +141,17 @@ def events_in_a_level(frame: pd.DataFrame) -> float:
 
 
 def between_cuts(frame: pd.DataFrame) -> int:
-    """Return how many intervals of 1 to 4 events lie between the cuts of curves for all, and by arm."""
+    """Return how many intervals of 1 to 4 events, in one arm or both, curves for all and by arm show."""
     curves = {"kind": "kaplan_meier", "time": "days", "event": "dead"}
-    reached: dict[float, int] = {}
-    for table in _run(frame, curves, curves | {"by": "arm"}).tables:
-        groups = zip(table["edges"], table["events"], strict=True)
-        until = [dict(zip(edges[1:], accumulate(events), strict=True)) for edges, events in groups]
-        reached |= {float(end): sum(own[end] for own in until) for end in table["common"][1:]}
-    return sum(0 < later - earlier < LEAST for earlier, later in pairwise(sorted(reached.values())))
+    everybody, first, second = (
+        dict(zip(edges, accumulate(events, initial=0), strict=True))
+        for table in _run(frame, curves, curves | {"by": "arm"}).tables
+        for edges, events in zip(table["edges"], table["events"], strict=True)
+    )
+    known = [everybody | {cut: first[cut] + second[cut] for cut in first.keys() & second.keys()}]
+    for own, other in ((first, second), (second, first)):
+        known.append(own | {cut: everybody[cut] - other[cut] for cut in everybody.keys() & other.keys()})
+    return sum(0 < b - a < LEAST for reached in known for a, b in pairwise(sorted(reached.values())))
 
 
 def differences(seeds: int) -> Iterator[str]:
@@ -159,6 +162,8 @@ def differences(seeds: int) -> Iterator[str]:
     yield f"3 rows with a column's third value are read as {np.round([*map(rare_value, frames)], 6)}"
     yield f"2 deaths in a level of 62 rows are read as {np.round([*map(events_in_a_level, frames)], 6)}"
     yield f"intervals of 1 to 4 events between two analyses' cuts: {[*map(int, map(between_cuts, frames))]}"
+    uneven = [one.assign(arm=np.where(one.index % 10, one.arm.min(), one.arm.max())) for one in frames]
+    yield f"the same with a tenth of the rows in one arm: {[*map(between_cuts, uneven)]}"
 
 
 def main() -> None:

@@ -2063,6 +2063,8 @@ def survival_curves(plan, analysis, table):
     for name, own in zip(names, passing, strict=True):
         ends_if(not own, "too-few", name)
     common, found = cuts_of_curves(passing, bins, shares_its_event(plan, analysis))
+    if [one["event"] for one in plan["curves"]].count(analysis["event"]) > 1:
+        found = [common] * len(names)
     shared = [[cut for cut in common if cut <= cuts[-1]] for cuts in found]
     cells, common_cells = (sum(len(cuts) - 1 for cuts in lists) for lists in (found, shared))
     quantities = [("count", size, 1) for size in (4 * cells, common_cells, len(names), 1)]

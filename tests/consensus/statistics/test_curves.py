@@ -110,7 +110,8 @@ def test_no_events_are_left_over_that_another_analysis_would_show_by_subtraction
     table = exactly(plan_of(CURVES, other), frame)
     left_over = [sum(own) - sum(shown) for own, shown in zip(DEATHS.values(), table["events"], strict=True)]
     assert left_over == ([0, 0, 0] if is_counted else [2, 1, 1])
-    assert [*map(len, table["events"])] == [14, 7, 2]
+    is_twin = other["kind"] == "kaplan_meier"
+    assert [*map(len, table["events"])] == ([2, 2, 2] if is_twin else [14, 7, 2])
     assert min(map(min, table["events"])) >= 5
 
 

@@ -2,6 +2,8 @@
 
 Rules:
 - each group has its own bins, and the log-rank test uses the common ones, which they refine;
+- beside other curves of the same event, all groups keep the common bins: those curves' totals, less the
+  large groups' finer counts, would show a small group's;
 - after a group's last bin, only its rows at risk are asked for, and it leaves the test. If the plan also
   counts the events elsewhere, subtraction would show those later ones, so the last bins run to the end;
 - a row that is censored in the first half of a bin is not at risk of that bin's events; any other is;
@@ -72,8 +74,9 @@ def curve_steps(plan: AnalysisPlan, analysis: Curves, index: int) -> Steps:
     if not all(passing):
         return table_of(analysis, TOO_FEW, about=plan.group_name(analysis.by, passing.index([])))
 
-    common = common_cuts(passing, bins, to_the_end=_is_counted_elsewhere(plan, analysis))
-    found = [own_cuts(own, common) for own in passing]
+    has_twin = any(other.event == analysis.event for other in plan.curves if other.name != analysis.name)
+    common = common_cuts(passing, bins, to_the_end=has_twin or _is_counted_elsewhere(plan, analysis))
+    found = [common if has_twin else own_cuts(own, common) for own in passing]
     sizes = [FATES * (len(own) - 1) for own in found]
     shared = [common.index(own[-1]) for own in found]
     quantities = tuple(Quantity(COUNT, size) for size in (sum(sizes), sum(shared), groups, 1))
@@ -105,9 +108,8 @@ def curve_steps(plan: AnalysisPlan, analysis: Curves, index: int) -> Steps:
 
 
 def _is_counted_elsewhere(plan: AnalysisPlan, curves: Curves) -> bool:
-    """Return whether another analysis of the plan opens how many rows have the event."""
+    """Return whether a Table 1 or a model of the plan opens how many rows have the event."""
     counted = {name for table in plan.describe for name in (*table.columns, table.by)}
-    counted |= {other.event for other in plan.curves if other.name != curves.name}
     counted |= {fit.event for fit in plan.regressions}
     spellings = (curves.event, f'Q("{curves.event}")', f"Q('{curves.event}')")
     return curves.event in counted or any(fit.outcome.name in spellings for fit in plan.regressions)
