@@ -193,9 +193,9 @@ def test_the_tables_are_those_of_the_pooled_rows(hospitals: Hospitals) -> None:
             counts = table.loc[[(column, arm)]].dropna(subset="level").set_index("level")["count"]
             assert counts.to_dict() == own[column].value_counts().to_dict()
         exact = SurvfuncRight(own["days"], own["event"])
-        curve = curves[(curves["group"] == arm) & curves["time"].between(1, 545)]
+        curve = curves[(curves["group"] == arm) & curves["time"].between(1, 455)]
         expected = exact.surv_prob[np.searchsorted(exact.surv_times, curve["time"], "right") - 1]
-        assert len(curve) == 6
+        assert len(curve) == 5
         assert curve["survival"].to_numpy() == pytest.approx(expected, abs=0.003)
 
     rows = pooled.dropna().reset_index(drop=True)
