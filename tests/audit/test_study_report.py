@@ -60,6 +60,7 @@ def test_a_bundle_that_fails_shows_no_results(verify):
     assert "Table 1" not in report_page(report)
 
 
+@pytest.mark.integration  # a search for fonts may start fc-list
 @pytest.mark.filterwarnings("ignore:.*font")
 def test_hostile_names_stay_text_in_page_plots_and_pdf(verify):
     page = report_page(verify(hostile_walk().history()), HOSTILE_NAMES)
