@@ -30,6 +30,7 @@ QUERIES = {"inclusion": "?round=1&node=0", "exclusion": "?round=1&node=6", "repu
 NOT_HERE = {
     **dict.fromkeys(("coefficients", "validation", "modalities", "convergence"), "trains a network"),
     **dict.fromkeys(("forecasts", "risks"), "certified weights"),
+    **dict.fromkeys(("results", "table1", "table1.csv"), "no plan"),
     "sums": "open",
     "report.html": "follows the chain",
 }
@@ -79,7 +80,7 @@ def lab(new_lab) -> Lab:
 def test_every_route_answers_for_a_network_or_says_why_not(lab):
     known = {"federation": to_hex(lab.walk.federation.contract), "model_hash": to_hex(lab.walk.now.model)}
     known |= {"round_id": 3, "number": 3, "node": FLIPS, "update_id": LATE, "epoch_id": 0}
-    known |= {"code": "not-found", "name": "page.css"}
+    known |= {"code": "not-found", "name": "page.css", "result_id": "table1"}
     for path, methods in lab.home.get("/openapi.json").json()["paths"].items():
         if path == "/v1/federations/{federation}/events":  # a stream without end
             continue

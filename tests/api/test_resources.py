@@ -313,9 +313,9 @@ def test_payloads_are_not_served(served) -> None:
     payload = served.store.blobs.get(_bytes(digest))
     values = {"federation": served.path.rsplit("/", 1)[1], "round_id": "1", "node": "0", "epoch_id": "0"}
     values |= {"update_id": "0", "model_hash": digest, "code": "store", "ending": "csv"}
-    values |= {"number": "1", "name": "page.css"}
+    values |= {"number": "1", "name": "page.css", "result_id": "table1"}
     paths = served.client.get("/openapi.json").json()["paths"]
-    assert len(paths) == 61
+    assert len(paths) == 65
     for path in paths:
         if path.endswith("/events"):
             continue  # it never ends; what it tells is the audit trail

@@ -142,7 +142,7 @@ def test_a_column_that_the_federation_never_learnt_is_named_when_it_comes_late(a
 
 def test_the_example_on_the_first_page_runs_as_printed(tmp_path, monkeypatch):
     page = (Path(__file__).parents[2] / "README.md").read_text("utf-8")
-    risk, _, example = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
+    risk, *_, example = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     assert "simulate_risk" in risk  # tests/simulation/test_risk.py runs it
     daily(100).to_csv(tmp_path / "demand.csv", index=False)
     monkeypatch.chdir(tmp_path)

@@ -31,7 +31,8 @@ from ledgerfed.protocol.canonical import document_hash
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.totals import Answered
 
-VECTORS = json.loads((Path(__file__).parents[2] / "vectors" / "statistics.json").read_text("utf-8"))
+VECTORS = json.loads(Path(__file__).with_name("recorded_sums.json").read_text("utf-8"))
+"""Plans with the totals that generated sites once gave in floats, and what must follow from these."""
 CODEBOOK = (
     Variable("x", -(10**20), 7, skewed=True),
     Variable("time", 0, 9 * MILLION),
