@@ -87,6 +87,7 @@ def chosen(rows):
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_each_node_updates_and_forecasts_by_its_family_and_shows_it(start):
     lf.init("north.csv", target="visits")
     nodes, families = {"north": start(lf.up, directory="north", poll=0.2)}, {}

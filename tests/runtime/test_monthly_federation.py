@@ -28,6 +28,7 @@ def write_tables(months):
 
 
 @pytest.mark.integration
+@pytest.mark.slow
 def test_four_nodes_forecast_the_next_months_and_a_new_month_starts_a_round(
     start, stop, tmp_path, monkeypatch, capsys
 ):
