@@ -69,7 +69,7 @@ class Settings(Record):
 
         It chooses the scheme, and goes through `applied`.
         """
-        raise NotImplementedError
+        raise NotImplementedError(f"{type(self).__name__} must define `configuration`")
 
     def task_name(self, inputs: Settings | None = None) -> str:
         """Return the task that runs these settings, on the files of the task of `inputs` if given."""

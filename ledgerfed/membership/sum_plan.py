@@ -33,7 +33,7 @@ class SumSettings(Settings):
 
     def basis(self) -> bytes:
         """Return the plan as canonical JSON, such as `FixedPlan(...).to_bytes()`."""
-        raise NotImplementedError
+        raise NotImplementedError(f"{type(self).__name__} must define `basis`")
 
     def configuration(self, members: int, block_seconds: float) -> FederationConfig:
         """Return the configuration with stakes of size 1, which the founding replaces by the members' own."""
