@@ -94,6 +94,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "membership.table_options": {"compat.python.founding": "checked_source"},
     "models": {"models.family": "Iterated family_names"},
     "network": {"compat.python.network": "Fault deliver"},
+    "network.zenoh_transport": {"network.lanes": "ANSWERERS MAX_AT_ONCE"},
     "node": {
         "forecasting.training.local": "Reading",
         "forecasting.training.update": "TrainingContext UpdateMaker honest_update",

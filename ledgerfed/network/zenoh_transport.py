@@ -4,6 +4,7 @@ No node on the way is trusted, neither members nor relays. Rules:
 - every message, request and answer is signed with its sender's node key, and accepted once (`peer_tracker`);
 - messages are sent from a bounded queue, so that no link delays the node's own work;
 - at most MAX_AT_ONCE requests of a member are answered at the same time, and its unread messages are limited;
+- each study has a lane of its own, with these limits for itself (`lanes`);
 - all members are asked regularly to introduce themselves. Their answers show which are silent, how long each
   takes, and where each listens, so a node that knows one address finds the others;
 - a member that did not answer gets no more requests until it sends something.
@@ -14,30 +15,40 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Collection, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 from math import inf
 from typing import TYPE_CHECKING, Final, Self
 from urllib.parse import urlsplit
 
 import zenoh
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError, LedgerFedError, WaitTimeoutError
-from ledgerfed.network.envelope import EVERYONE, Counter, Envelope, Introduction, Kind, write_credentials
-from ledgerfed.network.in_process import (
-    MAX_MESSAGE_BYTES,
-    MAX_WAITING,
-    Inbox,
-    InProcessTransport,
-    Message,
-    Newest,
+from ledgerfed.errors import (
+    ConfigurationError,
+    ConflictError,
+    InvalidValueError,
+    LedgerFedError,
+    WaitTimeoutError,
 )
+from ledgerfed.network.envelope import (
+    EVERYONE,
+    Counter,
+    Envelope,
+    Introduction,
+    Kind,
+    read_credentials,
+    write_credentials,
+)
+from ledgerfed.network.in_process import Message
+from ledgerfed.network.lanes import OWN, Answerers, LaneEnd, SendQueue, lane_of, largest_on
 from ledgerfed.network.links import DYNAMIC, Links
+from ledgerfed.network.node_transport import NodeTransport
 from ledgerfed.network.peer import TLS, Peer, Signs, twin_at
 from ledgerfed.network.peer_tracker import HELLO_SECONDS, PeerStatus, PeerTracker
 from ledgerfed.network.wire import Plan, Wire
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
+from ledgerfed.released import keep_released
 
 if TYPE_CHECKING:
     from ledgerfed.network.pass_finder import PassFinder
@@ -52,13 +63,10 @@ MANY: Final = 50
 traffic of an idle node would grow with the number of members (ADR 31)."""
 SETTLE_SECONDS: Final = 0.15
 """The time until a new link can be used: zenoh computes routes after a tenth of a second."""
-MAX_AT_ONCE: Final = 4
-"""The most requests of one member that are answered at the same time; of all members, ANSWERERS."""
-ANSWERERS: Final = 16
 _ANSWER: Final = b"ledgerfed answer "
 
 
-class ZenohTransport(InProcessTransport):
+class ZenohTransport(NodeTransport):
     """The network of one node, which is the only peer in its process. Use it in a `with` statement.
 
     `peers` are all members by registry index, this node included; `session` are 32 random bytes, others in
@@ -80,8 +88,7 @@ class ZenohTransport(InProcessTransport):
     ) -> None:
         if not 0 <= index < len(peers):
             raise InvalidValueError(f"the federation has the members 0 to {len(peers) - 1}, not {index}")
-        super().__init__()
-        self.inbox, self.url = self._inboxes.setdefault(index, Inbox()), url
+        super().__init__(index, url)
         self._federation, self._index, self._signer, self._session = federation, index, signer, session
         self._listen = _listening(url, bind)
         self._links = links or Links()
@@ -89,12 +96,9 @@ class ZenohTransport(InProcessTransport):
         self._passes: PassFinder | None = None
         self._began, self._counter = time.monotonic(), Counter()
         self._peers = PeerTracker(federation, index, peers)
-        self.trouble: LedgerFedError | None = None
-        """The error for which this process should end: its key or its port is in use elsewhere."""
         self._closed, self._news, self._met = threading.Event(), threading.Event(), threading.Event()
-        self._places: dict[int, threading.Semaphore] = {}
-        self._pool = ThreadPoolExecutor(ANSWERERS, f"answers of {index}")
-        self._outbox, self._outgoing = Newest[Message](), threading.Condition()
+        self._answerers, self._outbox = Answerers(f"answers of {index}"), SendQueue()
+        self._lanes: dict[str, tuple[LaneEnd, Answerers]] = {}
         root = f"ledgerfed/{federation.chain_id}/{federation.contract.hex()}"
         self._wire = Wire(root, index, self._hear, self._news.set)
         self._wire.follow(self._plan())
@@ -112,12 +116,33 @@ class ZenohTransport(InProcessTransport):
         """Leave the network. Messages on their way may be lost."""
         self._closed.set()
         self._news.set()
-        with self._outgoing:
-            self._outgoing.notify()
+        self._outbox.close()
         for thread in self._threads:
             thread.join()
         self._wire.close()
-        self._pool.shutdown(cancel_futures=True)
+        self._answerers.close()
+        for lane in tuple(self._lanes):
+            self.close_lane(lane)
+
+    @property
+    def federation(self) -> Federation:
+        """The contract whose members these links connect."""
+        return self._federation
+
+    @property
+    def index(self) -> int:
+        """This node's registry index."""
+        return self._index
+
+    def open_lane(self, lane: str, end: LaneEnd) -> None:
+        """Hand what comes on a lane to `end` from now on; ConflictError: the lane is open already."""
+        if self._lanes.setdefault(lane, (end, Answerers(f"answers in {lane}")))[0] is not end:
+            raise ConflictError(f"{lane} runs on these links already; each study needs a contract of its own")
+
+    def close_lane(self, lane: str) -> None:
+        """Drop what comes on a lane from now on, and wait for its answers that have begun."""
+        if (opened := self._lanes.pop(lane, None)) is not None:
+            opened[1].close()
 
     def set_members(self, peers: Sequence[Peer]) -> None:
         """Set the members of a new epoch, by registry index: old keys become invalid."""
@@ -129,12 +154,6 @@ class ZenohTransport(InProcessTransport):
         self._met.wait(seconds)
         if self.trouble is not None:
             raise self.trouble
-
-    def wait(self, seconds: float) -> bool:
-        """Wait up to `seconds` for a message since the last call; return whether one has arrived."""
-        arrived = self.inbox.arrived.wait(seconds)
-        self.inbox.arrived.clear()
-        return arrived
 
     @property
     def peers(self) -> tuple[Peer, ...]:
@@ -153,10 +172,12 @@ class ZenohTransport(InProcessTransport):
 
     def publish(self, topic: str, sender: int, data: bytes) -> None:
         """Queue a message to every member and return at once; InvalidValueError: the data is too large."""
-        message = Message(topic, sender, data)
-        with self._outgoing:
-            self._outbox.keep(len(data), message, MAX_WAITING, 2 * MAX_MESSAGE_BYTES)
-            self._outgoing.notify()
+        del sender  # it is this node
+        if len(data) > (largest := largest_on(topic)):
+            raise InvalidValueError(
+                f"a message has at most {largest} bytes, got {len(data)}; publish its hash"
+            )
+        self._outbox.put(topic, data)
 
     def request(self, peer: int, protocol: str, data: bytes, _sender: int) -> bytes:
         """Ask one peer and return its answer; WaitTimeoutError: there is none, now or a moment ago."""
@@ -175,7 +196,7 @@ class ZenohTransport(InProcessTransport):
         credentials, digest = self._seal(Kind.REQUEST, protocol, peer, data)
         for reply in self._wire.get(peer, data, credentials, seconds, is_bulk=True):
             with suppress(LedgerFedError):
-                member, answer = self._authentic(reply, digest)
+                member, answer = self._authentic(reply, digest, protocol)
                 if member == peer:
                     return answer
         raise WaitTimeoutError(f"peer {peer} did not answer {protocol!r} in {seconds:g} s; ask another")
@@ -195,13 +216,8 @@ class ZenohTransport(InProcessTransport):
         return write_credentials(envelope, self._signer.sign_digest(digest)), digest
 
     def _send(self) -> None:
-        while True:
-            with self._outgoing:
-                self._outgoing.wait_for(lambda: self._outbox or self._closed.is_set())
-                if self._closed.is_set():
-                    return
-                _, message = self._outbox.popleft()
-            self._wire.put(message.data, self._seal(Kind.GOSSIP, message.topic, EVERYONE, message.data)[0])
+        for topic, data in iter(self._outbox.take, None):
+            self._wire.put(data, self._seal(Kind.GOSSIP, topic, EVERYONE, data)[0])
 
     def _ask(self, receiver: int, protocol: str, data: bytes) -> Iterator[tuple[int, bytes]]:
         """Yield (peer, answer) as answers arrive, until all have come or the time-out is over."""
@@ -209,16 +225,16 @@ class ZenohTransport(InProcessTransport):
         asked, seconds = time.monotonic(), min(self._peers.answer_timeout(receiver), REQUEST_SECONDS)
         for reply in self._wire.get(receiver, data, credentials, seconds):
             with suppress(LedgerFedError):
-                yield self._authentic(reply, digest)
+                yield self._authentic(reply, digest, protocol)
         in_time = time.monotonic() - asked < seconds
         self._peers.note_answers(receiver, in_time=in_time)
         if not in_time:
             self._greet(receiver)  # who was only slow is heard again at once
 
-    def _authentic(self, reply: zenoh.Reply, digest: bytes) -> tuple[int, bytes]:
+    def _authentic(self, reply: zenoh.Reply, digest: bytes, protocol: str) -> tuple[int, bytes]:
         """Return sender and content of an answer; LedgerFedError: no member has signed it."""
         sample = reply.ok
-        if sample is None or sample.attachment is None or len(sample.payload) > MAX_MESSAGE_BYTES:
+        if sample is None or sample.attachment is None or len(sample.payload) > largest_on(protocol):
             raise InvalidValueError("no answer")
         answer = sample.payload.to_bytes()
         signature = sample.attachment.to_bytes()
@@ -228,6 +244,8 @@ class ZenohTransport(InProcessTransport):
 
     def _hear(self, heard: zenoh.Sample | zenoh.Query) -> None:
         """Process a message or request, later if its sender's session is unknown."""
+        if self._is_for_another_study(heard):
+            return
         with suppress(LedgerFedError):
             before = self._peers.peers  # if a key is replaced meanwhile, its word is not its successor's
             envelope, data = self._peers.open(heard.attachment, heard.payload)
@@ -235,18 +253,45 @@ class ZenohTransport(InProcessTransport):
             if not self._peers.accept(envelope, len(data), lambda: self._take(heard, envelope, data, key)):
                 self._greet(envelope.sender)
 
+    def _is_for_another_study(self, heard: zenoh.Sample | zenoh.Query) -> bool:
+        """Return whether an envelope names a lane that is not open here; its signature is not checked."""
+        with suppress(InvalidValueError):  # `PeerTracker.open` judges it
+            envelope, _ = read_credentials(b"" if heard.attachment is None else heard.attachment.to_bytes())
+            lane = lane_of(envelope.topic)
+            return lane != OWN and lane not in self._lanes
+        return False
+
     def _take(self, heard: zenoh.Sample | zenoh.Query, envelope: Envelope, data: bytes, key: bytes) -> None:
         """Do what a message is for. zenoh ends a request without an answer when nobody refers to it."""
-        if isinstance(heard, zenoh.Sample):
+        if lane_of(envelope.topic) != OWN:
+            self._take_on_lane(heard, envelope, data, key)
+        elif isinstance(heard, zenoh.Sample):
             if envelope.kind is Kind.GOSSIP:
                 self._deliver(Message(envelope.topic, envelope.sender, data, key))
         elif envelope.kind is Kind.HELLO:
             self._reply(heard, envelope, self._introduction(int.from_bytes(data, "big") / 1000))
         elif envelope.kind is Kind.REQUEST:
-            places = self._places.setdefault(envelope.sender, threading.Semaphore(MAX_AT_ONCE))
-            if places.acquire(blocking=False):
-                answering = self._pool.submit(self._answer, heard, envelope, data)
-                answering.add_done_callback(lambda _: places.release())
+            self._answerers.submit(envelope.sender, partial(self._answer, heard, envelope, data))
+
+    def _take_on_lane(
+        self, heard: zenoh.Sample | zenoh.Query, envelope: Envelope, data: bytes, key: bytes
+    ) -> None:
+        opened = self._lanes.get(envelope.topic)
+        if opened is None or not opened[0].admits(key):
+            return
+        end, answerers = opened
+
+        def answer(query: zenoh.Query) -> None:
+            with suppress(LedgerFedError):
+                found = end.answer(key, data, is_to_all=envelope.receiver == EVERYONE)
+                if found is not None:
+                    self._reply(query, envelope, found)
+
+        if isinstance(heard, zenoh.Sample):
+            if envelope.kind is Kind.GOSSIP:
+                end.deliver(key, data)
+        elif envelope.kind is Kind.REQUEST:
+            answerers.submit(envelope.sender, partial(answer, heard))
 
     def _answer(self, query: zenoh.Query, envelope: Envelope, data: bytes) -> None:
         with suppress(LedgerFedError):
@@ -275,7 +320,7 @@ class ZenohTransport(InProcessTransport):
 
         def meet(reply: zenoh.Reply) -> None:
             with suppress(LedgerFedError):
-                index, answer = self._authentic(reply, digest)
+                index, answer = self._authentic(reply, digest, "hello")
                 said, now = Introduction.from_bytes(answer), time.monotonic()
                 if index != self._index:
                     if self._peers.meet(index, said, now - asked):
@@ -352,3 +397,6 @@ def _listening(url: str | None, bind: str | None) -> str | None:
 
 def _answer_digest(question: bytes, answer: bytes) -> bytes:
     return keccak(_ANSWER + question + keccak(answer))
+
+
+keep_released(__name__)

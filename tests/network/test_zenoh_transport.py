@@ -29,10 +29,11 @@ from ledgerfed.network.envelope import (
     write_credentials,
 )
 from ledgerfed.network.in_process import MAX_WAITING
+from ledgerfed.network.lanes import MAX_AT_ONCE
 from ledgerfed.network.peer_tracker import MAX_A_SECOND
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.network.wire import Plan, Wire
-from ledgerfed.network.zenoh_transport import MAX_AT_ONCE, ZenohTransport
+from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
 

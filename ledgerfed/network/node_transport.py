@@ -1,0 +1,48 @@
+"""What a running node asks of its network besides messages: who the members are, and who is there."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Sequence
+
+from ledgerfed.errors import LedgerFedError
+from ledgerfed.network.in_process import Inbox, InProcessTransport
+from ledgerfed.network.peer import Peer
+from ledgerfed.network.peer_tracker import PeerStatus
+
+
+class NodeTransport(InProcessTransport, ABC):
+    """The network of the one member `index`: a consortium's links, or a study's share of them.
+
+    Others can connect to this node at `url`; None: it only connects to others.
+    """
+
+    trouble: LedgerFedError | None = None
+    """The error for which this process should end: its key or its port is in use elsewhere."""
+
+    def __init__(self, index: int, url: str | None) -> None:
+        super().__init__()
+        self.inbox, self.url = self._inboxes.setdefault(index, Inbox()), url
+
+    def wait(self, seconds: float) -> bool:
+        """Wait up to `seconds` for a message since the last call; return whether one has arrived."""
+        arrived = self.inbox.arrived.wait(seconds)
+        self.inbox.arrived.clear()
+        return arrived
+
+    @abstractmethod
+    def set_members(self, peers: Sequence[Peer]) -> None:
+        """Set the members of a new epoch, by registry index: old keys become invalid."""
+
+    @abstractmethod
+    def require_sound(self, seconds: float = 0) -> None:
+        """Wait up to `seconds` until another node has answered, and raise `trouble` if there is any."""
+
+    @property
+    @abstractmethod
+    def peers(self) -> tuple[Peer, ...]:
+        """All members by registry index, with the URLs and passes that they have told."""
+
+    @abstractmethod
+    def sights(self) -> tuple[PeerStatus, ...]:
+        """Return the status of the other members, by registry index."""
