@@ -4,7 +4,8 @@ Rules:
 - a message is accepted if a member has signed it for this node, and once (`envelope`);
 - at most MAX_A_SECOND messages per sender are accepted in a second, a large one counts as several. Further
   ones in that second are dropped unread. Those of other sessions than the accepted one are counted apart:
-  anybody can send old ones again, and would use up what the sender may send now;
+  anybody can send old ones again, and would use up what the sender may send now. So are those of each
+  study (`lanes`);
 - messages of an unknown session wait until their sender has been asked about it;
 - if two processes use one key at the same time, only messages of the one that started first are accepted;
 - a member's address is taken from that member alone, and changed at most once in MOVE_SECONDS: a member that
@@ -16,7 +17,7 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from math import inf
@@ -33,7 +34,8 @@ from ledgerfed.network.envelope import (
     require_authentic,
     require_known,
 )
-from ledgerfed.network.in_process import MAX_MESSAGE_BYTES, Newest
+from ledgerfed.network.in_process import Newest
+from ledgerfed.network.lanes import lane_of, largest_on
 from ledgerfed.network.peer import Peer
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
@@ -61,7 +63,8 @@ class _Known:
 
     `heard` is the session whose messages are accepted, `before` the previous one. The process of `heard`
     started at `began`, and has answered a question sent at `asked`. `held` are messages of other sessions.
-    In the second `second` the member has sent `said` messages: of other sessions, and of `heard`.
+    In the second `second` the member has sent `said` messages, counted by lane and by whether they are of
+    `heard`.
     """
 
     heard: SeenMessages | None = None
@@ -72,7 +75,7 @@ class _Known:
     greeted: float = -inf
     moved: float = -inf
     second: int = 0
-    said: list[int] = field(default_factory=lambda: [0, 0])
+    said: Counter[tuple[str, bool]] = field(default_factory=Counter)
     last: float = -inf
     delay: float | None = None
     identity: str = ""
@@ -126,7 +129,7 @@ class PeerTracker:
 
         LedgerFedError: it is malformed, not its sender's, was accepted before, or exceeds the sender's limit.
         """
-        if attachment is None or payload is None or len(payload) > MAX_MESSAGE_BYTES:
+        if attachment is None or payload is None:
             raise InvalidValueError("no message")
         credentials = attachment.to_bytes()
         try:
@@ -136,6 +139,8 @@ class PeerTracker:
                 _log.warning("%s", error)
             raise
         envelope, signature = read_credentials(credentials)
+        if len(payload) > largest_on(envelope.topic):
+            raise InvalidValueError("the message is too large")
         if envelope.sender >= len(self.peers):
             raise VerificationError("the sender is no member")
         known, second = self._of(envelope.sender), int(time.monotonic())
@@ -144,13 +149,14 @@ class PeerTracker:
         if heard is not None and is_heard and not heard.is_new(envelope.counter):
             raise ConflictError("the message was accepted before")
         if known.second != second:
-            known.second, known.said = second, [0, 0]
-        if known.said[is_heard] >= MAX_A_SECOND:
+            known.second, known.said = second, Counter()
+        counted = lane_of(envelope.topic), is_heard
+        if known.said[counted] >= MAX_A_SECOND:
             raise ConflictError("the sender exceeds its limit of messages")
         members = tuple(peer.address for peer in self.peers)
         own = EVERYONE if envelope.kind is Kind.HELLO else self._index  # a twin of this node may ask, too
         require_authentic(envelope, signature, self._federation, members, own)
-        known.said[is_heard] += 1 + len(payload) // PART_BYTES
+        known.said[counted] += 1 + len(payload) // PART_BYTES
         data: bytes = payload.to_bytes()
         if keccak(data) != envelope.data:
             raise VerificationError("the data does not have the hash in the envelope")
