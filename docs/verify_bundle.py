@@ -329,6 +329,15 @@ def faults_of(committee):
     return (len(committee) - 1) // 3
 
 
+def degree_of(committee):
+    """Return the degree of a sharing: f, but two or three holders are all needed."""
+    return faults_of(committee) or len(committee) - 1
+
+
+def is_unanimous(config):
+    return config.get("rules") == 7 and len(config["committee"]) in (2, 3)
+
+
 def enough(who, entitled, needed):
     """Whether so many different members are among those who are entitled. Every count is made here."""
     return len({*who} & {*entitled}) >= needed
@@ -1050,7 +1059,8 @@ class Network:
             verdict["index"]: verdict["weight"] for verdict in manifest["verdicts"] if verdict["weight"]
         }
         rule, n, step = manifest["aggregation"]["rule"], len(weights), self.basis["shard_size"]
-        same(f"the rule of round {manifest['round']}", rule, config["aggregation"]["rule"])
+        due = "mean" if is_unanimous(config) and rule == "mean" and n <= 2 else config["aggregation"]["rule"]
+        same(f"the rule of round {manifest['round']}", rule, due)
         trim = {"median": (n - 1) // 2, "trimmed-mean": max(n >= 3, (n - 1) // 3)}.get(rule)
 
         def move(column):
@@ -1118,9 +1128,9 @@ def opens(values, terms):
     return not points or keys.pubkey_tweak_mul_sum(points, factors) is None
 
 
-def equations_of(terms, blocks, faults, member, public):
+def equations_of(terms, blocks, degree, member, public):
     """Return a member's commitments, and the three equations of its proof as arguments of `opens`."""
-    committed, proof = public[: 33 * (faults + 1)], public[33 * (faults + 1) :]
+    committed, proof = public[: 33 * (degree + 1)], public[33 * (degree + 1) :]
     statement, commitments = shake(32, "statement", terms, words(member), committed), chunks(committed, 33)
     return commitments, bound_equations(statement, blocks, member, commitments, proof)
 
@@ -1185,7 +1195,7 @@ def check_roster(turn, evidence, roster, terms, home):
     for member in opened["roster"]:
         receipts = [item["index"] for item in evidence["reveals"] if item["scores"][member] == ONE]
         need(
-            enough(receipts, committee, faults + 1),
+            enough(receipts, committee, degree_of(committee) + 1),
             f"member {member} is on {what} with {len(receipts)} receipts",
         )
     signers = [vote["index"] for vote in opened["votes"]]
@@ -1230,7 +1240,7 @@ def check_sum(turn, config, blocks, evidence, openings, blobs, home, own_blocks=
     In repeated sums, members prove their `own_blocks`, and in a test their `claims` of nearness, by index.
     """
     opened, committee, at = evidence["opened"], turn["committee"], f"round {turn['number']}"
-    context, faults = batch_context(turn, home), faults_of(committee)
+    context, degree = batch_context(turn, home), degree_of(committee)
     terms = named_terms(context, len(committee), blocks)
     roster = H(b"\x02LF1O" + b"".join(words(i, openings[i]["update_hash"]) for i in opened["roster"]))
     check_roster(turn, evidence, roster, terms, home)
@@ -1244,7 +1254,7 @@ def check_sum(turn, config, blocks, evidence, openings, blobs, home, own_blocks=
         has_cases = own_blocks or openings[member]["n_samples"] >= config["privacy"]["min_cases"]
         need(has_cases, f"member {member} has too few cases")
         bounds = own_blocks[member] if own_blocks else blocks
-        own, more = equations_of(named_terms(context, len(committee), bounds), bounds, faults, member, public)
+        own, more = equations_of(named_terms(context, len(committee), bounds), bounds, degree, member, public)
         commitments, equations = [*commitments, own], equations + more
     need(all_hold(equations), f"a member on the roster of {at} has a false proof")
     total, blinding = opened["total"], number(opened["blinding"])
@@ -1657,7 +1667,7 @@ def noisy_task(config, base):
         max(4, b - a) for a, b in zip([0, *knots], [*knots[1:], *(2 * k for k in knots[-1:])], strict=False)
     ]
     weights += [U // 2] * len(knots) + [U // (2 if done else 2 * span) for span in spans]
-    honest = config["min_updates"] - faults_of(config["committee"])
+    honest = config["min_updates"] - max(1, faults_of(config["committee"]))
     sigma = isqrt(privacy["noise"]["scale"] ** 2 // honest) + 1
 
     def advance(total, cases):
@@ -1956,7 +1966,7 @@ def check_stakes(configs):
         sizes, holders = roster_sizes(config), len(config["committee"])
         need(min(sizes) >= 0 and max(sizes) <= 1 << 20, f"the sizes {sizes} are out of range")
         same("min_updates of a fixed roster", config["min_updates"], sum(map(bool, sizes)))
-        need(4 <= holders <= 13, f"the scheme sum has no committee of {holders}")
+        need(2 <= holders <= 13, f"the scheme sum has no committee of {holders}")
     for before, after in pairwise(config["roster"] for config in configs):
         joined = [stake | {"size": 0} for stake in after[len(before) :]]
         need(len(after) >= len(before), "an epoch shortens the roster")
@@ -2651,10 +2661,14 @@ def reputation_root(rows, results, depth):
 def check_outcome(turn, config, evidence, manifest, openings, blobs, home):
     """Check what follows from the verdicts of a round: medians, the root of reputations, and the model."""
     verdicts, end, results = manifest["verdicts"], turn["end"], []
+    if is_unanimous(config):
+        same("who revealed scores", [item["index"] for item in evidence["reveals"]], config["committee"])
     for index, verdict in enumerate(verdicts):
         heard, score = verdict["heard"], verdict["score"]
         said = {item["scores"][index] for item in evidence["reveals"] if item["index"] != index}
         need({*heard} <= said - NOT_SCORED, f"nobody revealed these scores of member {index}")
+        if heard and is_unanimous(config):
+            same(f"the score that counts for member {index}", heard, [max(said - NOT_SCORED)])
         same(f"the median for member {index}", score, sorted(heard)[(len(heard) - 1) // 2] if heard else None)
         numbers = b"".join(value.to_bytes(4, "big", signed=True) for value in heard)
         results.append(H(b"\x02LF1M" + score.to_bytes(32, "big", signed=True) + numbers) if heard else EMPTY)
@@ -2714,6 +2728,14 @@ def from_hex(option, text):
         f"--{option} is not in hexadecimal: {text[:70]!r}",
     )
     return bytes.fromhex(value)
+
+
+def check_holders(config):
+    """Check that two or three holders have rules 7, and that no sum of theirs is smaller than they are."""
+    holders = len(config["committee"])
+    if "privacy" in config and holders < 4:
+        need(is_unanimous(config), f"secure sums have no committee of {holders} under these rules")
+        need(config["min_updates"] >= (2 if "roster" in config else holders), "a sum has too few members")
 
 
 def kind_of_rounds(config):
@@ -2816,10 +2838,15 @@ def verify(path, genesis="", block="", code="", transcript=""):
         yield "PASS", f"a quorum, not the owner, signed {decided} changes of epoch or owner"
     same("the configuration", H(files["config.json"]), first["config_hash"])
     base, configs, documents = first["model"], {}, {first["config_hash"]: files["config.json"], **blobs}
+    kept, was_small = config, False
     for name, *seats in epochs:
+        was_small = was_small or len(seats[0]) in (2, 3)
         if name in documents:
             configs[name] = now = document(documents[name])
-            same("what no epoch changes", *([one.get(key) for key in FIXED] for one in (now, config)))
+            if was_small and now.get("rules") == 7:
+                kept = config | {"rules": 7}
+            same("what no epoch changes", *([one.get(key) for key in FIXED] for one in (now, kept)))
+            check_holders(now)
             same("the committee of an epoch", [now["committee"], now["min_updates"]], seats)
     if task == "plans":
         check_stakes([configs[name] for name, *_ in epochs if name in configs])

@@ -21,6 +21,7 @@ from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import RISK
 
 PLACES: Final = 13
@@ -229,6 +230,8 @@ def _of_members(config: FederationConfig) -> Iterator[Claim]:
     if config.network is not None:
         data += ", with the agreed code, and put no backdoor into its update"
     yield Claim(Standing.UNCHECKABLE, "data", data)
+    if said := caveats(config):
+        yield Claim(Standing.UNCHECKABLE, "few members", f"that every member was honest; {'; '.join(said)}")
     yield Claim(Standing.UNCHECKABLE, "names", "who stands behind a key, and that the model suits a purpose")
 
 

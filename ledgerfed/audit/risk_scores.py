@@ -153,7 +153,8 @@ def _moved(
     mended = replace(given, evidence=replace(given.evidence, reveals=reveals))
     weights = weigh_scorers(mended, private=False)
     for verdict in verdicts:
-        if verdict.reason in (Reason.ADMITTED, Reason.CONTRADICTS, Reason.UNSCORED):
+        is_of_a_pair = verdict.admitted and verdict.score is None
+        if verdict.reason in (Reason.ADMITTED, Reason.CONTRADICTS, Reason.UNSCORED) and not is_of_a_pair:
             counted = counted_scores(mended, weights, verdict.index)
             median = lower_median(counted) if counted else None
             if not _is_near(*(GATED if score is None else score for score in (median, verdict.score))):

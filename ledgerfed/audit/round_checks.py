@@ -27,7 +27,6 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.model import GlobalModel, decode_model
-from ledgerfed.protocol.quorum import honest_majority
 from ledgerfed.protocol.transition import Dispute, Force, Scores, Transition
 from ledgerfed.protocol.versions import NEWEST_CONTRACT, Contract, rules_of
 from ledgerfed.replay.events import Certified, Disputed, LedgerEvent, Scored, Sealed
@@ -110,7 +109,7 @@ def check_reveals(config: FederationConfig, documents: RoundDocuments) -> int:
     """Check that every score reveal matches its commitment, and that there are enough; return how many."""
     evidence = documents.evidence
     require_reveals(config, evidence)
-    enough, revealed = honest_majority(config.committee), [reveal.index for reveal in evidence.reveals]
+    enough, revealed = config.enough_reveals, [reveal.index for reveal in evidence.reveals]
     if not enough.is_met(revealed):
         raise VerificationError(f"{enough.count(revealed)} score reveals, {enough.needed} are needed")
     return enough.count(revealed)

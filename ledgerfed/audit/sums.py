@@ -14,6 +14,7 @@ from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.noise_budget import LIMITS, Budget, budget_of
 from ledgerfed.protocol.privacy import SECURE_SUM
+from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import STATISTICS
 from ledgerfed.replay import FederationState
 from ledgerfed.replay.epochs import Epoch
@@ -166,6 +167,8 @@ class SumFigures:
     def promise(self) -> str:
         """Who could read an update, under the newest configuration."""
         holders, faults, least = len(self.config.committee), self.config.faults, self.config.min_updates
+        if said := caveats(self.config):
+            return f"Others learn each sum, which only all {holders} holders can open. But {said[-1]}."
         members = f"at least {least}" if self.config.plan is None else f"all {least}"
         return (
             f"Others learn each sum and who is in it. Any {faults + 1} of the {holders} holders in "

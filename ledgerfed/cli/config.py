@@ -270,6 +270,7 @@ def shown_address(address: bytes) -> str | None:
 
 def _lines(config: FederationConfig) -> list[str]:
     from ledgerfed.membership.secure_settings import promises
+    from ledgerfed.protocol.small_federation import caveats
 
     windows = config.windows
     lines = [f"hash         0x{config.hash().hex()}"]
@@ -287,6 +288,7 @@ def _lines(config: FederationConfig) -> list[str]:
         f"windows      {windows.commit} blocks to commit, {windows.score} to score, "
         f"{windows.certify} to sign",
         *_labelled("privacy", promises(config)),
+        *_labelled("few members", caveats(config)),
     ]
     if not config.has_sums:
         lines.append(f"aggregation  {config.aggregation.rule}")

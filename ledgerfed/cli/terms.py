@@ -40,12 +40,14 @@ def terms(
     from ledgerfed.membership.consent import TermsFile
     from ledgerfed.membership.secure_settings import promises
     from ledgerfed.membership.terms import MemberTerms
+    from ledgerfed.protocol.small_federation import caveats
 
     config = require_founded(directory).config
     consent = TermsFile(directory).read()
     accepted = consent.terms or MemberTerms.of(config)
     lines = [
         f"privacy is {'; '.join(promises(config))}",
+        *caveats(config),
         *(f"accepted: {term}" for term in accepted.in_words()),
         *(f"{offer.what} {offer.remedy}" for offer in consent.offers),
     ]

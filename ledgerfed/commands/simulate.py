@@ -90,7 +90,7 @@ def simulate(
 ) -> Simulation:
     """Return a federation of the series of `df`, after it has trained together.
 
-    With fewer than four members, which make no federation, each series is forecast by a model of its own.
+    With one member, which makes no federation, each series is forecast by a model of its own.
     Args:
         df: a pandas, polars or pyarrow frame with one row per series and time (`tables.dataframe` has the
             rules).

@@ -1,7 +1,8 @@
 """Decides a round: a pure function in integers from evidence to outcome.
 
 Rules:
-- with fewer than 2f + 1 score reveals the round aborts;
+- with fewer than 2f + 1 score reveals the round aborts. Two or three validators must all reveal: a proposer
+  could else leave the others' scores out, and have them charged for it;
 - V3 an update counts as available when f + 1 reveals hold it;
 - the scheme judges the updates that pass the gates V1-V6, weighs them and makes the model
   (`consensus.scheme`);
@@ -28,7 +29,6 @@ from ledgerfed.consensus.scores import scorers, validated, weigh_scorers
 from ledgerfed.consensus.summed_round import conclude, open_sum, verified_sum
 from ledgerfed.errors import InvalidValueError, RoundAbortedError, VerificationError
 from ledgerfed.protocol.manifest import Outcome, Scorer
-from ledgerfed.protocol.quorum import honest_majority
 from ledgerfed.protocol.reputation import Reputation
 
 
@@ -40,7 +40,7 @@ def decide(given: RoundInput) -> Outcome:
             the integers of the model.
         VerificationError: the evidence holds a false sum, or one where updates are open.
     """
-    enough = honest_majority(given.config.committee)
+    enough = given.config.enough_reveals
     revealed = [one.index for one in given.evidence.reveals]
     if not enough.is_met(revealed):
         raise RoundAbortedError(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sized
 from dataclasses import dataclass, field
 from functools import cached_property
 
@@ -17,7 +17,7 @@ from ledgerfed.protocol.manifest import Drift, Manifest, Reason, Verdict
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.newton import Fit
 from ledgerfed.protocol.payload import update_hash
-from ledgerfed.protocol.quorum import Threshold, at_least
+from ledgerfed.protocol.quorum import PAIR, Threshold, at_least
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.rule import Aggregation
 from ledgerfed.protocol.update import AnyUpdate
@@ -100,6 +100,13 @@ class RoundInput:
         for digest, payload in self.payloads.items():
             if update_hash(payload) != digest:
                 raise InvalidValueError(f"the payload 0x{digest.hex()} does not hash to its name")
+
+    def is_pair(self, updates: Sized) -> bool:
+        """Return whether these are two updates before a committee of two or three.
+
+        Nothing shows which of two is the unusual one, so neither is judged or weighed by the other.
+        """
+        return self.config.is_unanimous and len(updates) == PAIR
 
     def staleness(self, base_model: bytes) -> int | None:
         """Return how many models `base_model` is older than the round's; None if it may not be used."""

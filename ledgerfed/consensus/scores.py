@@ -10,6 +10,8 @@ Rules:
 - the f scorers with the most weight must hold less than half of the total. Otherwise every scorer not under
   suspicion gets weight 1; failing that, every scorer does. If that fails too, the three are tried again with
   the author's own reveal added to the total, though its score does not count;
+- in a committee of two or three, only the best score of an update counts, so that of three members no single
+  one can lower another's weight;
 - a validator's deviation is the mean over updates of how much farther its score lies from the median than
   SPREADS times the lower median of all such distances, or than the scheme's leeway if that is more.
 
@@ -76,6 +78,8 @@ def counted_scores(given: RoundInput, scorer_weights: ScorerWeights, index: int)
     Empty if there are too few.
     """
     said, most = scores_of(given, index), given.config.faults
+    if given.config.is_unanimous:
+        return (max(said.values()),) if said else ()
     for own in (0, int(has_revealed(given, index))):
         for level in scorer_weights.levels():
             chosen = {j: level[j] for j in said}
@@ -90,6 +94,8 @@ def scorers(
     """Return the judgement on each committee member as a scorer, by ascending index."""
     medians = {v.index: v.score for v in verdicts if v.score is not None}
     spreads = {k: _spread([*scores_of(given, k).values()], median) for k, median in medians.items()}
+    if given.config.is_unanimous:  # of two scores, nothing shows which one deviates
+        leeway = 2 * ONE
     allowed = {k: max(leeway, SPREADS * spread) for k, spread in spreads.items()}
     return tuple(_scorer(given, scorer_weights, index, medians, allowed) for index in given.config.committee)
 

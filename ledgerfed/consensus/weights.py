@@ -7,6 +7,7 @@ A scheme's decision multiplies them with the share that the scores leave. Rules:
   reputation, so a federation whose members all lost their influence could not recover;
 - V7 an update is an outlier when its whitened distance from the centre exceeds `outlier_factor` times the
   weighted median distance (a median below 1.0 counts as 1.0);
+- neither update of a pair (`RoundInput.is_pair`) is an outlier, or is damped;
 - claimed information and claimed samples count only up to a multiple of their weighted median (threat N16);
 - the weight of an admitted update is cap * influence * discount for an outdated base model * damping with its
   distance from the centre; another aggregation rule puts its own weights in the place of the damping.
@@ -76,6 +77,8 @@ def standings(given: RoundInput, survivors: Sequence[Candidate]) -> Mapping[int,
     )
     distances = {c.index: given.space.distance(information_of(c), centre) for c in ordered}
     median = max(ONE, weighted_median([distances[c.index] for c in voters], heard))
+    if given.is_pair(survivors):
+        median = max(median, *distances.values())
     limit = median * given.config.gates.outlier_factor >> 16
     found = {}
     for c in ordered:

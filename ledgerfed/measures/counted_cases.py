@@ -72,7 +72,7 @@ def _of_verdict(verdict: Verdict, most: float) -> MemberCases:
     """Return a member's cases; with more than `most`, it is large."""
     if verdict.reason is Reason.ABSENT:
         return MemberCases(verdict.index, sent=0, counted=0.0, reasons=(SENT_NOTHING,))
-    measures, score = dict(verdict.measures), verdict.score or 0
+    measures, score = dict(verdict.measures), ONE if verdict.score is None else verdict.score
     sent, reasons = measures.get("samples"), [] if verdict.admitted else [verdict.reason.words]
     is_large = (sent or 0) > most
     if verdict.admitted and verdict.weight < score:

@@ -22,7 +22,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.document import Document, Record
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash, MemberIndex, Signature
-from ledgerfed.protocol.quorum import one_honest
+from ledgerfed.protocol.quorum import corroborated, one_honest
 from ledgerfed.protocol.typed_data import typed_digest
 
 BULLETIN: Final = f"{ASIDE}bulletin"
@@ -111,7 +111,7 @@ def with_peer(file: FederationFile, index: int, peer: Peer) -> FederationFile:
 
 
 def agreed_on(file: FederationFile, told: Mapping[int, Bulletin]) -> Bulletin | None:
-    """Return a bulletin of the newest epoch on which f + 1 validators of the file agree, or None.
+    """Return a bulletin of the newest epoch on which f + 1 validators agree, or two of three; or None.
 
     It is for who has no chain to ask, as a relay. `told` are the newest bulletins by their senders' index.
     """
@@ -120,5 +120,5 @@ def agreed_on(file: FederationFile, told: Mapping[int, Bulletin]) -> Bulletin | 
         for sender, said in told.items()
         if sender in file.config.committee and said.file.federation == file.federation
     }
-    newest = max(one_honest(file.config.committee).agreed(epochs.items()), default=None)
+    newest = max(corroborated(file.config.committee).agreed(epochs.items()), default=None)
     return next((told[sender] for sender, epoch in epochs.items() if epoch == newest), None)

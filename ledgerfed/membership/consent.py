@@ -21,7 +21,6 @@ from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.files import write_whole
-from ledgerfed.membership.defaults import hostile_bound
 from ledgerfed.membership.invitation import fingerprint
 from ledgerfed.membership.owner_limits import last_agreed, seating
 from ledgerfed.membership.terms import MemberTerms, weakened
@@ -30,6 +29,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.hashing import Hash
+from ledgerfed.protocol.privacy import readers_among
 from ledgerfed.replay.epochs import Epoch
 from ledgerfed.store.lock import locked
 
@@ -104,7 +104,7 @@ class Consent(Record):
         elif agreed is epoch:
             changes = weakened(self.terms, terms)
         else:
-            readers = hostile_bound(len(agreed.committee)) + 1
+            readers = readers_among(len(agreed.committee), agreed.min_updates)
             before = replace(terms, min_members=agreed.min_updates, readers=readers)
             changes = weakened(self.terms.stricter(before), terms)
         changes += _newcomers(agreed, epoch)

@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import Final
 
 from ledgerfed.protocol.configuration import Gates, Windows
-from ledgerfed.protocol.quorum import faults_among
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT, PAIR, faults_among
 from ledgerfed.protocol.reputation import Evidence
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.versions import RULES_7
 from ledgerfed.released import keep_released
 
 MAX_COMMITTEE: Final = 13
@@ -52,6 +53,16 @@ EARNED: Final = Evidence(6 * ONE, ONE)
 def fewest_updates(committee: int) -> int:
     """Return how many updates a round needs with so many committee members."""
     return max(3, 2 * hostile_bound(committee) + 1)
+
+
+def updates_among(members: int, usual: int) -> int:
+    """Return how many open updates a round needs: the `usual` number, but two among two or three members."""
+    return PAIR if PAIR <= members < FEWEST_TOLERANT else usual
+
+
+def rules_among(members: int) -> int | None:
+    """Return the rules that a configuration must name for so many members; None if any will do."""
+    return RULES_7.version if PAIR <= members < FEWEST_TOLERANT else None
 
 
 def hostile_bound(committee: int) -> int:

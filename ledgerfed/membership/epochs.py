@@ -4,6 +4,7 @@ Rules:
 - the first 13 members form the committee, with the thresholds of a new federation of their number;
 - with secure sums, up to seven members are all holders. Among more the committee keeps its size, and the
   least number of members in a sum never falls by itself;
+- two or three members name rules 7, and keep them if more join. Their secure sums have all of them;
 - under the scheme `sum` stakes follow `membership.stakes`, and f stays below half the members in a sum;
 - a committee that was picked by hand stays when a member joins, and gates that were set by hand always do;
 - a name belongs to a place in the registry: a new key keeps it, and so does a place that was left;
@@ -16,9 +17,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import Final
 
 from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError
-from ledgerfed.membership.defaults import MAX_COMMITTEE
+from ledgerfed.membership.defaults import MAX_COMMITTEE, rules_among
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.secure_defaults import HOLDERS
 from ledgerfed.membership.stakes import stakes_among, with_roster
@@ -27,14 +29,17 @@ from ledgerfed.network import Peer
 from ledgerfed.protocol.change import VACANT, Change
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.privacy import FEWEST_HOLDERS
-from ledgerfed.protocol.quorum import faults_among
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT, PAIR, faults_among
 from ledgerfed.released import keep_released
+
+_INVITE: Final = "let another one join first (`ledgerfed invite`)"
 
 
 def resized(config: FederationConfig, members: Sequence[bytes]) -> FederationConfig:
     """Return the configuration with committee and thresholds for these addresses by registry index."""
     present = _present(members)
     committee = present[: _seats(config, len(present))]
+    config = replace(config, rules=config.rules or rules_among(len(present)))
     if config.roster:
         stakes = stakes_among(config, members)
         return with_roster(config, stakes, committee[: _most_seats(sum(stake.size > 0 for stake in stakes))])
@@ -91,43 +96,45 @@ def without_place(file: FederationFile, index: int) -> FederationFile:
     """Return the file without the member at a registry index; ConflictError: too few would be left."""
     members = [VACANT if place == index else address for place, address in enumerate(file.addresses)]
     staying = len(_present(members))
+    if staying < PAIR:
+        raise ConflictError(f"one member would be left, and a federation has {PAIR} at least; {_INVITE}")
     if file.config.roster:
-        _require_roster_goes_on(staying, len({*file.config.summands} - {index}))
+        _require_roster_goes_on(len({*file.config.summands} - {index}))
         return as_registered(file, members, resized(file.config, members))
-    if file.config.privacy is not None:
+    needs_a_spare = staying >= FEWEST_TOLERANT
+    if file.config.privacy is not None and needs_a_spare:
         _require_sums_go_on(staying, file.config.min_updates)
-    config = resized(file.config, members) if staying > 1 else file.config
-    if staying <= config.min_updates:
+    config = resized(file.config, members)
+    if staying < (needed := config.min_updates + needs_a_spare):
         raise ConflictError(
-            f"{staying} members would be left, and a round needs more than {config.min_updates}; let another "
-            "one join first (`ledgerfed invite`)"
+            f"{staying} members would be left, and a round needs more than {needed - 1}; {_INVITE}"
         )
     return as_registered(file, members, config)
 
 
-def _require_roster_goes_on(staying: int, summands: int) -> None:
-    if staying < FEWEST_HOLDERS:
+def _require_roster_goes_on(summands: int) -> None:
+    if summands < PAIR:
         raise ConflictError(
-            f"{staying} members would be left, and the committee needs {FEWEST_HOLDERS}; let another one "
-            "join first (`ledgerfed invite`)"
-        )
-    if summands < (least := 2 * faults_among(FEWEST_HOLDERS) + 1):
-        raise ConflictError(
-            f"{summands} members with rows would be left, and a sum needs {least}; later members bring no "
-            "rows, so found a new federation"
+            f"one member with rows would be left, and a sum needs {PAIR}; later members bring no rows, so "
+            "found a new federation"
         )
 
 
 def _require_sums_go_on(staying: int, least: int) -> None:
-    remedy = "let another one join first (`ledgerfed invite`)"
-    if staying < FEWEST_HOLDERS:
-        raise ConflictError(
-            f"{staying} members would be left, and secure sums need {FEWEST_HOLDERS} holders; {remedy}"
-        )
     if staying <= least:
         raise ConflictError(
-            f"{staying} members would be left, and a sum needs {least} and one to spare; {remedy}, or agree "
+            f"{staying} members would be left, and a sum needs {least} and one to spare; {_INVITE}, or agree "
             "on smaller sums: lower min_updates with `ledgerfed config propose`"
+        )
+
+
+def require_holders(file: FederationFile) -> None:
+    """Raise InvalidValueError if two or three holders would open sums that lack a member's update."""
+    config, members = file.config, len(_present(file.addresses))
+    holders = len(config.committee)
+    if config.privacy is not None and not config.roster and holders < min(members, FEWEST_TOLERANT):
+        raise InvalidValueError(
+            f"it has {holders} holders, and {members} members need {min(members, FEWEST_TOLERANT)}"
         )
 
 

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from typing import ClassVar, Final
 
 from ledgerfed.errors import ConflictError, InvalidValueError
-from ledgerfed.membership.epochs import change_to, with_new_key, with_newcomer, without_place
+from ledgerfed.membership.epochs import change_to, require_holders, with_new_key, with_newcomer, without_place
 from ledgerfed.membership.federation_file import FederationFile, is_name
 from ledgerfed.membership.invitation import fingerprint
 from ledgerfed.membership.owner_limits import needs_quorum
@@ -160,6 +160,7 @@ class Amendment(Record):
         if self.file.federation != file.federation:
             raise InvalidValueError("it is for another federation")
         file.config.require_successor(self.file.config)
+        require_holders(self.file)
         return self.file
 
 

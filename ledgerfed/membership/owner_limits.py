@@ -3,7 +3,8 @@
 The contract lets it. But with keys of its own as holders or in a roster, with holders of its choice, or with
 fewer of either, it could read updates. So commands ask for a quorum's votes, and after an epoch that had none
 each member sends nothing until its operator accepts (`membership.consent`). Only other holders need no vote:
-that is how a federation which has lost its quorum goes on.
+that is how a federation which has lost its quorum goes on. Two or three members lose it with any key, so
+their owner needs no vote to remove or replace one either.
 """
 
 from __future__ import annotations
@@ -23,8 +24,10 @@ from ledgerfed.replay.epochs import Epoch
 
 def needs_quorum(before: FederationFile, after: FederationFile) -> bool:
     """Return whether only a quorum may lead from one federation file to the next."""
-    is_secure = before.config.privacy is not None
-    return is_secure and _weakens(before.addresses, before.config, after.addresses, after.config)
+    has_lost_a_key = before.config.is_unanimous and bool({*before.addresses} - {*after.addresses, VACANT})
+    if before.config.privacy is None or has_lost_a_key:
+        return False
+    return _weakens(before.addresses, before.config, after.addresses, after.config)
 
 
 def seating(epoch: Epoch) -> bytes:

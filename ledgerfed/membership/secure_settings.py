@@ -9,12 +9,12 @@ from typing import Any, ClassVar, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.disclosure import DISCLOSURES
-from ledgerfed.membership.secure_defaults import HOLDERS, with_holders, with_privacy
+from ledgerfed.membership.secure_defaults import HOLDERS, fewest_summands, with_holders, with_privacy
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record, field_names
 from ledgerfed.protocol.noise_budget import budget_of
 from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MODES, MOST_HOLDERS, OPEN, SECURE_SUM, SecureSum
-from ledgerfed.protocol.quorum import faults_among
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT
 
 AUTO: Final = "auto"
 PRICE: Final = "a verified update is then only proved to be bounded, and a poisoner is limited but not named"
@@ -30,7 +30,7 @@ _NUMBER: Final = r"[0-9]+(\.[0-9]*)?([eE][-+]?[0-9]+)?"
 OF_RISK: Final = ("batches", "cases", "patients", "epsilon", "delta")
 _LIMITS: Final = {
     "holders": (FEWEST_HOLDERS, MOST_HOLDERS),
-    "min_members": (3, 1024),
+    "min_members": (FEWEST_HOLDERS, 1024),
     "min_cases": (1, 1 << 30),
     "batches": (1, 64),
     "cases": (1, 1 << 30),
@@ -93,10 +93,12 @@ class SecureSettings(Record):
         holders = self.holders or min(members, HOLDERS)
         if holders > members:
             raise InvalidValueError(f"holders is {holders}, and there are {members} members; lower it")
-        faults = faults_among(holders)
-        if self.min_members is not None and not 2 * faults < self.min_members <= members:
+        if holders < (needed := min(members, FEWEST_TOLERANT)):
+            raise InvalidValueError(f"holders is {holders}, and {members} members need {needed}; raise it")
+        fewest = fewest_summands(holders)
+        if self.min_members is not None and not fewest <= self.min_members <= members:
             raise InvalidValueError(
-                f"with {holders} holders among {members} members, min_members is from {2 * faults + 1} to "
+                f"with {holders} holders among {members} members, min_members is from {fewest} to "
                 f"{members}, got {self.min_members}"
             )
 
@@ -138,7 +140,7 @@ def promises(config: FederationConfig) -> Iterator[str]:
         yield f"{OPEN}: the other members, and whoever holds an audit bundle, read each member's update"
         yield from disclosure.when_open(config)
         return
-    holders, least, faults = len(config.committee), config.min_updates, config.faults
+    least = config.min_updates
     budget, summed = budget_of(config), f"the sum of {least} or more members' updates"
     cases = f"{config.privacy.min_cases} or more {disclosure.cases}"
     if config.roster:
@@ -148,11 +150,7 @@ def promises(config: FederationConfig) -> Iterator[str]:
     else:
         learned = f", and {summed}"
     yield f"{SECURE_SUM}: no update is published. Others learn who took part{learned}"
-    yield (
-        f"any {faults + 1} of the {holders} holders together can read every update; {faults} can narrow a "
-        f"sum down to {least - faults} other members"
-        + ("" if holders >= HOLDERS else f". For data about people, have {HOLDERS} holders or more")
-    )
+    yield _about_holders(config)
     if config.has_descent:
         yield (
             f"a fit uses the same {disclosure.cases} in {config.privacy.steps} steps, whose gradients have a "
@@ -163,6 +161,17 @@ def promises(config: FederationConfig) -> Iterator[str]:
         yield budget.promise.removesuffix(".")
 
 
+def _about_holders(config: FederationConfig) -> str:
+    holders, faults = len(config.committee), config.faults
+    if config.is_unanimous:
+        return f"only all {holders} holders together can open a sum"
+    return (
+        f"any {faults + 1} of the {holders} holders together can read every update; {faults} can narrow a "
+        f"sum down to {config.min_updates - faults} other members"
+        + ("" if holders >= HOLDERS else f". For data about people, have {HOLDERS} holders or more")
+    )
+
+
 def hides_less(config: FederationConfig, than: FederationConfig) -> bool:
     """Return whether one configuration breaks a promise that another one makes."""
     if than.privacy is None or config.privacy is None:
@@ -170,7 +179,7 @@ def hides_less(config: FederationConfig, than: FederationConfig) -> bool:
     opens_information = than.has_descent and not config.has_descent and config.privacy.noise is None
     return (
         opens_information
-        or config.faults < than.faults
+        or config.readers < than.readers
         or config.min_updates < than.min_updates
         or config.privacy.min_cases < than.privacy.min_cases
         or than.privacy.noise not in (None, config.privacy.noise)

@@ -17,13 +17,14 @@ from ledgerfed.network.links import DEGREE, FULL, Links
 from ledgerfed.protocol.configuration import FederationConfig, Windows
 from ledgerfed.protocol.document import Record, field_names, plain, without_unset
 from ledgerfed.protocol.hashing import require_range
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT
 from ledgerfed.protocol.task import IMPLIED, TaskId, task_in_settings
 from ledgerfed.protocol.versions import RULES_7
 from ledgerfed.released import keep_released
 from ledgerfed.tables.source import Source
 
-FEWEST_MEMBERS: Final = 4
-"""A committee of four tolerates one faulty member; a smaller one tolerates none."""
+FEWEST_MEMBERS: Final = 2
+"""Two or three tolerate no faulty member (`protocol.small_federation`)."""
 MOST_MEMBERS: Final = 1024
 """The contract's limit."""
 MOST_FOUNDERS: Final = 200
@@ -105,7 +106,7 @@ class Settings(Record):
         if not FEWEST_MEMBERS <= self.members <= MOST_FOUNDERS:
             raise InvalidValueError(
                 f"a federation is founded with {FEWEST_MEMBERS} to {MOST_FOUNDERS} members, got "
-                f"{self.members}; with fewer, nobody can tell which one is faulty, and more can join later"
+                f"{self.members}; the founder counts as one, and more can join later"
             )
         require_range("most", self.most, FEWEST_MEMBERS, MOST_MEMBERS)
         if self.privacy is not None:
@@ -114,10 +115,15 @@ class Settings(Record):
     def in_force(self, config: FederationConfig, members: int) -> Self:
         """Return the decisions with the privacy of a founded federation, which has so many members now."""
         if config.privacy is None:
-            return replace(self, privacy=None)
+            return self.when_open(members)
         members = min(members, MOST_FOUNDERS)
         privacy = SecureSettings.in_force(config, config.privacy, members)
         return replace(self, privacy=privacy, members=members)
+
+    def when_open(self, members: int) -> Self:
+        """Return the decisions without privacy; their `members` follow if these are or were two or three."""
+        is_small = min(members, self.members) < FEWEST_TOLERANT
+        return replace(self, privacy=None, members=min(members, MOST_FOUNDERS) if is_small else self.members)
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object; earlier releases refuse the key `privacy`, so only secure sums have it."""

@@ -58,8 +58,8 @@ class SumSettings(Settings):
 
     def in_force(self, config: FederationConfig, members: int) -> Self:
         if config.privacy is None:
-            return replace(self, privacy=None)
-        privacy = SecureSettings(holders=len(config.committee))
+            return self.when_open(members)
+        privacy = SecureSettings(holders=None if config.is_unanimous else len(config.committee))
         return replace(self, privacy=privacy, members=min(members, MOST_FOUNDERS))
 
 

@@ -16,10 +16,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
-from ledgerfed.membership.defaults import fewest_updates, hostile_bound
+from ledgerfed.membership.defaults import fewest_updates, hostile_bound, updates_among
 from ledgerfed.membership.founder_file import Chosen, FounderFile, Lines, privacy_lines, setting_lines
+from ledgerfed.membership.secure_defaults import fewest_summands
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT
 from ledgerfed.protocol.task import BUILT_IN, task_in_settings
 
 if TYPE_CHECKING:
@@ -70,11 +72,11 @@ class TaskSettings(ABC):
 
         Members vote for the hash of the result, so it must follow from the arguments alone.
         """
-        del members, places
+        del places
         faults = hostile_bound(len(committee))
         if config.privacy is not None:
-            return replace(config, committee=committee, min_updates=max(config.min_updates, 2 * faults + 1))
-        fewest = self.fewest_updates(len(committee))
+            return _with_holders(config, committee)
+        fewest = updates_among(members, self.fewest_updates(len(committee)))
         aggregation = replace(config.aggregation, hostile=min(faults, (fewest - 1) // 2))
         min_updates = max(fewest, aggregation.least_updates)
         return replace(config, committee=committee, min_updates=min_updates, aggregation=aggregation)
@@ -87,6 +89,15 @@ class TaskSettings(ABC):
         """Return the command or function that gives a member its results."""
         del config
         return "ledgerfed.open"
+
+
+def _with_holders(config: FederationConfig, committee: tuple[int, ...]) -> FederationConfig:
+    """Return hidden updates' configuration with other holders; only two or three get smaller sums."""
+    fewest = fewest_summands(len(committee))
+    if len(committee) >= FEWEST_TOLERANT:
+        return replace(config, committee=committee, min_updates=max(config.min_updates, fewest))
+    aggregation = replace(config.aggregation, hostile=0)
+    return replace(config, committee=committee, min_updates=fewest, aggregation=aggregation)
 
 
 @cache

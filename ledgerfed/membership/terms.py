@@ -36,7 +36,7 @@ _LATER: Final = ("min_cell", "rows_per_column")
 class MemberTerms(Record):
     """What a configuration promises a member; 0 or None where its scheme or privacy mode has no such term.
 
-    Any `readers` holders together can read a hidden update. `noise` is that of differential privacy.
+    Any `readers` others together can read a hidden update. `noise` is that of differential privacy.
     Neighbours see the member's model `gossip_steps` times a round.
     """
 
@@ -66,7 +66,7 @@ class MemberTerms(Record):
         found: dict[str, Any] = dict(DISCLOSURES[config.exchange].terms(config))
         if config.privacy is not None:
             found |= {"min_cases": config.privacy.min_cases, "noise": config.privacy.noise}
-            found |= {"min_members": config.min_updates, "readers": config.faults + 1}
+            found |= {"min_members": config.min_updates, "readers": config.readers}
         return cls(**found)
 
     def stricter(self, other: MemberTerms) -> MemberTerms:

@@ -8,6 +8,7 @@ from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.node.history import History
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import EMPTY, to_hex
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT, PAIR
 from ledgerfed.replay import FederationState
 
 
@@ -48,8 +49,9 @@ def followed(before: FederationConfig, after: FederationConfig, view: Federation
 
     ConfigurationError: it changes what is fixed since `before`, or contradicts what the contract enforces.
     """
+    was_small = any(PAIR <= len(epoch.committee) < FEWEST_TOLERANT for epoch in view.epochs)
     try:
-        before.require_successor(after, view.contract)
+        before.require_successor(after, view.contract, was_small=was_small)
     except InvalidValueError as error:
         more = "; ".join(weakened(MemberTerms.of(before), MemberTerms.of(after)))
         raise ConfigurationError(

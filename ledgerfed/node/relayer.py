@@ -31,7 +31,7 @@ from ledgerfed.node.validator import Validator
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.evidence import RoundEvidence, SignedLeaf
 from ledgerfed.protocol.manifest import certified_transcript
-from ledgerfed.protocol.quorum import at_least, honest_majority, quorum
+from ledgerfed.protocol.quorum import at_least, quorum
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 
 if TYPE_CHECKING:
@@ -275,7 +275,7 @@ class Relayer:
         if not (revealed and notebook.sealed and held <= notebook.openings.keys()):
             self._listener.ask_validators()
         known = notebook.scored is not None and notebook.sealed is not None
-        can_decide = honest_majority(self._chain.config.committee).is_met(notebook.reveals)
+        can_decide = self._chain.config.enough_reveals.is_met(notebook.reveals)
         return notebook.evidence() if known and can_decide else None
 
     def _send_certificate(self) -> None:

@@ -167,10 +167,10 @@ class Trainer:
 
     def _is_seal_real(self) -> bool:
         """Return whether other members confirm the seal and that nobody can commit any more."""
-        if self._witnesses.confirm(self._chain.view.sealed_transcript):
+        if self._witnesses.confirm_seal():
             return True
         if not self._timing.should_wait(eighths=1):
-            self._witnesses.warn("the update stays closed")
+            self._witnesses.warn("the update stays closed", self._witnesses.of_seal().needed)
         return False
 
     def _force(self, seal: Sealed, leaf: bytes) -> None:

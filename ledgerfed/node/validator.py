@@ -2,7 +2,8 @@
 
 Rules:
 - scores are committed before any is revealed (threat V1); a validator whose task has too few data gives
-  none. Receipts for shares have nothing to copy, and are published with their commitment;
+  none, and in a committee of two or three commits to that. Receipts for shares have nothing to copy, and
+  are published with their commitment;
 - while fewer than a quorum of validators are here, no scores can be anchored, so a validator goes on waiting
   for missing updates, but only until the last eighth of the window (threat N6);
 - one certificate per scored transcript; its evidence is in the journal before the signature leaves, so after
@@ -20,6 +21,7 @@ Rules:
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ledgerfed.consensus import authenticate, decide, scheme_of
@@ -42,7 +44,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Outcome, certified_transcript
 from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.quorum import one_honest, quorum
-from ledgerfed.protocol.score import ScoreVector
+from ledgerfed.protocol.score import ScoreVector, abstention
 from ledgerfed.protocol.typed_data import certificate_digest
 
 if TYPE_CHECKING:
@@ -124,10 +126,12 @@ class Validator:
         if self._chain.head < view.end or self._inbox.notebook.sealed is None:
             return
         try:
-            if not self._task.may_score() or self._awaits_updates():
+            abstains = not self._task.may_score()
+            if (abstains and not self._must_answer()) or self._awaits_updates():
                 return
+            score = partial(self._score, abstains=abstains)
             fragment = RoundEvidence.from_bytes(
-                self._signing.remembered(SCORES, view.sealed_transcript, self._score)
+                self._signing.remembered(SCORES, view.sealed_transcript, score)
             )
         except NotFoundError as error:  # the model or other input has not arrived; the trainer goes on
             self._reporter.note("wait", str(error))
@@ -151,6 +155,14 @@ class Validator:
         if self._certified is not None:
             self._publish_signature(self._certified)
 
+    def _must_answer(self) -> bool:
+        """Return whether the round needs this validator's commitment even without scores in it.
+
+        Under secure sums a task only waits for its shares, and then gives receipts.
+        """
+        config = self._chain.config
+        return config.is_unanimous and not config.has_sums
+
     def _awaits_updates(self) -> bool:
         if self._pacing is not None:
             return self._pacing.awaits_updates(self._held())
@@ -161,12 +173,15 @@ class Validator:
         openings = self._inbox.notebook.openings
         return frozenset(index for index, opening in openings.items() if self._fetcher.holds(opening))
 
-    def _score(self) -> bytes:
+    def _score(self, *, abstains: bool = False) -> bytes:
         view = self._chain.view
         evidence = self._inbox.notebook.evidence()
         indices = self._held()
         held = {o.update_hash for o in evidence.openings if o.index in indices}
-        scores = self._task.scores(self._chain.index, self._fetcher.round_input(evidence, held), indices)
+        if abstains:
+            scores = abstention(self._chain.config.capacity, indices)
+        else:
+            scores = self._task.scores(self._chain.index, self._fetcher.round_input(evidence, held), indices)
         vector = ScoreVector(view.round, self._chain.index, scores, self._signing.secret_salt("scores"))
         commitment = vector.commitment(view.federation)
         signed = self._signing.signed(SignedScoreCommitment(self._chain.index, commitment, UNSIGNED))

@@ -9,6 +9,7 @@ Rules:
   when the force window is over, and the one with which the next epoch begins, before it does;
 - the validators that count are those of the last epoch that was confirmed, whatever the endpoint lists. The
   journal records which epochs were. At first they are those listed in a federation file;
+- of three validators, both others confirm a seal. One confirms an epoch, which may replace the other;
 - a report counts for the key that made it, and not for a key that replaces it;
 - a node that was away when an epoch began asks its peers for the transcript that they see now
   (`node.recovery`). If too few of its validators are left, their signatures under the transcript with which
@@ -32,7 +33,7 @@ from ledgerfed.node.reporting import Reporter
 from ledgerfed.node.signing import Signing
 from ledgerfed.node.timing import Timing
 from ledgerfed.protocol.hashing import EMPTY
-from ledgerfed.protocol.quorum import one_honest, quorum
+from ledgerfed.protocol.quorum import Threshold, one_honest, quorum
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.protocol.transition import EpochOpening
 from ledgerfed.replay import FederationState
@@ -130,6 +131,16 @@ class Witnesses:
         """Return whether enough validators have published this transcript as final."""
         return self.missing(self.seeing(transcript)) == 0
 
+    def confirm_seal(self) -> bool:
+        """Return whether enough validators have published this round's sealed set as final."""
+        return self.of_seal().is_met(self.seeing(self._chain.view.sealed_transcript))
+
+    def of_seal(self) -> Threshold[int]:
+        """Return the threshold of other validators that must confirm a seal."""
+        others = frozenset(self._last_confirmed().committee) - {self._chain.index}
+        needs_all = self._chain.config.is_unanimous and self._last_confirmed() == self._chain.view.epoch
+        return Threshold(others, len(others) if needs_all else self.missing(()))
+
     def seeing(self, transcript: bytes) -> set[int]:
         """Return the validators that have published this transcript as final."""
         keys = {key for key, heard in self._heard.items() if transcript in heard}
@@ -171,15 +182,15 @@ class Witnesses:
         kept = {index: last.members[index] for index in last.committee if index != own}
         return tuple(kept.get(index, address) for index, address in enumerate(self._chain.view.members))
 
-    def warn(self, what_waits: str) -> None:
+    def warn(self, what_waits: str, needed: int | None = None) -> None:
         """Report once a round what waits until more validators confirm the chain, and the remedy."""
         remedy, own = "name another chain endpoint with --rpc", shown_url(self._ledger.endpoint)
         if self._last_confirmed() != self._chain.view.epoch:
             remedy += ", or the federation file of now with --next if most validators were lost"
         self._reporter.note(
             "unconfirmed",
-            f"{what_waits} until {self.missing(())} other validators see the same as this node. Unless they "
-            f"are away, {own} shows another history than theirs: {remedy}",
+            f"{what_waits} until {needed or self.missing(())} other validators see the same as this node. "
+            f"Unless they are away, {own} shows another history than theirs: {remedy}",
             self._chain.view.opened_at,
         )
 

@@ -32,8 +32,16 @@ from ledgerfed.protocol.network_basis import MAX_VALUES, NetworkBasis, Training,
 from ledgerfed.protocol.payload import INFORMATION, MAX_WIDTH
 from ledgerfed.protocol.predecessor import Predecessor
 from ledgerfed.protocol.predictions import PREDICTIONS
-from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MOST_HOLDERS, SecureSum
-from ledgerfed.protocol.quorum import faults_among, quorum_among
+from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MOST_HOLDERS, SecureSum, readers_among
+from ledgerfed.protocol.quorum import (
+    FEWEST_TOLERANT,
+    PAIR,
+    Threshold,
+    faults_among,
+    honest_majority,
+    quorum,
+    quorum_among,
+)
 from ledgerfed.protocol.reputation import Reputation
 from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
 from ledgerfed.protocol.rule import BY_COORDINATE, NETWORK_RULES, Aggregation
@@ -303,6 +311,20 @@ class FederationConfig(Document):
         require_range("the theta_scale of a fit by descent", self.theta_scale, 0, FINEST_SCALE)
         require_range("the depth of a fit by descent", self.depth, 0, DEEPEST)
 
+    def _require_all_in_a_sum(self) -> None:
+        holders = len(self.committee)
+        if not self.is_unanimous:
+            raise InvalidValueError(
+                f"secure sums need a committee of {FEWEST_TOLERANT} to {MOST_HOLDERS} members, got "
+                f"{holders}; a smaller one names rules {RULES_7.version}"
+            )
+        least = PAIR if self.roster else holders  # a fixed roster is summed whole; later holders have no rows
+        if self.min_updates < least:
+            raise InvalidValueError(
+                f"with {holders} holders, a secure sum needs {least} updates; min_updates is "
+                f"{self.min_updates}"
+            )
+
     def _require_holders(self) -> None:
         if self.exchange not in (Exchange.INFORMATION, Exchange.NEWTON, Exchange.SUM):
             raise InvalidValueError(f"secure sums are for forecasts and risk models, not for {self.exchange}")
@@ -318,6 +340,8 @@ class FederationConfig(Document):
                 f"secure sums need a committee of {FEWEST_HOLDERS} to {MOST_HOLDERS} members, got "
                 f"{len(self.committee)}"
             )
+        if len(self.committee) < FEWEST_TOLERANT:
+            self._require_all_in_a_sum()
         if self.min_updates <= 2 * self.faults:
             raise InvalidValueError(
                 f"with a committee of {len(self.committee)}, a secure sum needs {2 * self.faults + 1} "
@@ -429,17 +453,46 @@ class FederationConfig(Document):
         """q: the number of validators that must sign, floor(2C / 3) + 1."""
         return quorum_among(len(self.committee))
 
-    def require_successor(self, after: FederationConfig, contract: Contract = NEWEST_CONTRACT) -> None:
+    @property
+    def is_unanimous(self) -> bool:
+        """Whether the committee has two or three members, under rules that know such committees.
+
+        All of them then score, hold shares and sign (docs/protocol.md, "Two or three members").
+        """
+        return PAIR <= len(self.committee) < FEWEST_TOLERANT and rules_of(self).knows_small_committees
+
+    @property
+    def enough_reveals(self) -> Threshold[int]:
+        """The threshold of validators whose scores a decision needs: 2f + 1, but all of two or three."""
+        return quorum(self.committee) if self.is_unanimous else honest_majority(self.committee)
+
+    @property
+    def conspirators(self) -> int:
+        """The members of a sum against whom its promises hold: f, and one at least."""
+        return max(1, self.faults)
+
+    @property
+    def readers(self) -> int:
+        """The fewest others who can together read a member's hidden update."""
+        return readers_among(len(self.committee), self.min_updates)
+
+    def require_successor(
+        self, after: FederationConfig, contract: Contract = NEWEST_CONTRACT, *, was_small: bool = False
+    ) -> None:
         """Check that an epoch may replace this configuration by `after`.
+
+        The rules stay, but a committee that shrinks to two or three takes those that know it. `was_small`
+        says that an epoch between the two may have done so.
 
         Raises:
             InvalidValueError: `after` changes a value that the contract or the present model fixes, or
                 introduces another way to weigh updates, which only networks and the first contract allow, or
                 changes the roster otherwise than by sizes of 0.
         """
+        takes_new_rules = was_small or (self.rules is None and after.is_unanimous)
         for name in _FIXED:
             old, new = getattr(self, name), getattr(after, name)
-            if old != new:
+            if old != new and not (name == "rules" and takes_new_rules):
                 raise InvalidValueError(f"an epoch cannot change {name}; it is {old!r}, proposed is {new!r}")
         require_later_roster(self.roster, after.roster)
         before, now = self.aggregation, after.aggregation

@@ -3,7 +3,8 @@
 Rules:
 - two cohorts are neighbours if one has a patient, with all its cases, that the other lacks;
 - a patient changes one sum, ever, by a vector of integers whose norm is at most SENSITIVITY;
-- any `min_updates` - f members together add noise with a standard deviation of `scale` to each number.
+- any `min_updates` - f members together add noise with a standard deviation of `scale` to each number. Here
+  f is at least 1, since a member knows its own noise: each of two members adds all of it.
 """
 
 from __future__ import annotations

@@ -48,7 +48,7 @@ class Budget:
 
 def honest_members(config: FederationConfig) -> int:
     """Return how many members on the smallest roster are sure to add noise."""
-    return config.min_updates - config.faults
+    return config.min_updates - config.conspirators
 
 
 def budget_of(config: FederationConfig, sums: int = 0) -> Budget | None:
@@ -56,4 +56,4 @@ def budget_of(config: FederationConfig, sums: int = 0) -> Budget | None:
     if config.privacy is None or (noise := config.privacy.noise) is None:
         return None
     spent = (noise.epsilon, noise.delta) if sums else ("0", "0")
-    return Budget(noise.epsilon, noise.delta, *spent, honest_members(config), config.faults)
+    return Budget(noise.epsilon, noise.delta, *spent, honest_members(config), config.conspirators)

@@ -8,16 +8,30 @@ from typing import Annotated, Any, ClassVar, Final, Self
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.document import Record, unset, without_unset
 from ledgerfed.protocol.noise import Noise
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT, faults_among
 from ledgerfed.protocol.sums import Signed
 
 OPEN: Final = "open"
 SECURE_SUM: Final = "secure-sum"
 MODES: Final = (OPEN, SECURE_SUM)
 """The values of the founder's setting `privacy`."""
-FEWEST_HOLDERS: Final = 4
+FEWEST_HOLDERS: Final = 2
 MOST_HOLDERS: Final = 13
 """The roster is chosen among all sets of 2f + 1 holders; of 13 there are 715."""
 _OPTIONAL: Final = ("noise", "steps")
+
+
+def sharing_threshold(holders: int) -> int:
+    """Return how many holders' shares open a secret: f + 1, but all of two or three, where f is 0."""
+    return holders if holders < FEWEST_TOLERANT else faults_among(holders) + 1
+
+
+def readers_among(holders: int, summands: int) -> int:
+    """Return the fewest others who can together read a hidden update, in a sum of so many members.
+
+    They pool their shares, or subtract their own updates from the sum.
+    """
+    return min(sharing_threshold(holders), summands - 1)
 
 
 @dataclass(frozen=True, slots=True)

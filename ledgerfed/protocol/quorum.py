@@ -6,6 +6,8 @@ Rules:
 - only those count who are entitled to, such as the committee of the epoch;
 - of a committee of C, f = floor((C - 1) / 3) may be faulty. So f + 1 include an honest one, the honest are
   the majority of 2f + 1, and two quorums of floor(2C / 3) + 1 have an honest one in common;
+- a committee of two or three has f = 0, and its quorum is everybody. Where one member's word could harm
+  another of three, two are asked for all the same. One of a pair has nobody else to ask;
 - a threshold follows from the number of seats, and stays when members lose their right to count.
 
 A member is a registry index, a seat or an address. The caller checks that it has said what it is counted for.
@@ -17,10 +19,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass
-from typing import Generic, TypeVar
+from typing import Final, Generic, TypeVar
 
 Member = TypeVar("Member", bound=Hashable)
 Said = TypeVar("Said", bound=Hashable)
+PAIR: Final = 2
+FEWEST_TOLERANT: Final = 4
+"""The smallest committee that tolerates a faulty member."""
 
 
 def faults_among(seats: int) -> int:
@@ -81,6 +86,11 @@ def quorum(committee: Collection[Member]) -> Threshold[Member]:
 def one_honest(committee: Collection[Member]) -> Threshold[Member]:
     """Return the threshold of f + 1 of a committee."""
     return at_least(faults_among(len(committee)) + 1, committee)
+
+
+def corroborated(committee: Collection[Member]) -> Threshold[Member]:
+    """Return the threshold of f + 1 of a committee, but of two in a committee of three."""
+    return at_least(max(faults_among(len(committee)) + 1, min(PAIR, len(committee) - 1)), committee)
 
 
 def honest_majority(committee: Collection[Member]) -> Threshold[Member]:

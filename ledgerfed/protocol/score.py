@@ -8,7 +8,7 @@ by a deterministic gate, so not scored). A vector therefore also shows which upd
 from __future__ import annotations
 
 import struct
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Annotated
 
@@ -71,6 +71,11 @@ def weighted_median(values: Sequence[int], weights: Sequence[int]) -> int:
         if weight and 2 * below >= total:
             return value
     raise InvalidValueError("the median of values without weight does not exist")
+
+
+def abstention(capacity: int, held: Collection[int]) -> tuple[int, ...]:
+    """Return the score vector of a validator that holds these updates and scores none."""
+    return tuple(GATED if index in held else NOT_HELD for index in range(capacity))
 
 
 def lower_median(values: Sequence[int]) -> int:

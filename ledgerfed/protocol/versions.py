@@ -87,6 +87,8 @@ class Rules:
     `counts_large_sites`: a member of a risk federation may count with all its cases; otherwise at most as
     much as two usual members. `marks_columns`: a Newton step may carry marks of its columns, and a member
     without a ridge leaves out its few cases with a rare value; otherwise such a step is undecodable.
+    `knows_small_committees`: a committee of two or three has rules of its own
+    (`FederationConfig.is_unanimous`); otherwise it has those of any other, with f = 0, and opens no sums.
     """
 
     version: int
@@ -94,6 +96,7 @@ class Rules:
     voids_scores: bool
     counts_large_sites: bool = False
     marks_columns: bool = False
+    knows_small_committees: bool = False
 
 
 RULES_1: Final = Rules(1, influence_grows=False, voids_scores=False)
@@ -107,7 +110,12 @@ RULES_5: Final = Rules(5, influence_grows=True, voids_scores=True)
 RULES_6: Final = Rules(6, influence_grows=True, voids_scores=True)
 """Rules 5 with the network task."""
 RULES_7: Final = Rules(
-    7, influence_grows=True, voids_scores=True, counts_large_sites=True, marks_columns=True
+    7,
+    influence_grows=True,
+    voids_scores=True,
+    counts_large_sites=True,
+    marks_columns=True,
+    knows_small_committees=True,
 )
 """For a configuration of any task that names them (`FederationConfig.rules`)."""
 

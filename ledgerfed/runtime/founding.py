@@ -27,6 +27,7 @@ from ledgerfed.membership.defaults import (
     THETA_SCALE,
     WINDOWS,
     fewest_updates,
+    updates_among,
 )
 from ledgerfed.membership.federation_file import (
     FOUNDED,
@@ -47,7 +48,7 @@ from ledgerfed.protocol.reputation import Reputation, reputation_tree
 from ledgerfed.protocol.totals import Stake
 from ledgerfed.runtime.chain.access import chain_host
 from ledgerfed.runtime.control import Pause
-from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.progress import Reporter, tell_caveats
 from ledgerfed.runtime.storage.directory import (
     NODE_PORT,
     own_signer,
@@ -98,6 +99,7 @@ def found(
     contract = f"0x{made.federation.contract.hex()}"
     said = f"founded {config.name!r} with {len(members)} members: contract {contract}"
     tell("founded", said, contract=contract, gas=made.transaction.gas_used)
+    tell_caveats(tell, config)
     if config.roster:
         tell("sizes", f"the members' sizes are {sizes_in_words(config, file.names)}")
 
@@ -117,7 +119,7 @@ def trial_payload(members: int) -> bytes:
         width=2,
         depth=max(1, (members - 1).bit_length()),
         committee=tuple(range(committee)),
-        min_updates=fewest_updates(committee),
+        min_updates=updates_among(members, fewest_updates(committee)),
         windows=WINDOWS,
         gates=GATES,
         genesis_reputation=Reputation(EARNED, EARNED),

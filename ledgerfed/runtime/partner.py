@@ -32,7 +32,7 @@ from ledgerfed.protocol.totals import Stake
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.node_setup import Run
-from ledgerfed.runtime.progress import Reporter, tell_privacy
+from ledgerfed.runtime.progress import Reporter, tell_caveats, tell_privacy
 from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import (
     BLOCK_SECONDS,
@@ -133,6 +133,7 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     promised = _promised(welcome)
     _require_as_invited(invitation, promised)
     tell_privacy(tell, promised)
+    tell_caveats(tell, promised)
     task = task_for(promised)
     require_table_spared(home, partner.source.place, *partner.modalities.values(), task=task)
     site = _newcomers_site(home, partner, tell)
@@ -151,6 +152,7 @@ def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     tell("key", f"tell the member who invited you that your key is {shown}", key=shown)
     welcome, file = _await_seat(ask_to_join, invitation.founder, control)
     require_as_shown(promised, file.config)
+    tell_caveats(tell, file.config)  # said only if it differs from what was promised
     if stake is not None:
         _require_stake(stake, file, signer.address, tell)
     TermsFile(home).join(MemberTerms.of(promised).stricter(MemberTerms.of(file.config)))

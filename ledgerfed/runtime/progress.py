@@ -78,6 +78,14 @@ def tell_privacy(tell: Reporter, config: FederationConfig) -> None:
     tell.once("privacy", f"privacy is {'; '.join(promises(config))}", privacy=mode_of(config.privacy))
 
 
+def tell_caveats(tell: Reporter, config: FederationConfig) -> None:
+    """Say what two or three members cannot count on; called when one founds or joins, or they get fewer."""
+    from ledgerfed.protocol.small_federation import caveats
+
+    if said := caveats(config):
+        tell.once("few members", "; and ".join(said), committee=len(config.committee))
+
+
 def round_in_words(manifest: Manifest, names: Mapping[int, str]) -> Iterator[str]:
     """Yield how many members trained together in a round, and who did not and why."""
     admitted = [verdict for verdict in manifest.verdicts if verdict.admitted]

@@ -19,6 +19,7 @@ from ledgerfed.membership.secure_settings import SecureSettings
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.settings_file import require_new, write_founder
 from ledgerfed.protocol.encoding import Encoding
+from ledgerfed.protocol.small_federation import planned_caveats
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import FOUNDER_PORTS, free_ports
 from ledgerfed.tables.read import files_of
@@ -101,7 +102,9 @@ def write_proposal(propose: Callable[[Request], Proposal], request: Request) -> 
     if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
         founder = _with_absolute_paths(founder)
     write_founder(file, founder, proposal.size, proposal.encodings)
-    choices = (*proposal.choices, known_as(founder.member, file))
+    members, privacy = founder.decisions.members, founder.decisions.privacy
+    caveats = planned_caveats(members, has_noise=privacy is not None and privacy.epsilon is not None)
+    choices = (*proposal.choices, *caveats, known_as(founder.member, file))
     return Written(founder, tuple(proposal.table_notes), choices)
 
 

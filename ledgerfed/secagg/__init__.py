@@ -2,7 +2,8 @@
 
 Rules:
 - a member deals Shamir shares of its update to the holders, and publishes commitments and a proof;
-- f holders learn nothing from their shares, and f + 1 open a sum. Anybody checks the proofs and the sum;
+- f holders learn nothing from their shares, and f + 1 open a sum. Of two or three holders, all are needed;
+- anybody checks the proofs and the sum;
 - seats count from 0, in the order of the committee;
 - the `valid_*` functions and `is_sum` refuse malformed bytes without raising;
 - everything is a function of its arguments. Only `hpke`, which is not imported here, draws randomness.

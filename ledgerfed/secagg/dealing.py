@@ -1,6 +1,6 @@
 """Deals an update, and checks proofs, shares and sums (verifiable secret sharing: Pedersen 1991).
 
-The public part of a dealing is the commitments C_0 .. C_f to the coefficients of its polynomial, then the
+The public part of a dealing is the commitments C_0, C_1 .. to the coefficients of its polynomial, then the
 proof that C_0 holds a bounded update. The share of seat j opens the sum of (j + 1)^k C_k. Commitments add, so
 the same equation checks a holder's part of a sum; the total opens the sum of the members' C_0.
 """
@@ -52,7 +52,7 @@ def dealing_of(
     """Return the dealing of a witness that the caller has checked."""
     secret = expand(32, b"dealer", seed, terms.hash(), encode([member, *update, *slack]))
     opening = [*derive(1, b"blinding", secret), *update]
-    higher = (derive(len(opening), b"coefficient", secret, encode([k])) for k in range(terms.faults))
+    higher = (derive(len(opening), b"coefficient", secret, encode([k])) for k in range(terms.threshold - 1))
     coefficients = [opening, *higher]
     commitments = b"".join(map(commit, coefficients))
     proof = prove(terms, _statement(terms, member, commitments), opening, slack, secret)
@@ -138,7 +138,7 @@ def _statement(terms: Terms, member: int, commitments: bytes) -> bytes:
 def _commitments(terms: Terms, public: bytes) -> list[bytes]:
     if len(public) != terms.public_bytes:
         raise InvalidValueError(f"a public part has {terms.public_bytes} bytes, got {len(public)}")
-    return decode_points(public[: terms.commitment_bytes], terms.faults + 1)
+    return decode_points(public[: terms.commitment_bytes], terms.threshold)
 
 
 def _summed(terms: Terms, publics: Mapping[int, bytes]) -> list[Point]:

@@ -2,7 +2,8 @@
 
 A holder can add only the shares that it has. So the roster is the most members whose shares *the same* 2f + 1
 holders have: f + 1 of those are honest, and can open the sum. A missing share is never published to make up
-for it, since with the parts of the sum it would let fewer than f + 1 holders read an update.
+for it, since with the parts of the sum it would let fewer than f + 1 holders read an update. Of two or three
+holders, all must have the shares.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from itertools import combinations
 
+from ledgerfed.protocol.privacy import sharing_threshold
 from ledgerfed.protocol.quorum import honest_majority
 
 
@@ -19,6 +21,7 @@ def choose_roster(holders: int, receipts: Mapping[int, frozenset[int]]) -> tuple
     Among equally long rosters, that of the first set of seats in lexicographic order is taken.
     """
     seats = [seat for seat in range(holders) if seat in receipts]
-    groups = combinations(seats, honest_majority(range(holders)).needed)
+    needed = max(honest_majority(range(holders)).needed, sharing_threshold(holders))
+    groups = combinations(seats, needed)
     common = (frozenset.intersection(*(frozenset(receipts[seat]) for seat in group)) for group in groups)
     return max((tuple(sorted(members)) for members in common), key=len, default=())

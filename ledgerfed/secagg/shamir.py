@@ -1,6 +1,7 @@
 """Shamir's sharing of vectors (Shamir 1979): the holder in seat j has a polynomial's value at j + 1.
 
-The polynomial has degree f and an opening as its value at 0. The sum of shares is a share of the sum.
+The polynomial has `Terms.threshold` coefficients, and an opening as its value at 0. The sum of shares is a
+share of the sum.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from math import prod
 from operator import add
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.protocol.quorum import one_honest
+from ledgerfed.protocol.quorum import at_least
 from ledgerfed.secagg.scalars import ORDER, decode, dot, encode, signed
 from ledgerfed.secagg.terms import Terms
 
@@ -18,11 +19,11 @@ from ledgerfed.secagg.terms import Terms
 def powers(terms: Terms, seat: int) -> list[int]:
     """Return the factors of the coefficients in a seat's share; InvalidValueError: there is no such seat."""
     _require_seat(terms, seat)
-    return [(seat + 1) ** degree for degree in range(terms.faults + 1)]
+    return [(seat + 1) ** degree for degree in range(terms.threshold)]
 
 
 def share_of(terms: Terms, seat: int, coefficients: Sequence[Sequence[int]]) -> bytes:
-    """Return a seat's share of the polynomial with these f + 1 vectors as coefficients."""
+    """Return a seat's share of the polynomial with these vectors as coefficients."""
     return encode(_weighted(powers(terms, seat), coefficients))
 
 
@@ -35,15 +36,15 @@ def add_shares(terms: Terms, shares: Iterable[bytes]) -> bytes:
 
 
 def open_sum(terms: Terms, parts: Mapping[int, bytes]) -> tuple[tuple[int, ...], bytes]:
-    """Return the total and its blinding from valid parts, by seat; Lagrange's formula takes the first f + 1.
+    """Return the total and its blinding from valid parts, by seat; Lagrange's formula takes the first ones.
 
-    InvalidValueError: there are fewer, or one is malformed.
+    InvalidValueError: they are fewer than the threshold, or one is malformed.
     """
-    seats = sorted(parts)[: terms.faults + 1]
+    seats = sorted(parts)[: terms.threshold]
     for seat in seats:
         _require_seat(terms, seat)
-    if not one_honest(range(terms.holders)).is_met(seats):
-        raise InvalidValueError(f"a sum is opened from {terms.faults + 1} holders' parts, got {len(seats)}")
+    if not at_least(terms.threshold, range(terms.holders)).is_met(seats):
+        raise InvalidValueError(f"a sum is opened from {terms.threshold} holders' parts, got {len(seats)}")
     factors = [prod((k + 1) * pow(k - j, -1, ORDER) for k in seats if k != j) % ORDER for j in seats]
     blinding, *total = _weighted(factors, [decode(parts[seat], terms.size + 1) for seat in seats])
     return tuple(map(signed, total)), encode([blinding])

@@ -7,7 +7,7 @@ from typing import Final
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.entry import Block
-from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MOST_HOLDERS
+from ledgerfed.protocol.privacy import FEWEST_HOLDERS, MOST_HOLDERS, sharing_threshold
 from ledgerfed.protocol.quorum import faults_among
 from ledgerfed.secagg.pedersen import POINT_BYTES
 from ledgerfed.secagg.projection import PROJECTION_BYTES, ROWS
@@ -59,13 +59,18 @@ class Terms:
 
     @property
     def faults(self) -> int:
-        """f: the holders that may be faulty, and the degree of the sharing."""
+        """f: the holders that may be faulty."""
         return faults_among(self.holders)
+
+    @property
+    def threshold(self) -> int:
+        """The holders whose shares open a secret, and the coefficients of the sharing's polynomial."""
+        return sharing_threshold(self.holders)
 
     @property
     def commitment_bytes(self) -> int:
         """The length of the commitments with which a public part begins."""
-        return (self.faults + 1) * POINT_BYTES
+        return self.threshold * POINT_BYTES
 
     @property
     def public_bytes(self) -> int:

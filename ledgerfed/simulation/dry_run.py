@@ -19,7 +19,7 @@ from ledgerfed.protocol.hashing import keccak, word
 from ledgerfed.protocol.manifest import Outcome
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.payload import Update
-from ledgerfed.protocol.score import ScoreVector
+from ledgerfed.protocol.score import ScoreVector, abstention
 from ledgerfed.protocol.signature import SIGNATURE_BYTES
 from ledgerfed.protocol.vector import VectorUpdate
 from ledgerfed.released import keep_released
@@ -118,11 +118,13 @@ class TaskRun(MemoryRun):
     def reveals(self, given: RoundInput) -> tuple[ScoreVector, ...]:
         """Return the committee's scores."""
         held = frozenset(opening.index for opening in given.evidence.openings)
-        return tuple(
-            ScoreVector(self.round, index, self.scores(index, given, held), self.salt(index))
+        none = abstention(self.config.capacity, held)
+        scores = {
+            index: none if index in self._silent else self.scores(index, given, held)
             for index in self.config.committee
-            if index not in self._silent
-        )
+            if index not in self._silent or self.config.is_unanimous
+        }
+        return tuple(ScoreVector(self.round, index, said, self.salt(index)) for index, said in scores.items())
 
     def scores(self, index: int, given: RoundInput, held: frozenset[int]) -> tuple[int, ...]:
         """Return the scores that a validator measures of the updates that it holds."""

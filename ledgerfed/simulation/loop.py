@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.protocol.model import GlobalModel
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT, PAIR
 from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.simulation.record import PlayedRound, PlayedRounds
 from ledgerfed.simulation.run import MemoryRun, Run
@@ -49,6 +50,14 @@ class Until:
         if self.aborted and played.is_aborted:
             return True
         return self.spent and not run.is_due()
+
+
+def seats_among(members: int, able: int) -> int:
+    """Return the size of the federation in which so many of the `members` are `able` to train.
+
+    The others fill silent seats up to four, as on real nodes. A lone member gets a partner that never sends.
+    """
+    return max(able, min(members, FEWEST_TOLERANT), PAIR)
 
 
 def play_task(

@@ -42,7 +42,8 @@ def about_privacy(settings: Settings, file: Path, *, of_people: bool) -> Iterato
     if settings.privacy is not None:
         config = settings.configuration(settings.members, BLOCK_SECONDS)
         yield from promises(config)
-        yield f"the price: {PRICE_OF_DESCENT if config.has_descent else PRICE}"
+        can_reject = config.has_descent and not config.is_unanimous  # a sum of all can do without nobody
+        yield f"the price: {PRICE_OF_DESCENT if can_reject else PRICE}"
         if config.min_updates < (half := settings.members // 2):
             yield f"larger sums hide more: of {settings.members} members, set `min_members` to about {half}"
     elif of_people:

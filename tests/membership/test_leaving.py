@@ -47,9 +47,9 @@ def test_who_has_left_is_told_so_by_name():
 
 
 def test_nobody_leaves_the_others_too_few_for_a_round():
-    file = founded(4)
-    with pytest.raises(ConflictError, match="3 members would be left"):
-        without_member(file, [peer.address for peer in file.members], "brook")
+    file = founded(2)
+    with pytest.raises(ConflictError, match="one member would be left"):
+        without_member(file, [peer.address for peer in file.members], "alm")
 
 
 def test_a_member_leaves_although_the_file_lacks_a_late_joiner():

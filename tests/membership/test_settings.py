@@ -34,7 +34,7 @@ def test_a_file_that_init_writes_says_the_same_when_it_is_read(tmp_path: Path) -
     ("before", "after", "complaint"),
     [
         ('step = "1 day"', 'step = "daily"', 'step is a time such as "1 day"'),
-        ("members = 4", "members = 3", "4 to 200 members, got 3"),
+        ("members = 4", "members = 1", "2 to 200 members, got 1"),
         ("most = 64", "most = 1025", "most.*1025"),
         ("rows = 200", "", "decisions.*rows"),
         ("horizon = 7", "horizont = 7", "decisions.*horizon"),

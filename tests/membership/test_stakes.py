@@ -81,15 +81,17 @@ def test_a_leaver_loses_its_size_keeps_its_word_on_a_restart_and_needs_no_spare(
     file.config.require_successor(after.config)
     assert after.config.roster[1] == Stake(0, allows_restart=True)
     assert (after.config.min_updates, after.config.committee) == (4, (0, 2, 3, 4))
-    with pytest.raises(ConflictError, match="3 members would be left, and the committee needs 4"):
-        without_place(after, 2)
+    three = without_place(after, 2).config
+    assert (three.min_updates, three.committee) == (3, (0, 3, 4))
 
 
 def test_members_without_rows_fill_the_committee_and_no_sum():
     file = with_newcomer(with_newcomer(founded(4), peer(4)), peer(5))
     file = without_place(file, 1)
-    with pytest.raises(ConflictError, match="2 members with rows would be left, and a sum needs 3"):
-        without_place(file, 2)
+    pair = without_place(file, 2)
+    assert (pair.config.summands, pair.config.committee) == ((0, 3), (0, 3, 4))
+    with pytest.raises(ConflictError, match="one member with rows would be left, and a sum needs 2"):
+        without_place(pair, 3)
     assert without_place(file, 5).config.min_updates == 3
 
 

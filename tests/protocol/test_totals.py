@@ -52,7 +52,7 @@ def test_other_configurations_have_no_roster_and_one_spelling():
         ({"roster": STAKES * 2, "min_updates": 8}, "the length of the roster"),
         ({"task": None}, "names its task"),
         ({"task": TaskId("statistics", "1")}, "an analysis plan as basis"),
-        ({"committee": (0, 1, 2)}, "a committee of 4 to 13"),
+        ({"committee": (0,)}, "a committee of 2 to 13"),
         ({"width": 3}, "the width of the scheme sum"),
         ({"basis": canonical_json({"plan": "another"})}, "analysis plan"),
         ({"privacy": SecureSum(noise=Noise("1", "0.00001", 1 << 20))}, "leave out epsilon"),

@@ -6,6 +6,8 @@ Rules:
   `regret_limit`; `consensus.information.regret` also says what share of its weight an update keeps;
 - neither refuses an update with a misfit up to `misfit_limit` (`consensus.information.claims`). Its author is
   unlike the others and says so by the noise that it states, so distance and regret only lower its weight;
+- the updates of a pair (`RoundInput.is_pair`) have no regret, and need no score. One that is refusable and
+  below `score_floor` is refused all the same; the round then aborts, which changes no reputation;
 - the new model is the exact weighted sum of the admitted information; if its autoregression has roots beyond
   `model_root_bound`, they are contracted (`consensus.information.stability`);
 - the federation drifts when more than f, at least two, and a share of `drift_share` of the admitted updates
@@ -63,7 +65,7 @@ def _judge(
     if refusable and standing.distance > standing.limit:
         return replace(verdict, reason=Reason.OUTLIER)
     if verdict.score is None:
-        return replace(verdict, reason=Reason.UNSCORED)
+        return verdict if given.is_pair(found) else replace(verdict, reason=Reason.UNSCORED)
     if refusable and verdict.score < given.config.gates.score_floor:
         return replace(verdict, reason=Reason.LOW_SCORE)
     return verdict
@@ -79,6 +81,8 @@ def _regrets(
     given: RoundInput, judged: Sequence[Verdict], found: Mapping[int, Standing]
 ) -> tuple[list[Verdict], Mapping[int, int]]:
     """Return the verdicts after V8's limit on regret, and the regret of each update still admitted."""
+    if given.is_pair(found):
+        return [*judged], {v.index: 0 for v in judged if v.admitted}
     scores = {v.index: v.score for v in judged if v.admitted and v.score is not None}
     usual = usual_score([*scores.values()], [found[index].influence for index in scores])
     regrets = {index: regret(score, usual) for index, score in scores.items()}

@@ -8,6 +8,7 @@ Rules:
 - its weight is that median, if above zero, times the full weight of `consensus.newton.sizes`;
 - from rules 7 on, any score above zero is good for the author's reputation: a large or unlike site may get a
   low one;
+- the updates of a pair (`RoundInput.is_pair`) have their full weights, whatever their scores;
 - the penalty of each group of columns is the median of the admitted updates' votes, weighted by influence;
   the intercepts have none beyond the configuration's `prior`;
 - the model solves (sum of weight * R'R + penalties) theta = sum of weight * R'z, exactly;
@@ -75,6 +76,8 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     )
     lenience = ONE if given.rules.counts_large_sites else LENIENCE
     qualities = {v.index: max(0, min(ONE, lenience * (v.score or 0))) for v in verdicts if v.admitted}
+    if given.is_pair(survivors):
+        qualities = dict.fromkeys(qualities, ONE)
     return Decision(verdicts, qualities, GlobalModel(config.schema, len(weighed), theta, precision), fit=fit)
 
 
@@ -91,6 +94,8 @@ def _judge(
     given: RoundInput, candidate: Candidate, earned: Mapping[int, int], scorer_weights: ScorerWeights
 ) -> Verdict:
     verdict = Verdict(candidate.index, candidate.reason or Reason.UNSCORED, measures=candidate.measures)
+    if candidate.reason is None and given.is_pair(earned):
+        return replace(verdict, reason=Reason.ADMITTED, weight=earned[candidate.index])
     scores = () if candidate.reason else counted_scores(given, scorer_weights, candidate.index)
     if not scores:
         return verdict

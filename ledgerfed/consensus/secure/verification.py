@@ -2,7 +2,7 @@
 
 Rules; a failure names the one that does not hold:
 1. the roster has at least `min_updates` members, each with a valid entry that f + 1 holders have receipted.
-   A fixed roster has exactly the configuration's `summands`;
+   Of two or three holders, all have. A fixed roster has exactly the configuration's `summands`;
 2. a quorum of the holders has signed this roster for this batch;
 3. the total and its blinding open the sum of the roster's commitments;
 4. every accusation holds: a second signed roster, or a signed share of the sum that is false.
@@ -22,7 +22,7 @@ from ledgerfed.consensus.secure.rules import OpenedTotal, SumRules
 from ledgerfed.errors import VerificationError
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.opened_sum import OpenedSum, part_digest, roster_digest, roster_hash
-from ledgerfed.protocol.quorum import one_honest, quorum
+from ledgerfed.protocol.quorum import at_least, quorum
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.signature import require_signer
 from ledgerfed.secagg import Terms, is_sum, valid_parts
@@ -57,7 +57,7 @@ def verify(
     examined = examine(given, terms, shown, rules)
     _fail_as(BoundError, lambda: _check_entries(given, opened, examined))
     roster = roster_hash([(index, shown[index]) for index in opened.roster])
-    _fail_as(RosterError, lambda: _check_roster(given, opened))
+    _fail_as(RosterError, lambda: _check_roster(given, terms, opened))
     _fail_as(RosterError, lambda: _check_votes(given, terms, opened, roster))
     entries = [examined.entries[index] for index in opened.roster]
     publics = {index: entry.public for index, entry in zip(opened.roster, entries, strict=True)}
@@ -101,7 +101,7 @@ def _check_entries(given: RoundInput, opened: OpenedSum, examined: Examined) -> 
             _require(given, False, f"node {index} is on the roster despite {reason}: it {why}")
 
 
-def _check_roster(given: RoundInput, opened: OpenedSum) -> None:
+def _check_roster(given: RoundInput, terms: Terms, opened: OpenedSum) -> None:
     config = given.config
     size = len(opened.roster)
     is_agreed = not config.roster or opened.roster == config.summands
@@ -110,7 +110,7 @@ def _check_roster(given: RoundInput, opened: OpenedSum) -> None:
     _require(given, is_full, f"the roster has {size} members, {config.min_updates} are needed")
     for index in opened.roster:
         holders = [reveal.index for reveal in given.evidence.reveals if reveal.scores[index] == ONE]
-        is_held = one_honest(config.committee).is_met(holders)
+        is_held = at_least(terms.threshold, config.committee).is_met(holders)
         _require(given, is_held, f"node {index} is on the roster with {len(holders)} receipts")
 
 

@@ -12,6 +12,7 @@ refuses next to nothing. Rules:
   with more examples than usual, which takes more steps;
 - an update with too few scores is admitted: validators whose clients fail cost nobody else a round. V7, the
   clipping and the rule need no scores;
+- V7 and V8 refuse neither update of a pair (`RoundInput.is_pair`): unlike members pull against each other;
 - the admitted updates must hold more than half of the influence. `consensus.vector.weights` weighs them;
 - each has full quality: a member that is unlike the others may get less weight, but no bad name.
 """
@@ -82,6 +83,8 @@ def _judge(
     }
     score = lower_median(heard) if heard else None
     verdict = Verdict(candidate.index, Reason.ADMITTED, score, measures=measured(measures), heard=heard)
+    if given.is_pair(usual.influence):
+        return verdict
     if direction.is_reversed:
         return replace(verdict, reason=Reason.REVERSED)
     is_long = isqrt(candidate.square) > limit

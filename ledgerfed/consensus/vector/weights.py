@@ -4,6 +4,7 @@ Rules:
 - an update longer than `trace_cap` times the usual norm is clipped to that length, before the rule sees it;
 - of n updates with influence, the rule tolerates f = (n - 1) // 3, and one of three. Only the mean, and any
   rule with fewer than three updates, has f = 0. The manifest states f;
+- a pair (`RoundInput.is_pair`) gets the mean, since a robust rule would choose one of the two;
 - a rule that weighs whole updates gives each a part. Its share is that part times its author's influence,
   its examples up to `sample_cap` times the usual number, and `stale_discount` for each model by which its
   base is older. Its weight is its share of all shares, times the clipping. The weighted sum is the step;
@@ -56,9 +57,9 @@ def weighed(
     given: RoundInput, admitted: Sequence[Candidate], usual: Usual
 ) -> tuple[Mapping[int, int], Aggregation]:
     """Return the Q16 weights of the admitted updates with influence by index, and the rule with its f."""
-    rule = Rule(given.config.aggregation.rule)
     influence = usual.influence
     voters = [c for c in admitted if influence[c.index]]
+    rule = Rule.MEAN if given.is_pair(voters) else Rule(given.config.aggregation.rule)
     voters.sort(key=lambda c: order_key(given.evidence.opened_at, c.index))
     clips = [clipping(given, c, usual) for c in voters]
     if rule in BY_COORDINATE:
@@ -70,7 +71,7 @@ def weighed(
         hostile = _tolerated(rule, sum(weight > 0 for weight in found))
     else:
         hostile = _tolerated(rule, len(voters))
-        parts = _parts(given, voters, clips, hostile)
+        parts = [1] * len(voters) if rule is Rule.MEAN else _parts(given, voters, clips, hostile)
         shares = [part * _earned(given, c, usual) for c, part in zip(voters, parts, strict=True)]
         found = [share * clip // max(1, sum(shares)) for share, clip in zip(shares, clips, strict=True)]
     return {c.index: weight for c, weight in zip(voters, found, strict=True)}, Aggregation(str(rule), hostile)
@@ -97,8 +98,6 @@ def _parts(
 ) -> Sequence[int]:
     """Return the part that the rule gives to each clipped update; ties go by their order."""
     rule = Rule(given.config.aggregation.rule)
-    if rule is Rule.MEAN:
-        return [1] * len(voters)
     products = gram(read_network_basis(given.config.basis), [vector_of(c) for c in voters], given.shard)
     clipped = [
         [product * ours * theirs for product, theirs in zip(row, clips, strict=True)]

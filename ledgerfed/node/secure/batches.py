@@ -10,6 +10,7 @@ from ledgerfed.errors import NotFoundError
 from ledgerfed.node.archive import Archive
 from ledgerfed.node.chain_view import ChainView
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.quorum import Threshold, at_least
 from ledgerfed.secagg import Terms
 from ledgerfed.training.answers import is_complete
 from ledgerfed.training.spent import Spent
@@ -25,6 +26,11 @@ class Batch:
     terms: Terms
     name: bytes
     holders: dict[int, bytes]
+
+    @property
+    def openers(self) -> Threshold[int]:
+        """The threshold of holders whose parts open the sum."""
+        return at_least(self.terms.threshold, self.holders)
 
     def seat(self, index: int) -> int:
         """Return the seat of a holder."""

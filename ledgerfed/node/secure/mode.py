@@ -8,6 +8,7 @@ from ledgerfed.consensus.secure.roster import roster_of
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.opened_sum import OpenedSum
+from ledgerfed.protocol.privacy import sharing_threshold
 
 
 class SecureSum:
@@ -27,4 +28,4 @@ class SecureSum:
         return opened is not None
 
     def extra_bytes(self, config: FederationConfig) -> int:
-        return config.gates.max_payload_bytes * 2 * (config.faults + 1)
+        return config.gates.max_payload_bytes * 2 * sharing_threshold(len(config.committee))

@@ -28,7 +28,7 @@ from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.entry import decode_entry
 from ledgerfed.protocol.hashing import Hash
 from ledgerfed.protocol.opened_sum import OpenedSum, Part, RosterVote, part_digest, roster_digest, roster_hash
-from ledgerfed.protocol.quorum import one_honest, quorum
+from ledgerfed.protocol.quorum import quorum
 from ledgerfed.protocol.signature import recover_address
 from ledgerfed.secagg import open_sum, valid_parts
 from ledgerfed.store.shares import ShareStore
@@ -172,9 +172,9 @@ class Opener:
                 self._node.reporter.report("part")
 
     def _open(self, batch: Batch, roster: _Roster, votes: list[RosterVote]) -> OpenedSum | None:
-        """Return the sum once f + 1 right parts are here."""
+        """Return the sum once enough right parts are here."""
         checked = self._check_parts(batch, roster)
-        if not one_honest(batch.holders).is_met(checked.right):
+        if not batch.openers.is_met(checked.right):
             return None
         total, blinding = open_sum(batch.terms, {batch.seat(i): p.share for i, p in checked.right.items()})
         signers = {vote.index: vote for vote in votes if vote.roster == roster.name}
@@ -201,7 +201,7 @@ class Opener:
             and len(part.share) == batch.terms.share_bytes
             and _is_by(batch, index, digest(part.share), part.signature)
         }
-        may_open = one_honest(batch.holders).is_met([*checked.right, *(part.index for part in new.values())])
+        may_open = batch.openers.is_met([*checked.right, *(part.index for part in new.values())])
         if may_open and new and (publics := self._publics(roster)):
             right = valid_parts(batch.terms, publics, {seat: part.share for seat, part in new.items()})
             for seat, part in new.items():

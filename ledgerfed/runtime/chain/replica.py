@@ -14,6 +14,7 @@ out, or tell another time:
 - each history that they tell is tried on a copy of the chain. The one with the most certified rounds holds,
   since a quorum has signed each: so one honest member is enough to bring every certified round back;
 - after the last certified round, the founder takes only blocks that f + 1 validators have: one is honest.
+  Of three, both others must have them.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ from ledgerfed.ledger.chain import block_number
 from ledgerfed.ledger.rpc import JsonRpc, RpcError, data
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.hashing import EMPTY, keccak
-from ledgerfed.protocol.quorum import Threshold, at_least, one_honest
+from ledgerfed.protocol.quorum import Threshold, at_least, corroborated
 from ledgerfed.released import keep_released
 from ledgerfed.store.block_copy import BlockCopy
 
@@ -217,7 +218,7 @@ def best_history(
             except LedgerFedError:
                 continue  # what came before may hold
     for trial in tried[1:]:
-        trial.cut(max(len(present), _beyond_doubt(trial, copies, one_honest(config.committee))))
+        trial.cut(max(len(present), _beyond_doubt(trial, copies, corroborated(config.committee))))
     return max(tried, key=lambda trial: (len(trial.certificates()), len(trial)))
 
 

@@ -5,7 +5,8 @@ Rules:
 - the votes of a quorum of the committee and of the host itself are a certificate. Two quorums share an honest
   member, so a number has one host;
 - a node takes the highest move of which it sees a certificate, or that f + 1 validators have taken: after a
-  change of the committee it may not know who signed. It never goes back;
+  change of the committee it may not know who signed. Of three, both others must have taken it. It never
+  goes back;
 - a member that changes its mind votes under a higher number, and those who want the same host follow it
   there. That ends a split vote. A host that dies is replaced by the next move;
 - the chain's URL is what the host says. A node that does not hear the host believes f + 1 validators.
@@ -25,7 +26,7 @@ from ledgerfed.errors import InvalidValueError, VerificationError
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak, word
-from ledgerfed.protocol.quorum import one_honest, quorum
+from ledgerfed.protocol.quorum import corroborated, one_honest, quorum
 from ledgerfed.protocol.signature import SIGNATURE_BYTES, recover_address
 from ledgerfed.released import keep_released
 from ledgerfed.store.chain_place import Ballot, ChainPlace
@@ -153,7 +154,7 @@ def _moves(file: FederationFile, after: int, notes: Mapping[int, Note]) -> Itera
         if _certify(file, vote.host, found := votes_for(file, vote, notes)):
             yield ChainPlace(vote.number, vote.host, signatures=tuple(found.values()))
     later = {index: note.place for index, note in notes.items() if note.place.number > after}
-    taken = one_honest(file.config.committee).agreed((i, (p.number, p.host)) for i, p in later.items())
+    taken = corroborated(file.config.committee).agreed((i, (p.number, p.host)) for i, p in later.items())
     for place in later.values():
         found = supporters(file, place.number, place.host, place.signatures)
         if _certify(file, place.host, found) or (place.number, place.host) in taken:

@@ -13,6 +13,7 @@ from ledgerfed.ledger.endpoint import endpoints
 from ledgerfed.membership.federation_file import FOUNDED, FederationFile, read_federation_file
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.replay.words import namer
 from ledgerfed.runtime.chain.access import chain_host
 from ledgerfed.runtime.health.concerns import Concern, concerns_in
@@ -73,6 +74,7 @@ def _dependencies(home: Path, file: FederationFile, node: NodeSight | None) -> D
         is_private=is_private(home),
         free_bytes=disk_usage(home).free,
         is_secure=file.config.privacy is not None,
+        caveats=caveats(file.config),
     )
 
 

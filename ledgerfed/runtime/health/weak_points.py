@@ -25,7 +25,7 @@ class Dependencies:
     chain's URLs. `dialled` names the members and relays that listen and are not known to be away.
     `owner` is the owner's name or address. `standing` is None until the node has read the chain; `away` are
     the members that it does not hear. `backup_age` is in seconds, None if no backup is known of.
-    `is_secure`: only sums of updates are opened.
+    `is_secure`: only sums of updates are opened. `caveats` are those of a committee of two or three.
     """
 
     chain_host: str | None
@@ -38,15 +38,23 @@ class Dependencies:
     is_private: bool
     free_bytes: int
     is_secure: bool = False
+    caveats: tuple[str, ...] = ()
 
 
 def weak_points(layout: Dependencies, name: Names) -> tuple[Concern, ...]:
     """Return each thing whose loss or failure alone would stop the federation, or harm this member."""
-    return (*_chain(layout), *_network(layout), *_members(layout, name), *_directory(layout))
+    return (*_chain(layout), *_network(layout), *_few(layout), *_members(layout, name), *_directory(layout))
 
 
 def _chain(layout: Dependencies) -> Iterator[Concern]:
-    if layout.chain_host is not None:
+    if layout.chain_host is not None and layout.caveats:
+        yield Concern(
+            "chain-host",
+            f"The chain runs in the node of {layout.chain_host}; without it no round is certified.",
+            f"It moves only with every member's vote. If that machine is lost, {layout.chain_host} runs "
+            "`ledgerfed restore` on another one; without its backup, the federation ends.",
+        )
+    elif layout.chain_host is not None:
         yield Concern(
             "chain-host",
             f"The chain runs in the node of {layout.chain_host}; without it no round is certified.",
@@ -69,6 +77,15 @@ def _network(layout: Dependencies) -> Iterator[Concern]:
             "one-listener",
             f"{who} can be dialled, and the members reach each other only through those who can.",
             "Let another member listen (`ledgerfed up --listen HOST:PORT`), or run `ledgerfed relay`.",
+        )
+
+
+def _few(layout: Dependencies) -> Iterator[Concern]:
+    if layout.caveats:
+        yield Concern(
+            "few-members",
+            " ".join(f"{line[0].upper()}{line[1:]}." for line in layout.caveats),
+            "Admit more members (`ledgerfed invite`). Until there are four, each keeps a backup of its key.",
         )
 
 

@@ -24,7 +24,7 @@ from ledgerfed.protocol.change import VACANT
 from ledgerfed.released import keep_released
 from ledgerfed.replay.epochs import Epoch
 from ledgerfed.runtime.members.handovers import Handovers
-from ledgerfed.runtime.progress import tell_privacy
+from ledgerfed.runtime.progress import tell_caveats, tell_privacy
 from ledgerfed.runtime.repeating import Repeater
 from ledgerfed.runtime.running import Running
 
@@ -167,6 +167,8 @@ class FileFollower:
             self._running.control.tell("members", said, epoch=number, members=[*file.places])
             if file.config.privacy is not None:
                 tell_privacy(self._running.control.tell, file.config)
+            if len(file.places) < len(before.places) or not before.config.is_unanimous:
+                tell_caveats(self._running.control.tell, file.config)
 
     def _own_bulletin(self) -> bytes:
         """Return what this node has to say; nothing if its word has no weight, or nothing has changed."""

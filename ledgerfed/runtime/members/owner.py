@@ -9,6 +9,7 @@ from pathlib import Path
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.keys import Signer
+from ledgerfed.membership.epochs import require_holders
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.secure_settings import NEW_FEDERATION
 from ledgerfed.runtime.storage.directory import own_signer, require_founded, require_home
@@ -45,5 +46,6 @@ def require_next_epoch(path: Path, after: FederationFile, file: FederationFile) 
         if after.config.privacy != file.config.privacy:
             raise InvalidValueError(f"it has another privacy; {NEW_FEDERATION}")
         file.config.require_successor(after.config)
+        require_holders(after)
     except InvalidValueError as error:
         raise ConfigurationError(f"{path} cannot be the next epoch: {error}") from error

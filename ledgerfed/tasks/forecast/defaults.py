@@ -25,6 +25,8 @@ from ledgerfed.membership.defaults import (
     WINDOWS,
     fewest_updates,
     hostile_bound,
+    rules_among,
+    updates_among,
 )
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig
@@ -57,7 +59,7 @@ def configuration(
         width=basis.width,
         depth=max(1, (members - 1).bit_length()),
         committee=tuple(range(committee)),
-        min_updates=fewest_updates(committee),
+        min_updates=updates_among(members, fewest_updates(committee)),
         windows=WINDOWS,
         gates=replace(derived(GATES, basis.width, members), **(limits or {})),
         genesis_reputation=Reputation(EARNED, EARNED),
@@ -65,6 +67,7 @@ def configuration(
         theta_scale=THETA_SCALE,
         precision_scale=PRECISION_SCALE,
         aggregation=Aggregation(hostile=hostile),
+        rules=rules_among(members),
     )
 
 

@@ -15,6 +15,8 @@ from ledgerfed.membership.defaults import (
     THETA_SCALE,
     WINDOWS,
     fewest_updates,
+    rules_among,
+    updates_among,
 )
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.network_basis import NetworkBasis, Training
@@ -64,7 +66,7 @@ def network_config(
         width=basis.size,
         depth=max(1, (members - 1).bit_length()),
         committee=tuple(range(committee)),
-        min_updates=min(members, fewest_updates(committee)),
+        min_updates=_fewest(members, committee),
         windows=NETWORK_WINDOWS,
         gates=replace(NETWORK_GATES, **(limits or {})),
         genesis_reputation=Reputation(EARNED, EARNED),
@@ -74,9 +76,14 @@ def network_config(
         aggregation=Aggregation(str(NETWORK_RULES[0] if rule is None else rule)),
         exchange=Exchange.VECTOR,
         training=training,
+        rules=rules_among(members),
     )
 
 
 def network_resized(config: FederationConfig, committee: tuple[int, ...], members: int) -> FederationConfig:
     """Return the configuration for this committee among so many members; rule and gates stay."""
-    return replace(config, committee=committee, min_updates=min(members, fewest_updates(len(committee))))
+    return replace(config, committee=committee, min_updates=_fewest(members, len(committee)))
+
+
+def _fewest(members: int, committee: int) -> int:
+    return updates_among(members, min(members, fewest_updates(committee)))

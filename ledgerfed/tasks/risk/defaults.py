@@ -13,6 +13,7 @@ from ledgerfed.membership.defaults import (
     THETA_SCALE,
     WINDOWS,
     hostile_bound,
+    updates_among,
 )
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.payload import BITS_MAX, payload_size
@@ -61,6 +62,7 @@ def risk_configuration(name: str, basis: RiskBasis, members: int) -> FederationC
     Without a ridge, every case counts fully, as it does in the maximum likelihood estimate on pooled rows.
     """
     committee = min(members, MAX_COMMITTEE)
+    fewest = updates_among(members, fewest_steps(committee))
     gates = replace(
         RISK_GATES,
         max_payload_bytes=SUMMARY_BYTES + payload_size(basis.width, BITS_MAX),
@@ -72,14 +74,14 @@ def risk_configuration(name: str, basis: RiskBasis, members: int) -> FederationC
         width=basis.width,
         depth=max(1, (members - 1).bit_length()),
         committee=tuple(range(committee)),
-        min_updates=fewest_steps(committee),
+        min_updates=fewest,
         windows=WINDOWS,
         gates=gates,
         genesis_reputation=Reputation(EARNED, EARNED),
         prior=PRIOR,
         theta_scale=THETA_SCALE,
         precision_scale=PRECISION_SCALE,
-        aggregation=Aggregation(hostile=(fewest_steps(committee) - 1) // 2),
+        aggregation=Aggregation(hostile=(fewest - 1) // 2),
         exchange=Exchange.NEWTON,
         rules=RULES_7.version,
     )

@@ -290,8 +290,8 @@ class NodeRisk(NodeTask):
     def _tell_waiting(self) -> None:
         """Say that one member's new outcomes start no round by themselves (`node.round_trigger`)."""
         status = self._fit_status()
-        if status is not None and self._chain.index in status.present:
-            needed = self._chain.config.faults + 1
+        needed = self._chain.config.faults + 1
+        if status is not None and self._chain.index in status.present and needed > 1:
             cases = len(self._cohort())
             said = f"{cases} cases are ready; a round begins once {needed} members have new outcomes"
             self._reporter.note("note", said, EVER)

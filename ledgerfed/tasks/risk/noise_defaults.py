@@ -7,8 +7,7 @@ from math import sqrt
 from typing import Final
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.defaults import hostile_bound
-from ledgerfed.membership.secure_defaults import with_privacy
+from ledgerfed.membership.secure_defaults import fewest_summands, with_privacy
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.noise import CLIP, Noise
 from ledgerfed.protocol.privacy import SecureSum
@@ -22,7 +21,7 @@ LITTLE_NOISE: Final = 1.4
 
 def fewest_noisy(members: int, committee: int) -> int:
     """Return how many members a sum needs: three quarters, since each adds more noise if fewer suffice."""
-    return max(2 * hostile_bound(committee) + 1, 3 * members // 4)
+    return max(fewest_summands(committee), 3 * members // 4)
 
 
 def with_noise(

@@ -27,6 +27,7 @@ from ledgerfed.membership.sum_plan import sum_configuration
 from ledgerfed.protocol.analysis_plan import GAUSSIAN, AnalysisPlan
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.privacy import SECURE_SUM
+from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.task import STATISTICS, TaskId
 from ledgerfed.protocol.totals import MAX_SIZE, Stake
 from ledgerfed.runtime.summing import usual_size
@@ -181,7 +182,8 @@ class Study:
         self._require_answers(played)
         [shown] = shown_tables(run.config, played.model, dict(enumerate(self.members)))
         of_levels = lone_level_notes(plan, sites) if self.privacy == SECURE_SUM else ()
-        shown = replace(shown, notes=(*rows.notes, *shown.notes, *of_levels, *_note_on(derived)))
+        notes = (*rows.notes, *shown.notes, *of_levels, *_note_on(derived), *caveats(run.config))
+        shown = replace(shown, notes=notes)
         result = result_of(shown, codebook=codebook, workspace=workspace)
         if isinstance(result, RegressionResult) and not result.converged:
             warnings.warn("the fit has not fully converged; its `notes` say more", stacklevel=3)

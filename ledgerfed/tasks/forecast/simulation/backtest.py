@@ -30,7 +30,7 @@ from ledgerfed.forecasting.predict import affordable, failure, forecast_all, new
 from ledgerfed.forecasting.result import Forecast, Forecasts
 from ledgerfed.forecasting.selection import AUTO
 from ledgerfed.measures.gain import Losses
-from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT
 from ledgerfed.series import Panel
 from ledgerfed.series.arrays import Floats, Integers, Times
 from ledgerfed.tables.dataframe import Columns
@@ -56,7 +56,7 @@ def most_tested(panels: Sequence[Panel], h: int) -> int:
     Members with too few rows for a test of four horizons are ignored, unless most have as few.
     """
     lengths = sorted((int((~np.isnan(panel.target)).sum()) for panel in panels), reverse=True)
-    most = max(FEWEST_MEMBERS, len(lengths) // 2 + 1)
+    most = max(FEWEST_TOLERANT, len(lengths) // 2 + 1)
     counting = [length for length in lengths if length >= 16 * h] if len(lengths) > most else lengths
     shortest = (counting if len(counting) >= most else lengths)[-1]
     return max(h, min(shortest // 4, max(4 * h, LEAST_TESTED)))

@@ -156,7 +156,7 @@ def verdict(found: Sequence[Worth]) -> str:
 def verdict_alone(found: Sequence[Worth]) -> str:
     """Return in one sentence what ledgerfed gives a member that has nobody to join with."""
     return (
-        "whether joining pays cannot be said: a federation needs four members that can train. Alone, "
+        "whether joining pays cannot be said: a federation needs more members that can train. Alone, "
         f"ledgerfed makes {_beside(gain_of(found, ALONE), 'your own best model')}"
     )
 

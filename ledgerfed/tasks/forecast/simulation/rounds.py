@@ -29,14 +29,14 @@ from ledgerfed.forecasting.selection import AUTO, cause_of, named_family
 from ledgerfed.forecasting.training.local import LocalModel, PreparedSeries, own_family, prepare, windows
 from ledgerfed.forecasting.training.task import ForecastTask
 from ledgerfed.forecasting.training.update import UpdateMaker, honest_update
-from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.protocol.configuration import SAMPLES_PER_COLUMN, FederationConfig
 from ledgerfed.protocol.payload import Update
 from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.series import Panel
 from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.dry_run import TaskRun
-from ledgerfed.simulation.loop import NAME, Until, announcing, play_task
+from ledgerfed.simulation.loop import NAME, Until, announcing, play_task, seats_among
 from ledgerfed.simulation.record import PlayedRounds
 from ledgerfed.simulation.sum_run import SumRun
 from ledgerfed.simulation.workspace import require_empty
@@ -92,7 +92,7 @@ def play(
 ) -> Played:
     """Return the shared model after `rounds` rounds on all but the last `ahead` rows of the panels.
 
-    With fewer than four members, or fewer than three that can train, there are no rounds and no shared model.
+    If fewer members can train than a round needs, there are no rounds and no shared model.
     Args:
         attacks: by the member's position, in the order in which `owners` first names them.
         on_progress: is called for each series that is fitted, each update, and each round: `steps_of` counts.
@@ -133,30 +133,32 @@ def play(
     ]
     names = tuple(trainer.name for trainer in trainers)
     others = [name for place, name in enumerate(everybody) if place not in held]
-    config = configuration(NAME, basis, max(len(trainers), FEWEST_MEMBERS))
-    seated = [*names, *others][: max(len(trainers), FEWEST_MEMBERS)]
-    is_possible = len(everybody) >= FEWEST_MEMBERS and len(trainers) >= config.min_updates
+    seats = seats_among(len(everybody), len(trainers))
+    config = configuration(NAME, basis, seats)
+    seated = [*names, *others][:seats]
+    is_possible = len(trainers) >= config.min_updates
     if workspace is not None and not is_possible:
         raise InvalidValueError(
             f"only {len(trainers)} of {len(everybody)} members have enough rows for a model of their own; a "
-            f"federation on a ledger needs {config.min_updates} of at least {FEWEST_MEMBERS}"
+            f"federation on a ledger needs {config.min_updates}"
         )
     tasks = [trainer.task(on_progress) for trainer in trainers]
     run: TaskRun | SumRun
     with one_thread():
         if is_secure and is_possible:
-            run = _sum_run(config, basis, trainers, batches=rounds)
+            run = _sum_run(config, basis, trainers, batches=rounds, seats=seats)
             until = ALL_BATCHES
         else:
-            run = _open_run(config, tasks)
+            run = _open_run(config, tasks, seats)
             until = Until(rounds=rounds if is_possible else 0)
-        check = partial(_require_a_sum, config, seated)
+        check = partial(_require_a_sum, run.config, seated)
         record = play_task(
             run, until, announcing(on_progress), workspace=workspace, names=seated, check_rehearsal=check
         )
     sat_out = tuple(one for one in record.sat_out if one.index < len(names))  # the others are silent seats
     left_out = (one for task in tasks for one in task.left_out)
     notes = (*on_fits, *on_exact, *absences(names, sat_out, left_out))
+    notes += caveats(run.config) if is_possible else ()
     return Played(
         names=names,
         panels=tuple(panels[index] for index in fits),
@@ -182,18 +184,20 @@ def _by_member(keys: Sequence[object], series: Iterable[int]) -> dict[int, list[
     return held
 
 
-def _open_run(config: FederationConfig, tasks: Sequence[_ReportingTask]) -> TaskRun:
+def _open_run(config: FederationConfig, tasks: Sequence[_ReportingTask], seats: int) -> TaskRun:
     """Return the run of these members; the seats that they do not fill stay silent."""
-    silent = range(len(tasks), FEWEST_MEMBERS)
+    silent = range(len(tasks), seats)
     return TaskRun(config, [*tasks, *(_ReportingTask([]) for _ in silent)], silent=silent)
 
 
-def _sum_run(config: FederationConfig, basis: Basis, trainers: Sequence[_Trainer], *, batches: int) -> SumRun:
+def _sum_run(
+    config: FederationConfig, basis: Basis, trainers: Sequence[_Trainer], *, batches: int, seats: int
+) -> SumRun:
     """Return the run of these members with secure sums; the seats that they do not fill have no batch."""
     panels = [trainer.panels for trainer in trainers]
     secure = secure_configuration(config, basis, [panel for held in panels for panel in held], batches)
     attacks = {index: one.attack for index, one in enumerate(trainers) if one.attack is not None}
-    panels += [()] * (FEWEST_MEMBERS - len(trainers))
+    panels += [()] * (seats - len(trainers))
     return SumRun(secure, sum_tasks(panels, attacks))
 
 

@@ -28,10 +28,10 @@ from ledgerfed.forecasting.tried import tried_columns
 from ledgerfed.limits import MOST_FORECASTS, checked_count, checked_horizon, require_at_most
 from ledgerfed.measures.gain import Gain
 from ledgerfed.measures.lighter_updates import lighter_updates
-from ledgerfed.membership.defaults import fewest_updates
-from ledgerfed.membership.settings import FEWEST_MEMBERS
+from ledgerfed.membership.defaults import fewest_updates, updates_among
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.privacy import OPEN
+from ledgerfed.protocol.quorum import FEWEST_TOLERANT
 from ledgerfed.released import keep_released
 from ledgerfed.series import Panel
 from ledgerfed.series.frequency import Frequency
@@ -117,7 +117,8 @@ class Simulation:
         if self._rounds and not self._played.together:
             self._rounds = 0
             able = len(self._played.names)
-            few = f"a round needs {fewest_updates(FEWEST_MEMBERS)} members that can train, and {able} can"
+            needed = updates_among(len(self.members), fewest_updates(FEWEST_TOLERANT))
+            few = f"a round needs {needed} members that can train, and {able} can"
             if self._played.sat_out:
                 few = "too few members have a batch for a secure sum"
             self.notes += (f"{few}: each series was forecast alone",)

@@ -27,6 +27,7 @@ from ledgerfed.protocol.manifest import Manifest, Reason
 from ledgerfed.protocol.model import GlobalModel
 from ledgerfed.protocol.network_basis import NetworkBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.simulation.absences import absences
 from ledgerfed.simulation.loop import Until, announcing, play_task
@@ -107,7 +108,7 @@ def simulate_network(
     for note in notes:
         warnings.warn(note, stacklevel=2)
     notes += lighter_updates(played.decided, lambda index: repr([*named][index]))
-    return NetworkSimulation(basis, learners, played, notes)
+    return NetworkSimulation(basis, learners, played, (*notes, *caveats(run.config)))
 
 
 @dataclass(frozen=True, eq=False, repr=False)

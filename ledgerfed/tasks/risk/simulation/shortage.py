@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from ledgerfed.errors import InvalidValueError
-from ledgerfed.membership.defaults import MAX_COMMITTEE
+from ledgerfed.membership.defaults import MAX_COMMITTEE, updates_among
 from ledgerfed.modalities.labels import listed
 from ledgerfed.protocol.risk_basis import RiskBasis
 from ledgerfed.risk.cohort import FOLDS, Cohort
@@ -52,4 +52,4 @@ def _are_enough(basis: RiskBasis, cohorts: Mapping[str, Cohort]) -> bool:
 
 
 def _needed(cohorts: Mapping[str, Cohort]) -> int:
-    return fewest_steps(min(len(cohorts), MAX_COMMITTEE))
+    return updates_among(len(cohorts), fewest_steps(min(len(cohorts), MAX_COMMITTEE)))

@@ -22,6 +22,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Reason
 from ledgerfed.protocol.risk_basis import AUTO, RiskBasis
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.risk.case_table import member_table
 from ledgerfed.risk.checks import leaks
 from ledgerfed.risk.cohort import Cohort
@@ -36,6 +37,8 @@ from ledgerfed.risk.predict import doubts, traced
 from ledgerfed.risk.site_differences import under_other_names, with_other_codes
 from ledgerfed.risk.units import design_of
 from ledgerfed.simulation.absences import absences
+from ledgerfed.simulation.loop import NAME
+from ledgerfed.tasks.risk.defaults import risk_configuration
 from ledgerfed.tasks.risk.simulation.comparison import HeldOut, cross_validated, on_test_cases
 from ledgerfed.tasks.risk.simulation.defences import defences_of
 from ledgerfed.tasks.risk.simulation.federation import ATTACKS, Attack, RiskFederation
@@ -175,6 +178,7 @@ def simulate_risk(
         *_lacking(cohorts, basis, by_descent=secure is not None and secure.has_descent),
         *of_rounds,
         *map(str, changes),
+        *caveats(secure or risk_configuration(NAME, basis, len(cohorts))),
     )
     sites = Sites(federation.basis, cohorts, data, member_col=member_col, progress=shown, settings=settings)
     return RiskSimulation(federation, sites, hostile, notes=notes, _done=done)

@@ -16,8 +16,6 @@ from ledgerfed.errors import FitError, InvalidValueError
 from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.network import Shared, linear_part
 from ledgerfed.forecasting.training.update import UpdateMaker
-from ledgerfed.membership.defaults import fewest_updates
-from ledgerfed.membership.settings import FEWEST_MEMBERS
 from ledgerfed.neural.clients import ClientLearner, found
 from ledgerfed.neural.export import write_safetensors
 from ledgerfed.neural.forecast_model import ForecastTransformer
@@ -27,10 +25,11 @@ from ledgerfed.neural.learner import Evaluated, Learner, Trained, Vector
 from ledgerfed.neural.schedule import Schedule
 from ledgerfed.neural.vectors import read_model
 from ledgerfed.protocol.network_basis import NetworkBasis
+from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.protocol.vector import ReadShard
 from ledgerfed.series import Panel
 from ledgerfed.simulation.absences import absences
-from ledgerfed.simulation.loop import Until, announcing, play_task
+from ledgerfed.simulation.loop import Until, announcing, play_task, seats_among
 from ledgerfed.tasks.forecast.simulation.attacks import SignFlip
 from ledgerfed.tasks.forecast.simulation.played import Played
 from ledgerfed.tasks.network.simulation.round_options import USUAL_ROUNDS, RoundOptions
@@ -101,15 +100,16 @@ def play_transformer(
         for place, member in enumerate(seen)
         if member in able
     ]
-    learners += [_Absent()] * (FEWEST_MEMBERS - len(able))
+    learners += [_Absent()] * (seats_among(len(seen), len(able)) - len(able))
     run = NetworkRun(
         round_options.configuration(network, len(learners)), learners, shards, round_options.links
     )
-    is_possible = len(able) >= fewest_updates(FEWEST_MEMBERS)
+    is_possible = len(able) >= run.config.min_updates
     record = play_task(run, Until(rounds=rounds if is_possible else 0), announcing(on_progress))
     names = tuple(able)
     sat_out = tuple(one for one in record.sat_out if one.index < len(able))  # the others are empty seats
     notes += absences(names, sat_out, ())
+    notes += caveats(run.config) if is_possible else ()
     return PlayedNetwork(
         names=names,
         panels=tuple(panel for member, panel in zip(owners, panels, strict=True) if member in able),

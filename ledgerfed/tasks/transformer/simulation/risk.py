@@ -26,6 +26,7 @@ from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.protocol.network_basis import NetworkBasis, Training
 from ledgerfed.protocol.score import ONE
+from ledgerfed.protocol.small_federation import caveats
 from ledgerfed.risk.checks import leaks, without
 from ledgerfed.risk.cohort import Cohort
 from ledgerfed.risk.data import RiskData, notes_of
@@ -124,6 +125,7 @@ def simulate_risk_transformer(
     notes = (*doubtful, *notes_of(read.encoded), *left_out, *played.notes)
     notes += lighter_updates(played.decided, lambda index: repr([*played.learners][index]))
     sites = Sites(linear, cohorts, data, member_col=member_col, progress=shown)
+    notes += caveats(played.run.config)
     return RiskTransformerSimulation(network, examples, sites, played, notes=notes)
 
 
