@@ -32,6 +32,8 @@ def init(
 
     The file holds the federation's settings, as the table suggests them. Edit it before `ledgerfed up`.
 
+    Example: ledgerfed init --consortium --name liver --members 7
+
     Example: ledgerfed init north.csv --target riders
 
     Example: ledgerfed init north.csv --target riders --modality weather=weather.csv

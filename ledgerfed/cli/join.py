@@ -37,20 +37,23 @@ def join(
 
     It checks the table, makes a key, asks for admission and runs the node. Later, `ledgerfed up` resumes.
 
+    A consortium takes no table: each of its studies gets one with `ledgerfed study approve`.
+
     Example: ledgerfed join lf1.… --data south.csv
 
     Example: ledgerfed join lf1.… outcomes.csv --modality labs=labs.csv
 
     Example: ledgerfed join lf1.… --client client.py:make_client --option data=south.csv
     """
-    from ledgerfed.commands.node import node_to_join
+    from ledgerfed.commands.node import invites_to_consortium, node_to_join
 
     place = data if table is None else table
     is_named_twice = data is not None and table is not None
     needs_table = given["client"] is None and given["task"] is None  # a plug-in says itself if it needs one
-    if is_named_twice or (place is None and needs_table):
+    if is_named_twice or (place is None and needs_table and not invites_to_consortium(invitation, given)):
         raise ConfigurationError(
-            "name your table once: after the invitation, or with --data; or else a --client"
+            "name your table once: after the invitation, or with --data; or else a --client. Only a "
+            "consortium needs neither, and its inviter's node must run"
         )
     node = node_to_join(invitation, place or "", given, page=page)
     raise typer.Exit(run_in_terminal(node, TerminalReporter(as_json=as_json), browser=page))

@@ -8,7 +8,9 @@ from ledgerfed.commands.init import write_task_settings
 from ledgerfed.commands.init_options import InitOptions
 from ledgerfed.commands.keywords import InitKeywords, Place
 from ledgerfed.commands.values import client_of, plan_of, source_of
+from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.modality_tables import as_places
+from ledgerfed.protocol.task import CONSORTIUM, FORECAST
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Written
 
@@ -19,10 +21,20 @@ def write_settings_of(table: Place, given: InitKeywords, tell: Reporter | None =
     return write_task_settings(Path(given["file"]), source, given["name"], given["members"], options, tell)
 
 
+def _task_of(given: InitKeywords) -> str:
+    if not given["consortium"]:
+        return given["task"]
+    if given["task"] not in (FORECAST, CONSORTIUM):
+        raise ConfigurationError(
+            f"a consortium has no --task {given['task']}; give that to `ledgerfed study propose` later"
+        )
+    return CONSORTIUM
+
+
 def _init_options_of(given: InitKeywords) -> InitOptions:
     horizon = given["horizon"]
     return InitOptions(
-        task=given["task"],
+        task=_task_of(given),
         modalities=as_places(given["modalities"]),
         horizon=None if horizon is None else str(horizon),
         publish_units=given["publish_units"],

@@ -174,6 +174,9 @@ class RunKeywords(TypedDict, total=False):
 class InitKeywords(TableKeywords, ClientKeywords, PlanKeywords, PredictorKeywords, total=False):
     """What `init` takes beside the table."""
 
+    consortium: Annotated[
+        bool, Option("Found a consortium without a table; its members then propose studies.", default=False)
+    ]
     name: Annotated[str | None, Option("The federation's name; default: the target's.")]
     members: Annotated[
         int, Option("The number of founding members.", default=4, settings={"min": 4, "max": 1024})

@@ -11,13 +11,16 @@ from pathlib import Path
 
 from ledgerfed.commands.keywords import JoinKeywords, Place, RunKeywords, UpKeywords
 from ledgerfed.commands.values import client_of, source_of
-from ledgerfed.errors import InvalidValueError
+from ledgerfed.errors import InvalidValueError, WaitTimeoutError
 from ledgerfed.membership.invitation import Invitation
+from ledgerfed.membership.join_client import ask
 from ledgerfed.membership.modality_tables import as_places
+from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.node_setup import Run
 from ledgerfed.runtime.partner import Partner, run_partner
 from ledgerfed.runtime.start import start_node
+from ledgerfed.runtime.storage.directory import founded
 
 
 def node_to_join(
@@ -40,6 +43,16 @@ def node_to_join(
     run = _run_of(given, page=page)
     _require_family(partner.family)
     return partial(run_partner, Path(given["directory"]), partner, run)
+
+
+def invites_to_consortium(invitation: str, given: JoinKeywords) -> bool:
+    """Return whether the directory's federation, or else the inviter's, is a consortium without a study."""
+    if (file := founded(Path(given["directory"]))) is not None:
+        return file.config.task_name == CONSORTIUM
+    try:
+        return ask(Invitation.from_text(invitation)).decisions.task_name() == CONSORTIUM
+    except (InvalidValueError, WaitTimeoutError):  # the caller says what is missing
+        return False
 
 
 def node_to_start(given: UpKeywords, *, page: bool = False) -> Callable[[Control], None]:

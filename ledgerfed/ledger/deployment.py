@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import re
 import time
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import astuple, dataclass
+from functools import partial
 from pathlib import Path
 
 from ledgerfed.errors import ChainAwayError, ConfigurationError, TransactionRevertedError, WaitTimeoutError
@@ -78,8 +81,38 @@ def deploy(
     """
     payload = creation_payload(config, members, model, reputations, owner)
     rpc = JsonRpc(url)
-    try:
+    with _explained(rpc, signer):
         return create(rpc, signer, _WHAT, payload, kept)
+
+
+def deploy_self_owned(
+    url: str,
+    signer: Signer,
+    config: FederationConfig,
+    members: tuple[bytes, ...],
+    *,
+    reputations: bytes,
+    kept: Path,
+    writer: AbstractContextManager[None],
+    pause: Callable[[float], None],
+) -> Deployment:
+    """Deploy a federation that is its own owner, so that only a quorum can change it; raises as `deploy`.
+
+    `writer` keeps the signer's other transactions out while the nonce, and so the address, is chosen.
+    """
+    payload = partial(creation_payload, config, members, config.genesis_model().hash(), reputations)
+    rpc = JsonRpc(url)
+    with _explained(rpc, signer):
+        with writer:
+            sent = _send(rpc, signer, _WHAT, payload, kept)
+        return _made(rpc, signer, _WHAT, sent, pause)
+
+
+@contextmanager
+def _explained(rpc: JsonRpc, signer: Signer) -> Iterator[None]:
+    """Turn a chain's refusal of a deployment into an error with the remedy."""
+    try:
+        yield
     except RpcError as error:
         if error.passing:
             raise ChainAwayError(f"{rpc.shown} refuses {error}; try again later") from error
@@ -130,14 +163,24 @@ def create(rpc: JsonRpc, signer: Signer, what: str, payload: bytes, kept: Path |
     `what` names the transaction in errors. Raises what `deploy` raises, and RpcError if the chain cannot run
     the code.
     """
+    return _made(rpc, signer, what, _send(rpc, signer, what, lambda _: payload, kept), time.sleep)
+
+
+def _send(
+    rpc: JsonRpc, signer: Signer, what: str, payload_at: Callable[[bytes], bytes], kept: Path | None
+) -> tuple[int, list[bytes]]:
+    """Return the chain's id and the transactions of which one will deploy `payload_at` its own address."""
+    import rlp
+
     chain_id = connected_chain_id(rpc, None)
-    key = keccak(word(chain_id) + signer.address + payload).hex()
+    key = keccak(word(chain_id) + signer.address + payload_at(signer.address)).hex()
     lines = _kept_lines(kept)
     earlier = {bytes.fromhex(line[2]): int(line[1]) for line in lines if line[0] == key}
     sent = [tx_hash for tx_hash, nonce in earlier.items() if _stands(rpc, signer.address, tx_hash, nonce)]
     if not sent:
-        gas = estimate_gas(rpc, what, signer.address, None, payload)
         nonce = next_nonce(rpc, signer.address, "pending")
+        payload = payload_at(keccak(rlp.encode([signer.address, nonce]))[12:])
+        gas = estimate_gas(rpc, what, signer.address, None, payload)
         raw = sign(signer, chain_id, nonce, gas, None, payload, present_fees(rpc, signer.address))
         if kept is not None:
             lines.append((key, str(nonce), keccak(raw).hex()))
@@ -145,7 +188,14 @@ def create(rpc: JsonRpc, signer: Signer, what: str, payload: bytes, kept: Path |
         transmit(rpc, what, signer.address, raw)
         # One that this endpoint has lost may still be mined, in place of the new one.
         sent = [keccak(raw), *(tx_hash for tx_hash, used in earlier.items() if used == nonce)]
-    tx_hash, receipt = _awaited(rpc, what, sent)
+    return chain_id, sent
+
+
+def _made(
+    rpc: JsonRpc, signer: Signer, what: str, sent: tuple[int, list[bytes]], pause: Callable[[float], None]
+) -> Deployment:
+    chain_id, hashes = sent
+    tx_hash, receipt = _awaited(rpc, what, hashes, pause)
     if not receipt.succeeded or receipt.contract is None:
         cause = why_not_run(rpc, signer.address) or "it may have run out of gas: try again"
         raise TransactionRevertedError(f"{what} failed in block {receipt.block_number}; {cause}")
@@ -171,14 +221,16 @@ def _stands(rpc: JsonRpc, sender: bytes, tx_hash: bytes, nonce: int) -> bool:
     return mined[1].succeeded if mined else waits
 
 
-def _awaited(rpc: JsonRpc, what: str, hashes: list[bytes]) -> tuple[bytes, Receipt]:
+def _awaited(
+    rpc: JsonRpc, what: str, hashes: list[bytes], pause: Callable[[float], None]
+) -> tuple[bytes, Receipt]:
     begun = time.monotonic()
     while (mined := mined_among(rpc, hashes, expected=False)) is None:
         if (waited := time.monotonic() - begun) >= RECEIPT_TIMEOUT:
             raise WaitTimeoutError(
                 f"{what} is not mined after {RECEIPT_TIMEOUT:g} s (transaction 0x{hashes[0].hex()})"
             )
-        time.sleep(poll_pause(waited))
+        pause(poll_pause(waited))
     return mined
 
 

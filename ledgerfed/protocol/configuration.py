@@ -18,7 +18,7 @@ from ledgerfed.protocol.anchor import AnchorPlace
 from ledgerfed.protocol.canonical import canonical_json, parse_canonical
 from ledgerfed.protocol.descent import DEEPEST, FINEST_SCALE
 from ledgerfed.protocol.document import Document, Readers, Record, read_value
-from ledgerfed.protocol.hashing import keccak, require_range
+from ledgerfed.protocol.hashing import Hash, keccak, require_range
 from ledgerfed.protocol.merkle import MAX_DEPTH
 from ledgerfed.protocol.model import (
     TOTALS,
@@ -194,6 +194,7 @@ class FederationConfig(Document):
     the rules, from 7 on; without it, the first one that allows the configuration decides (`least_rules`).
     `task` is set unless the task follows from the rest (`protocol.task`). With an `exchange` of sums,
     `basis` is a plan, and `roster` has the members' stakes by registry index (`protocol.totals`).
+    `charter` is set for a study of a consortium, to the hash of who has agreed to it (`protocol.charter`).
     """
 
     CONSTANTS: ClassVar = {"protocol": PROTOCOL}
@@ -220,6 +221,7 @@ class FederationConfig(Document):
     rules: _Named | None = None
     task: TaskId | None = None
     roster: tuple[Stake, ...] = ()
+    charter: Hash | None = None
 
     def __post_init__(self) -> None:
         if type(self.exchange) is str:
@@ -655,7 +657,7 @@ _MODEL_KINDS: Mapping[Exchange, int] = {
     Exchange.SUM: TOTALS,
 }
 _USUAL: Mapping[str, Any] = {"min_series": 1, "roster": []} | dict.fromkeys(
-    ("anchors", "predecessor", "privacy", "training", "rules", "task")
+    ("anchors", "predecessor", "privacy", "training", "rules", "task", "charter")
 )
 """Fields that a document has only if their value is another one."""
 _USUAL_GATES: Mapping[str, Any] = {"misfit_limit": 0}
@@ -674,4 +676,5 @@ _FIXED = (
     "privacy",
     "rules",
     "task",
+    "charter",
 )

@@ -20,6 +20,7 @@ from ledgerfed.protocol.update import Exchange
 
 __all__ = [
     "BUILT_IN",
+    "CONSORTIUM",
     "FORECAST",
     "IMPLIED",
     "NETWORK",
@@ -35,9 +36,11 @@ FORECAST: Final = "forecast"
 RISK: Final = "risk"
 TRANSFORMER: Final = "transformer"
 STATISTICS: Final = "statistics"
+CONSORTIUM: Final = "consortium"
+"""The task of a federation that has no study on its own contract."""
 IMPLIED: Final = (FORECAST, RISK, NETWORK, TRANSFORMER)
 """The tasks that a configuration does not name."""
-BUILT_IN: Final = (*IMPLIED, STATISTICS)
+BUILT_IN: Final = (*IMPLIED, STATISTICS, CONSORTIUM)
 """The tasks that come with ledgerfed; any other is a plug-in."""
 _OF_SCHEME: Final = {
     Exchange.INFORMATION: FORECAST,

@@ -44,6 +44,7 @@ from ledgerfed.runtime.progress import tell_privacy
 from ledgerfed.runtime.running import Again, Duty, DutyStep, Running
 from ledgerfed.runtime.storage.directory import Startup
 from ledgerfed.runtime.storage.member_record import signed_statement
+from ledgerfed.runtime.studies.agreement import agreement_duty
 from ledgerfed.runtime.task import Recorder, Seat, Task, task_for
 from ledgerfed.store import Store, open_store
 from ledgerfed.store.kept_history import KeptHistory
@@ -130,6 +131,7 @@ class _NodeProcess:
         with ExitStack() as stack:
             running, seat = self._connect(stack, setup, roster)
             duties = (self.chain.duty, roster.duty, door_duty, self.condition.duty, *self.duties)
+            duties = (*duties, agreement_duty)
             steps = [stack.enter_context(duty(running)) for duty in duties]
             if setup.anchor_chain:
                 second = partial(AnchorChain, setup.anchor_chain, store=running.store.outbox)

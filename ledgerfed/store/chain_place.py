@@ -10,6 +10,7 @@ from typing import Any, Final, TypeVar
 
 from ledgerfed.errors import NewerStoreError, StoreError
 from ledgerfed.files import write_whole
+from ledgerfed.store.study_folders import consortium_home
 
 OWN_CHAIN: Final = "devnet"
 """The folder in which a workspace keeps a chain of its own."""
@@ -62,7 +63,7 @@ def remember_chain(directory: Path, url: str) -> None:
 def remembered_chain(directory: Path) -> str | None:
     """Return the stored URL; None if the workspace has used no chain."""
     try:
-        return (directory / FILE).read_text("utf-8").strip()
+        return (consortium_home(directory) / FILE).read_text("utf-8").strip()
     except FileNotFoundError:
         return None
 
@@ -74,7 +75,7 @@ def read_place(directory: Path) -> ChainPlace | None:
         votes = tuple(map(bytes.fromhex, signatures))
         return ChainPlace(int(number), bytes.fromhex(host), str(url), votes, bool(built))
 
-    return _read(directory / PLACE, place)
+    return _read(consortium_home(directory) / PLACE, place)
 
 
 def read_ballot(directory: Path) -> Ballot | None:

@@ -9,13 +9,14 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.files import write_whole
+from ledgerfed.store.study_folders import consortium_home
 
 FILE: Final = "private"
 
 
 def is_private(directory: Path) -> bool:
     """Return whether the directory is private."""
-    return (directory / FILE).exists()
+    return (consortium_home(directory) / FILE).exists()
 
 
 def keep_private(directory: Path) -> None:

@@ -1,146 +1,147 @@
-"""A federation of real processes with default settings, made and changed by the commands that people type."""
+"""Consortia for tests: directories whose members sign without running, and node processes."""
 
-from __future__ import annotations
-
-import json
-import re
 import shutil
 import signal
-import time
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
+from dataclasses import dataclass, field
 from pathlib import Path
 
-from support.command_line import PROGRAM, Ended
-from support.node_processes import Running, called, write_tables
-from support.ports import reserved_port
-from support.waiting import until
+from ledgerfed.commands.functions import init
+from ledgerfed.membership.federation_file import FOUNDED, FederationFile, write_federation_file
+from ledgerfed.membership.settings_file import read_founder
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.network import Peer
+from ledgerfed.network.tls import TlsKey
+from ledgerfed.protocol.charter import SignedStart, Start, study_digest
+from ledgerfed.protocol.federation import Federation
+from ledgerfed.runtime.chain.embedded import EMBEDDED_ID
+from ledgerfed.runtime.progress import CallbackReporter
+from ledgerfed.runtime.storage.directory import own_signer
+from ledgerfed.runtime.studies.answering import Contribution, Offer, approve_study, propose_study
+from ledgerfed.tables.source import Source
+from ledgerfed.tasks.consortium.task import ConsortiumSettings
+from support.command_line import PROGRAM
+from support.node_processes import Running, called
 
-FOUNDER, LISTENER = "north", "south"
-MEMBERS = (FOUNDER, LISTENER, "east", "west", "mid")
-NEWCOMER = "far"
+NAMES = ("north", "south", "east", "west")
+QUIET = CallbackReporter(lambda _: None)
 
 
-def three_ports() -> int:
-    """Return the first of three neighbouring ports that stay ours."""
-    while True:
-        with suppress(OSError, OverflowError):
-            first = reserved_port()
-            reserved_port(first + 1), reserved_port(first + 2)
-            return first
+@dataclass
+class Sites:
+    """The members of a consortium, each with its node's directory under `root`."""
 
+    root: Path
+    names: tuple
+    nodes: dict = field(default_factory=dict)
 
-class Consortium:
-    """The members' directories and nodes; the founder and `LISTENER` can be dialled, the others only dial.
+    def home(self, name):
+        return self.root / name
 
-    Without `rpc` the chain is the embedded one.
-    """
+    def address(self, name):
+        return own_signer(self.home(name)).address
 
-    def __init__(self, place: Path, rpc: str | None) -> None:
-        self.place, self.rpc = place, rpc
-        self.nodes: dict[str, Running] = {}
-        self._days = 120
-        write_tables(place, (*MEMBERS, NEWCOMER), self._days)
+    def record(self, name, study):
+        return StudyBook(self.home(name)).named(study)
 
-    def found(self, names: Sequence[str] = MEMBERS, options: Sequence[str] = ()) -> None:
-        """Found it with further `options` of `init`, and wait for the first round."""
-        file = self.place / "federation.toml"
-        table = str(self.place / f"{FOUNDER}.csv")
-        chosen = "--target", "riders", "--members", str(len(names)), *options
-        _ok(called("init", table, *chosen, "--file", str(file)))
-        address = f'address = "127.0.0.1:{three_ports()}"'
-        file.write_text(re.sub(r'(?m)^address = "\S+"', address, file.read_text()))
-        self.start(FOUNDER)
-        for name in names[1:]:
-            self.invite(FOUNDER, name, listens=name == LISTENER)
-        self.command(FOUNDER, "approve", *names[1:], "--yes")
-        self.certified(after=0)
+    def propose(self, name, study, table, offer=None, **keywords):
+        """Propose what `init` makes of a table and these keywords; `offer` has further fields of an Offer."""
+        file = self.root / f"{name}-{study}.toml"
+        file.unlink(missing_ok=True)
+        init(table, file=file, members=len(self.names), **keywords)
+        offer = Offer(**{"name": study, "purpose": f"To try {study}."} | (offer or {}))
+        return propose_study(self.home(name), offer, read_founder(file), QUIET)
 
-    def start(self, name: str) -> Running:
-        """Run a member's node from its directory."""
-        own = ("--rpc", self.rpc) if self.rpc and name == FOUNDER else ()
-        self.nodes[name] = Running(*PROGRAM, "up", *own, *self._places(name, "up"), "--json")
+    def approve(self, name, study, table, **fields):
+        return approve_study(self.home(name), study, Contribution(source=Source(str(table)), **fields), QUIET)
+
+    def share(self):
+        """Give every directory all signed documents, as running nodes would."""
+        books = [StudyBook(self.home(name)) for name in self.names]
+        for record in [record for book in books for record in book.read().values()]:
+            for book in books:
+                held = next((one for one in book.read().values() if one.signed == record.signed), None)
+                if held is None:
+                    with book.draft() as draft:
+                        held = book.add_proposal(record.signed, draft)
+                for answer in record.answers:
+                    book.add_answer(held, answer)
+                if record.start is not None:
+                    book.add_start(held, record.start)
+
+    def start_on_paper(self, proposer, study, contract=b"\x07" * 20):
+        """Sign and share the start of a study with those who have approved it; nothing is deployed."""
+        self.share()
+        record = self.record(proposer, study)
+        approvals = record.possible_charter(record.proposal.invited).approvals
+        start = Start(
+            proposal=record.proposal.hash(), approvals=approvals, contract=contract, block=9, time=9
+        )
+        signature = own_signer(self.home(proposer)).sign_digest(
+            study_digest(record.proposal.federation, start)
+        )
+        StudyBook(self.home(proposer)).add_start(record, SignedStart(start, signature))
+        self.share()
+
+    def done(self, name, *words):
+        """Run a command in a member's directory, and return what it prints."""
+        ended = called(*map(str, words), "--dir", str(self.home(name)))
+        assert ended.code == 0, ended.err
+        return ended.out
+
+    def start(self, name, *words):
+        """Start a member's node: with `up`, or with these words."""
+        words = words or ("up", "--file", str(self.root / "federation.toml"))
+        self.nodes[name] = Running(
+            *PROGRAM, *words, "--dir", str(self.home(name)), "--json", no_proxy="127.0.0.1"
+        )
         return self.nodes[name]
 
-    def invite(self, host: str, name: str, *, listens: bool) -> None:
-        """Invite a member, and run the line that it is sent."""
-        line = self.command(host, "invite", name, "--json").document["invitations"][name].split()[-1]
-        own = ("--listen", f"127.0.0.1:{three_ports()}") if listens else ()
-        table = str(self.place / f"{name}.csv")
-        self.nodes[name] = Running(*PROGRAM, "join", line, table, *own, *self._places(name, "join"), "--json")
-
-    def command(self, name: str, *arguments: str) -> Ended:
-        """Run a command as a member; it must succeed."""
-        return _ok(called(*arguments, *self._places(name, arguments[0])))
-
-    def destroy(self, name: str) -> None:
-        """Kill a member's node, and delete its directory."""
-        self.nodes.pop(name).kill()
-        shutil.rmtree(self.place / name)
-
-    def add_rows(self, days: int = 1) -> None:
-        """Give every table so many more days."""
-        self._days += days
-        write_tables(self.place, (*MEMBERS, NEWCOMER), self._days)
-
-    def last_round(self) -> int:
-        """Return the last round that any node has called certified."""
-        lines = [line for node in self.nodes.values() for line in node.said]
-        return max((line["round"] for line in lines if line["event"] == "certified"), default=0)
-
-    def certified(self, after: int) -> None:
-        """Wait until every running node holds a round later than `after`."""
-        for node in self.nodes.values():
-            node.expect(lambda line: line["event"] == "certified" and line["round"] > after)
-
-    def next_round(self) -> float:
-        """Add rows, and return the seconds until every running node holds another certified round."""
-        before = self.last_round()
-        self.add_rows()
-        began = time.monotonic()
-        self.certified(before)
-        return time.monotonic() - began
-
-    def present(self, name: str) -> list[str]:
-        """Return the names of the present members, as one member's federation file has them."""
-        members = json.loads((self.place / name / "founded.json").read_text())["members"]
-        return [one["name"] for one in members if int(one["address"], 16)]
-
-    def await_members(self, names: Sequence[str]) -> None:
-        """Wait until every running node knows just these members."""
-        for name in self.nodes:
-            self._await_members(name, [*names])
-
-    def _await_members(self, name: str, names: list[str]) -> None:
-        node, file = self.nodes[name], self.place / name / "founded.json"
-        until(
-            lambda: file.exists() and self.present(name) == names,
-            lambda: f"{name} to know just {names}; {node.last_words()}",
-            needs=[node.process],
-            pause=0.2,
+    def hear(self, name, event, study=None, seconds=240):
+        return self.nodes[name].expect(
+            lambda line: line["event"] == event and line.get("study") == study, seconds
         )
 
-    def _places(self, name: str, command: str) -> tuple[str, ...]:
-        has_file = name == FOUNDER and command in ("up", "invite", "approve")
-        output = ("-o", str(self.place / "next.json")) if command == "remove" else ()
-        file = ("--file", str(self.place / "federation.toml")) if has_file else ()
-        return "--dir", str(self.place / name), *file, *output
+
+def on_paper(root, names=NAMES):
+    """Return the directories of a consortium that has keys and a federation file, but no chain."""
+    sites = Sites(root, tuple(names))
+    signers = [own_signer(sites.home(name)) for name in names]
+    peers = tuple(
+        Peer(one.address, None, name, TlsKey(one).vouched) for name, one in zip(names, signers, strict=True)
+    )
+    config = ConsortiumSettings(name="trial", members=len(names)).configuration(len(names), 0.25)
+    file = FederationFile(Federation(EMBEDDED_ID, b"\x01" * 20), 1, bytes(32), config, peers)
+    for name in names:
+        write_federation_file(sites.home(name) / FOUNDED, file)
+    return sites
 
 
-def _ok(ended: Ended) -> Ended:
-    assert ended.code == 0, ended.err
-    return ended
+def copied(sites, root):
+    """Return a copy of directories `on_paper`; making keys takes longer."""
+    shutil.copytree(sites.root, root, dirs_exist_ok=True)
+    return Sites(root, sites.names)
 
 
 @contextmanager
-def consortium(place: Path, rpc: str | None = None) -> Iterator[Consortium]:
-    """Yield a federation that is to be founded; its nodes are killed at the end, and their logs kept."""
-    made = Consortium(place, rpc)
+def running(root, names=NAMES):
+    """Found a consortium as users do, with a process for each member; all are killed in the end."""
+    sites, (founder, *partners) = Sites(root, tuple(names)), names
+    file = root / "federation.toml"
+    init(consortium=True, members=len(names), file=file)
+    text = file.read_text()
+    file.write_text(text.replace(f'member = "{read_founder(file).member}"', f'member = "{founder}"'))
     try:
-        yield made
+        sites.start(founder)
+        sites.hear(founder, "partners")
+        for name in partners:
+            sites.start(name, *sites.done(founder, "invite", name, "--file", file).split()[1:])
+        for name in partners:
+            sites.hear(name, "asked")
+        sites.done(founder, "approve", *partners, "--yes")
+        for name in names:
+            sites.hear(name, "started")
+        yield sites
     finally:
-        for node in made.nodes.values():
+        for node in sites.nodes.values():
             node.end(signal.SIGKILL)
-        for name, node in made.nodes.items():
-            lines = [*(json.dumps(line) + "\n" for line in node.said), *node.errors]
-            (place / f"{name}.log").write_text("".join(lines))

@@ -144,7 +144,9 @@ def make_private(home: Path) -> None:
 def held(home: Path) -> Iterator[None]:
     """Lock a node's directory against other processes and threads, and close it to other users."""
     from ledgerfed.store.lock import locked
+    from ledgerfed.store.study_folders import consortium_home
 
+    home = consortium_home(home)
     with ExitStack() as stack:
         try:
             make_private(home)
@@ -165,7 +167,9 @@ def own_signer(home: Path) -> Signer:
     """
     from ledgerfed.ledger.keys import read_keystore, write_keystore
     from ledgerfed.store.lock import locked
+    from ledgerfed.store.study_folders import consortium_home
 
+    home = consortium_home(home)
     key, password = home / KEY, home / PASSWORD
     make_private(home)
     with locked(home / "key.lock"):  # `invite` and `up` may both be the first
@@ -182,6 +186,9 @@ def own_signer(home: Path) -> Signer:
 
 def require_key_kept(home: Path) -> None:
     """Raise NotFoundError if a directory that has been used lacks its key, or the key's password."""
+    from ledgerfed.store.study_folders import consortium_home
+
+    home = consortium_home(home)
     if (home / KEY).exists():
         if not any((home / name).exists() for name in (PASSWORD, f".{PASSWORD}")):
             raise NotFoundError(f"{home / PASSWORD} is missing, and {KEY} does not open without it; {_LOST}")
@@ -328,7 +335,9 @@ def free_ports(count: int, file: Path) -> int:
 def require_home(home: Path) -> None:
     """Raise NotFoundError unless a founder's or partner's node has a key there."""
     from ledgerfed.store.directory_version import require_known
+    from ledgerfed.store.study_folders import consortium_home
 
+    home = consortium_home(home)
     require_known(home)
     if not (home / SEED_FILE).exists():
         require_key_kept(home)

@@ -36,6 +36,7 @@ _FOLDERS: Final = (
     "owner",
     "nodes",
     "proposals",
+    "studies",
     ENCODINGS,
 )
 """All in them is the node's. Elsewhere in its directory people may keep backups, bundles and reports."""

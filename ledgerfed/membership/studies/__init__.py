@@ -1,0 +1,4 @@
+"""The studies of a consortium: who has proposed and answered what, and the configuration that follows.
+
+Internal: it may change in any release.
+"""

@@ -1,0 +1,175 @@
+"""Keeps the signed documents of all studies in a node's directory.
+
+Rules:
+- a document is checked before it is stored, and again when it is read;
+- files are only added, each in one step, so commands and the node need no lock;
+- a folder gets its name when it is complete. Of two proposals with one name, the later gets a suffix;
+- the first start of a study is the only one that is kept;
+- a damaged folder hides no other.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError, StoreError, VerificationError
+from ledgerfed.files import sync_directory, write_whole
+from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
+from ledgerfed.membership.studies.record import StudyRecord, in_order
+from ledgerfed.protocol.charter import SignedAnswer, SignedProposal, SignedStart, Stance
+from ledgerfed.protocol.task import CONSORTIUM
+from ledgerfed.store.study_folders import DRAFT, PROPOSAL, STUDIES, consortium_home, study_folders
+
+SIGNED: Final = "signed"
+"""The folder in a study's with its answers, its start, and the marks HURRIED and CLOSED_HERE."""
+START, HURRIED, CLOSED_HERE = "start.json", "hurried", "closed"
+MOST_ANSWERS: Final = 32
+"""Of one member on one study, for each stance; so a member can always leave."""
+_ANSWER: Final = "answer-"
+
+
+class StudyBook:
+    """The studies of the node's directory `home`, or of the one that has this study's folder.
+
+    `damaged` has an error for each folder that the last `read` could not use.
+    """
+
+    def __init__(self, home: Path) -> None:
+        self.home = consortium_home(home)
+        self.damaged: dict[str, StoreError] = {}
+        self._read: dict[Path, tuple[list[str], StudyRecord]] = {}
+
+    def read(self) -> dict[str, StudyRecord]:
+        """Return the studies by name, oldest first; only what has changed is read again."""
+        records, damaged = [], {}
+        for folder in study_folders(self.home):
+            try:
+                records.append(self.record_in(folder))
+            except StoreError as error:
+                damaged[folder.name] = error
+        self.damaged = damaged
+        return {one.name: one for one in sorted(records, key=lambda one: (one.proposal.time, one.name))}
+
+    def named(self, name: str) -> StudyRecord:
+        """Return a study; NotFoundError: there is none of that name. StoreError: its folder is damaged."""
+        records = self.read()
+        if name in self.damaged:
+            raise self.damaged[name]
+        if name not in records:
+            known = f"it knows {', '.join(records)}" if records else "it knows none yet"
+            raise NotFoundError(
+                f"{self.home} has no study {name!r:.80}; {known}, and its running node learns of new ones"
+            )
+        return records[name]
+
+    def record_in(self, folder: Path) -> StudyRecord:
+        """Return the study in a folder; StoreError: a document is damaged."""
+        path = folder / SIGNED
+        try:
+            names = []
+            with suppress(FileNotFoundError):
+                names = sorted(os.listdir(path))
+            if (known := self._read.get(folder)) is not None and known[0] == names:
+                return known[1]
+            path = folder / PROPOSAL
+            signed = SignedProposal.from_bytes(path.read_bytes())
+            signed.require_authentic()
+            answers: list[SignedAnswer] = []
+            start = None
+            for path in (folder / SIGNED / name for name in names):
+                if path.name == START:
+                    start = SignedStart.from_bytes(path.read_bytes())
+                    start.require_authentic(signed)
+                    answers += start.start.approvals
+                elif path.name.startswith(_ANSWER):
+                    answers.append(SignedAnswer.from_bytes(path.read_bytes()))
+                    answers[-1].require_authentic(signed.proposal)
+        except (OSError, InvalidValueError, VerificationError) as error:
+            raise StoreError(
+                f"{path} cannot be read: {error}; bring it back from a backup, or copy another member's"
+            ) from error
+        different = {one.answer: one for one in answers}
+        record = StudyRecord(
+            folder=folder,
+            signed=signed,
+            answers=tuple(different[answer] for answer in sorted(different, key=in_order)),
+            start=start,
+            is_hurried=HURRIED in names,
+            is_closed_here=CLOSED_HERE in names,
+        )
+        self._read[folder] = names, record
+        return record
+
+    def is_taken(self, name: str) -> bool:
+        """Return whether a study has this name, the one on the consortium's own contract included."""
+        config = read_federation_file(self.home / FOUNDED).config
+        is_roots = config.name == name and config.task_name != CONSORTIUM
+        return is_roots or (self.home / STUDIES / name).exists()
+
+    @contextmanager
+    def draft(self) -> Iterator[Path]:
+        """Yield a new folder for a study; it is removed unless `add_proposal` has taken it."""
+        (self.home / STUDIES).mkdir(mode=0o700, exist_ok=True)
+        folder = Path(tempfile.mkdtemp(prefix=DRAFT, dir=self.home / STUDIES))
+        try:
+            (folder / SIGNED).mkdir()
+            yield folder
+        finally:
+            if folder.exists():
+                shutil.rmtree(folder)
+
+    def add_proposal(self, signed: SignedProposal, draft: Path, *answers: SignedAnswer) -> StudyRecord:
+        """Make a `draft` the folder of a new proposal with its first answers, all in one step.
+
+        Raises:
+            VerificationError: a document is not authentic.
+        """
+        signed.require_authentic()
+        write_whole(draft / PROPOSAL, signed.to_bytes())
+        for answer in answers:
+            self.add_answer(StudyRecord(folder=draft, signed=signed), answer)
+        name, digest = signed.proposal.name, signed.proposal.hash().hex()
+        free = (one for one in (name, f"{name}-{digest[:8]}") if not self.is_taken(one))
+        folder = self.home / STUDIES / next(free, f"{name}-{digest}")
+        draft.rename(folder)
+        sync_directory(folder.parent)
+        return self.record_in(folder)
+
+    def add_answer(self, record: StudyRecord, signed: SignedAnswer) -> None:
+        """Keep an answer; VerificationError: it is not authentic. ConflictError: its author has too many."""
+        answer = signed.answer
+        known = [one.answer for one in record.answers if one.answer.author == answer.author]
+        if answer in known:
+            return
+        signed.require_authentic(record.proposal)
+        most = MOST_ANSWERS - 1 if answer.stance is Stance.APPROVE else MOST_ANSWERS
+        if sum(one.stance is answer.stance for one in known) >= most:
+            raise ConflictError(
+                f"a member can {answer.stance} {record.name!r} {most} times at most; propose a successor"
+            )
+        _add(record, f"{_ANSWER}{answer.hash().hex()}.json", signed.to_bytes())
+
+    def add_start(self, record: StudyRecord, signed: SignedStart) -> None:
+        """Keep a study's start, unless it has one; VerificationError: it is not authentic."""
+        if record.start is None:
+            signed.require_authentic(record.signed)
+            _add(record, START, signed.to_bytes())
+
+    def hurry(self, record: StudyRecord) -> None:
+        """Let the proposer's node start the study without waiting for further answers."""
+        _add(record, HURRIED, b"")
+
+    def close_here(self, record: StudyRecord) -> None:
+        """End a study that has started for this site alone."""
+        _add(record, CLOSED_HERE, b"")
+
+
+def _add(record: StudyRecord, name: str, data: bytes) -> None:
+    (record.folder / SIGNED).mkdir(exist_ok=True)
+    write_whole(record.folder / SIGNED / name, data)

@@ -1,0 +1,117 @@
+"""The configuration that follows from a study's charter; every member derives it for itself."""
+
+from __future__ import annotations
+
+from dataclasses import astuple, replace
+
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NewerVersionError, VerificationError
+from ledgerfed.membership.objections import with_time_to_object
+from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.stakes import founding_roster
+from ledgerfed.membership.task import settings_class
+from ledgerfed.network import Peer
+from ledgerfed.protocol.canonical import parse_canonical
+from ledgerfed.protocol.charter import Charter, StudyProposal
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.reputation import reputation_tree
+from ledgerfed.protocol.task import task_in_settings
+from ledgerfed.protocol.transcript import genesis, registry_hash
+from ledgerfed.replay.events import Genesis, LedgerEvent, OwnershipTransferred
+
+
+def settings_of(proposal: StudyProposal) -> Settings:
+    """Return a proposal's settings. That loads its task, so a plug-in must have been named by the member.
+
+    Raises:
+        InvalidValueError: they are malformed, not those of the proposal's task, or of one that is not here.
+        NewerVersionError: a later release wrote them.
+    """
+    document = parse_canonical(proposal.settings.encode("utf-8", "replace"))
+    if task_in_settings(document) != proposal.task:
+        raise InvalidValueError(f"the settings of {proposal.name!r} are not those of {proposal.task!r}")
+    kind = settings_class(document)
+    if unknown := kind.unknown_keys(document):
+        raise NewerVersionError(
+            f"the settings of {proposal.name!r} have {', '.join(unknown)!r:.200}; upgrade ledgerfed"
+        )
+    settings = kind.from_document(document)
+    require_fit_for_study(settings, proposal.name)
+    return settings
+
+
+def require_fit_for_study(settings: Settings, name: str) -> None:
+    """Raise InvalidValueError unless a study of this name can have these settings."""
+    if settings.name != name:
+        raise InvalidValueError(f"the settings of the study {name!r} are named {settings.name!r}")
+    if settings.anchor_every:
+        raise InvalidValueError("a study has no anchors of its own; set anchor_every = 0")
+    if settings.closed:
+        raise InvalidValueError("a site must be able to leave a study; set closed = false")
+
+
+def configuration_for(proposal: StudyProposal, members: int) -> FederationConfig:
+    """Return the configuration of a study of so many members, without their stakes and the charter.
+
+    Raises:
+        InvalidValueError: as `settings_of`, or the settings do not allow so many members.
+    """
+    seconds = proposal.block_millis / 1000
+    config = replace(settings_of(proposal), members=members).configuration(members, seconds)
+    if proposal.is_embedded:
+        return replace(config, windows=with_time_to_object(config.windows, seconds))
+    return config
+
+
+def planned_configuration(proposal: StudyProposal) -> FederationConfig:
+    """Return the configuration if all who are invited approve; ConfigurationError: the proposer's differs."""
+    config = configuration_for(proposal, len(proposal.invited))
+    if config.hash() != proposal.planned:
+        raise ConfigurationError(
+            f"this node derives other rules from the settings of {proposal.name!r} than its proposer did; "
+            "both must run the same release of ledgerfed, and of a plug-in"
+        )
+    return config
+
+
+def configuration_of(charter: Charter) -> FederationConfig:
+    """Return the first configuration of the study with this charter; raises as `configuration_for`."""
+    answers = [one.answer for one in charter.approvals]
+    members = [Peer(one.author, name=to_hex(one.author), stake=one.stake) for one in answers]
+    config = founding_roster(configuration_for(charter.proposal, len(members)), members)
+    return replace(config, charter=charter.hash())
+
+
+def first_reputations(config: FederationConfig, members: int) -> bytes:
+    """Return the root of the reputations with which so many members begin."""
+    return reputation_tree(config.genesis_reputations(members), config.depth).root
+
+
+def require_as_chartered(
+    events: tuple[LedgerEvent, ...], study: Federation, config: FederationConfig, members: tuple[bytes, ...]
+) -> bytes:
+    """Return a study's first transcript, given the events of its deployment.
+
+    Raises:
+        VerificationError: the contract has other members or rules, or an owner other than itself.
+    """
+    model, reputations = config.genesis_model().hash(), first_reputations(config, len(members))
+    transcript = genesis(study, config.hash(), registry_hash(members), model, reputations)
+    rules = config.committee, config.depth, astuple(config.windows), config.min_updates
+    found = [
+        (one.transcript, (one.committee, one.depth, one.windows, one.min_updates), one.leaves_on_chain)
+        for one in events
+        if isinstance(one, Genesis)
+    ]
+    owners = [one.owner for one in events if isinstance(one, OwnershipTransferred)]
+    if found != [(transcript, rules, config.leaves_on_chain)]:
+        fault = "has other members or rules than were approved"
+    elif owners != [study.contract]:
+        fault = "has an owner that could change it alone"
+    else:
+        return transcript
+    raise VerificationError(
+        f"the contract {to_hex(study.contract)} of {config.name!r} {fault}; nothing runs on your data. Leave "
+        "the study, and ask for a successor"
+    )

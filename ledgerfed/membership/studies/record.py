@@ -1,0 +1,147 @@
+"""One study's signed documents, and what follows from them.
+
+Rules:
+- before the start a member's newest answer holds, and the study is withdrawn once its proposer's is no
+  approval;
+- a founding member whose newest answer declines or leaves is out, also if the charter has its approval;
+- a vote to close is never taken back. A quorum of the members that are left closes the study for all.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import StrEnum
+from pathlib import Path
+
+from ledgerfed.protocol.charter import (
+    Answer,
+    Charter,
+    SignedAnswer,
+    SignedProposal,
+    SignedStart,
+    Stance,
+    StudyProposal,
+)
+from ledgerfed.protocol.federation import Federation
+from ledgerfed.protocol.quorum import Threshold, quorum
+
+
+class Stage(StrEnum):
+    """Where a study stands in the consortium; how its rounds go is in its folder."""
+
+    PROPOSED = "proposed"
+    WITHDRAWN = "withdrawn"
+    STARTED = "started"
+    CLOSED = "closed"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StudyRecord:
+    """The study in `folder`, with its `answers` oldest first for each member.
+
+    `is_hurried`: the proposer waits for no more answers. `is_closed_here`: this site has closed it alone.
+    """
+
+    folder: Path
+    signed: SignedProposal
+    answers: tuple[SignedAnswer, ...] = ()
+    start: SignedStart | None = None
+    is_hurried: bool = False
+    is_closed_here: bool = False
+
+    @property
+    def name(self) -> str:
+        """What this site calls the study: the proposed name, with a suffix if another study has that."""
+        return self.folder.name
+
+    @property
+    def proposal(self) -> StudyProposal:
+        return self.signed.proposal
+
+    @property
+    def charter(self) -> Charter | None:
+        """The charter, once the study has started."""
+        return None if self.start is None else Charter(self.signed, self.start.start.approvals)
+
+    @property
+    def federation(self) -> Federation | None:
+        """The study's contract, once it has started."""
+        if self.start is None:
+            return None
+        return Federation(self.proposal.federation.chain_id, self.start.start.contract)
+
+    @property
+    def founders(self) -> tuple[bytes, ...]:
+        """The addresses of the members with which the study has started."""
+        return () if (charter := self.charter) is None else charter.members
+
+    @property
+    def leavers(self) -> tuple[bytes, ...]:
+        """The founding members that have left."""
+        ended = (Stance.DECLINE, Stance.LEAVE)
+        return tuple(address for address in self.founders if self.stance_of(address) in ended)
+
+    @property
+    def closers(self) -> tuple[bytes, ...]:
+        """The founding members that have voted to close the study."""
+        voters = {one.answer.author for one in self.answers if one.answer.stance is Stance.CLOSE}
+        return tuple(address for address in self.founders if address in voters)
+
+    @property
+    def closing(self) -> Threshold[bytes]:
+        """Whose votes close the study, and how many."""
+        return quorum({*self.founders} - {*self.leavers} | {*self.closers})
+
+    @property
+    def silent(self) -> tuple[bytes, ...]:
+        """The invited members that have not answered."""
+        answered = {one.answer.author for one in self.answers}
+        return tuple(address for address in self.proposal.invited if address not in answered)
+
+    @property
+    def stage(self) -> Stage:
+        if self.start is None:
+            is_upheld = self.stance_of(self.proposal.author) in (None, Stance.APPROVE)
+            return Stage.PROPOSED if is_upheld else Stage.WITHDRAWN
+        return Stage.CLOSED if self.is_closed_here or self.closing.is_met(self.closers) else Stage.STARTED
+
+    def newest(self, member: bytes) -> SignedAnswer | None:
+        """Return a member's answer that holds; a vote to close a study that has started is none."""
+        aside = None if self.start is None else Stance.CLOSE
+        own = [one for one in self.answers if one.answer.author == member and one.answer.stance is not aside]
+        return own[-1] if own else None
+
+    def stance_of(self, member: bytes) -> Stance | None:
+        """Return what a member's `newest` answer says."""
+        return None if (newest := self.newest(member)) is None else newest.answer.stance
+
+    def runs_at(self, member: bytes) -> bool:
+        """Return whether a member's data may be used for the study now."""
+        return self.stage is Stage.STARTED and member in self.founders and member not in self.leavers
+
+    def waits_for(self, member: bytes) -> bool:
+        """Return whether the study can still use a first answer of this member."""
+        return self.stage is Stage.PROPOSED and member in self.silent
+
+    def possible_charter(self, present: tuple[bytes, ...]) -> Charter | None:
+        """Return the largest charter that the approvals of these members allow; None if there is none."""
+        newest = (self.newest(address) for address in self.proposal.invited if address in present)
+        approvals = [one for one in newest if one is not None and one.answer.stance is Stance.APPROVE]
+        while (content := [one for one in approvals if one.answer.least <= len(approvals)]) != approvals:
+            approvals = content
+        charter = Charter(self.signed, tuple(approvals))
+        is_enough = len(approvals) >= self.proposal.least and self.proposal.author in charter.members
+        return charter if is_enough else None
+
+    def due_charter(self, present: tuple[bytes, ...], now: int) -> Charter | None:
+        """Return the charter with which the proposer starts the study at this Unix time; None: not yet."""
+        is_awaited = any(address in present for address in self.silent)
+        may_wait = now < self.proposal.deadline and not self.is_hurried
+        if self.stage is not Stage.PROPOSED or (is_awaited and may_wait):
+            return None
+        return self.possible_charter(present)
+
+
+def in_order(answer: Answer) -> tuple[int, bool, bytes]:
+    """Return the key that sorts a member's answers; of two with one number, an approval is the earlier."""
+    return answer.number, answer.stance is not Stance.APPROVE, answer.hash()

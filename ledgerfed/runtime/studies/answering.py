@@ -1,0 +1,318 @@
+"""A member proposes a study, or answers a proposal. Its node, now or when it next runs, tells the others."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Final
+
+from ledgerfed.errors import ConfigurationError, ConflictError, InvalidValueError, NotFoundError
+from ledgerfed.ledger.keys import Signer
+from ledgerfed.ledger.rpc import JsonRpc
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.founder_file import Founder
+from ledgerfed.membership.join_client import require_named
+from ledgerfed.membership.modality_tables import Places, resolved_places
+from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.stakes import own_stake_in_words
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.genesis import (
+    configuration_for,
+    planned_configuration,
+    require_fit_for_study,
+    settings_of,
+)
+from ledgerfed.membership.studies.record import Stage, StudyRecord
+from ledgerfed.membership.table_options import valid_source
+from ledgerfed.network import Links
+from ledgerfed.protocol.canonical import canonical_json
+from ledgerfed.protocol.charter import (
+    FEWEST_IN_STUDY,
+    Answer,
+    SignedAnswer,
+    SignedProposal,
+    Stance,
+    StudyProposal,
+    require_study_name,
+    study_digest,
+)
+from ledgerfed.protocol.task import CONSORTIUM
+from ledgerfed.protocol.totals import Stake
+from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS, known_place
+from ledgerfed.runtime.founding import _measured as measured_block_seconds
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.site import Site, founders_site
+from ledgerfed.runtime.storage.directory import (
+    own_signer,
+    remember,
+    require_founded,
+    require_home,
+    startup_of,
+)
+from ledgerfed.runtime.storage.inputs import require_table_spared
+from ledgerfed.runtime.task import task_for, task_named
+from ledgerfed.store.chain_place import remembered_chain
+from ledgerfed.tables.source import Source
+
+USUAL_LEAST: Final = 4
+"""A study starts with so many members, or all that are invited: four tolerate a faulty one."""
+USUAL_DAYS, MOST_DAYS = 14.0, 365.0
+_DAY: Final = 86_400
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Offer:
+    """What a proposer says besides the settings.
+
+    `invited` are members' names, none for all. The study starts with at `least` so many members, and waits so
+    many `days` for answers. `predecessor` names the study that it succeeds.
+    """
+
+    name: str
+    purpose: str
+    invited: Sequence[str] = ()
+    least: int | None = None
+    days: float = USUAL_DAYS
+    predecessor: str | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Contribution:
+    """What a site brings to a study; the fields are those of a `Partner`.
+
+    Its approval holds for a study of at `least` so many members.
+    """
+
+    source: Source
+    modalities: Places = field(default_factory=dict)
+    client: OwnClient = field(default_factory=OwnClient)
+    family: str | None = None
+    other_size: bool = False
+    task: str | None = None
+    least: int = FEWEST_IN_STUDY
+
+
+def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) -> StudyRecord:
+    """Sign a proposal with the settings and the files of a `founder`, and this member's approval of it.
+
+    Raises:
+        ConflictError: a study has that name.
+        LedgerFedError: the offer, the settings or the files are wrong; nothing is kept.
+    """
+    book = StudyBook(home)
+    file, signer = _member_of(book.home)
+    if book.is_taken(require_study_name(offer.name)):
+        raise ConflictError(f"there is a study {offer.name!r} already; choose another name")
+    if founder.task_name == CONSORTIUM:
+        raise ConfigurationError("a study needs a task; name your table, and a --task")
+    if not 0 <= offer.days <= MOST_DAYS:
+        raise InvalidValueError(f"a proposal waits 0 to {MOST_DAYS:g} days for answers, got {offer.days}")
+    invited = _invited(file, signer.address, offer.invited)
+    least = min(USUAL_LEAST, len(invited)) if offer.least is None else offer.least
+    predecessor = None if offer.predecessor is None else _predecessor(book, file, offer.predecessor)
+    decisions = replace(founder.decisions, name=offer.name, members=len(invited))
+    require_fit_for_study(decisions, offer.name)
+    task, now = task_named(founder.task_name), int(time.time())
+    is_embedded = known_place(book.home, file) is not None
+    seconds = BLOCK_SECONDS[file.federation.chain_id] if is_embedded else _block_seconds(book.home)
+    proposal = StudyProposal(  # before the files are read, which may take long
+        federation=file.federation,
+        name=offer.name,
+        purpose=" ".join(offer.purpose.split()),
+        task=founder.task_name,
+        settings="",
+        planned=bytes(32),
+        invited=invited,
+        least=least,
+        time=now,
+        deadline=now + round(offer.days * _DAY),
+        block_millis=round(1000 * seconds),
+        is_embedded=is_embedded,
+        predecessor=predecessor,
+    )
+    require_table_spared(book.home, founder.source.place, *founder.places.values())
+    with book.draft() as folder:
+        founder = task.found(folder, replace(founder, decisions=decisions), tell)
+        stake = _told(task.stake(founders_site(folder, founder, tell), founder.decisions), tell)
+        proposal = replace(proposal, settings=canonical_json(founder.decisions.document()).decode())
+        proposal = replace(proposal, planned=configuration_for(proposal, len(invited)).hash())
+        configuration_for(proposal, least)  # the settings must also hold with the fewest members
+        startup = replace(
+            startup_of(founder.decisions, "", None, founder.source.resolved(), Links()),
+            family=founder.family,
+            modalities=resolved_places(founder.places),
+            client=founder.client and founder.client.resolved(Path.cwd()),
+        )
+        remember(folder, startup)
+        signed = SignedProposal(proposal, signer.sign_digest(study_digest(file.federation, proposal)))
+        approval = _signed(signer, StudyRecord(folder=folder, signed=signed), Stance.APPROVE, stake=stake)
+        return book.add_proposal(signed, folder, approval)
+
+
+def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) -> StudyRecord:
+    """Check a site's files against a proposal, keep where they are, and sign its approval.
+
+    Raises:
+        ConflictError: the study takes no approval, or none of this member.
+        LedgerFedError: the files or options do not fit the study; nothing is signed.
+    """
+    book = StudyBook(home)
+    _, signer = _member_of(book.home)
+    record = book.named(name)
+    _require_open(record, signer.address)
+    proposal, folder = record.proposal, record.folder
+    require_named(proposal.task, brought.task)
+    if proposal.is_embedded and proposal.block_millis / 1000 != BLOCK_SECONDS.get(
+        proposal.federation.chain_id
+    ):
+        raise InvalidValueError(f"{name!r} is proposed for another block time than the chain's; decline it")
+    settings, config = settings_of(proposal), planned_configuration(proposal)
+    task, places = task_for(config), (valid_source(brought.source).place, *brought.modalities.values())
+    require_table_spared(book.home, *places)
+    options = {"family": brought.family, "other_size": brought.other_size}
+    site = Site(
+        home=folder,
+        source=brought.source,
+        tell=tell,
+        modalities=brought.modalities,
+        client=brought.client.resolved(Path.cwd()),
+        options={option: value for option, value in options.items() if value},
+    )
+    task.check(site, settings)
+    stake = _told(task.stake(site, settings), tell)
+    usual = startup_of(settings, "", None, brought.source, Links())
+    startup = replace(
+        usual,
+        source=replace(brought.source.resolved(), country=usual.source.country),
+        family=brought.family or usual.family,
+        modalities=resolved_places(brought.modalities),
+    )
+    startup = replace(startup, client=task.changed_client(startup.site(folder, tell), config, site.client))
+    record = book.record_in(folder)
+    _require_open(record, signer.address)  # it may have started while the files were read
+    remember(folder, startup)
+    book.add_answer(record, _signed(signer, record, Stance.APPROVE, stake=stake, least=brought.least))
+    return book.record_in(folder)
+
+
+def answer_study(home: Path, name: str, stance: Stance, reason: str = "") -> StudyRecord:
+    """Sign that this member declines a study, leaves it, or votes to close it; again, nothing changes.
+
+    Declining a study that has started is leaving it, and the other way round.
+    Raises:
+        ConflictError: the member has no part in the study, or closes another's proposal.
+    """
+    book = StudyBook(home)
+    _, signer = _member_of(book.home)
+    record, me = book.named(name), signer.address
+    _require_invited(record, me)
+    if stance is Stance.APPROVE:
+        raise InvalidValueError("an approval needs the site's files; call `approve_study`")
+    if stance is not Stance.CLOSE:
+        stance = Stance.LEAVE if me in record.founders else Stance.DECLINE
+    elif record.start is None and me != record.proposal.author:
+        raise ConflictError(f"{name!r} has not started, and only its proposer can withdraw it; decline it")
+    elif record.start is not None and (me not in record.founders or me in record.leavers):
+        raise ConflictError(f"you are no member of {name!r}, so you have no vote on closing it")
+    is_said = (
+        me in record.closers if stance is Stance.CLOSE and record.start else record.stance_of(me) is stance
+    )
+    if not is_said:
+        book.add_answer(record, _signed(signer, record, stance, reason=" ".join(reason.split())))
+    return book.record_in(record.folder)
+
+
+def hurry_study(home: Path, name: str) -> StudyRecord:
+    """Let a study start with those who have approved so far; ConflictError: it cannot."""
+    book = StudyBook(home)
+    file, signer = _member_of(book.home)
+    record = book.named(name)
+    if signer.address != record.proposal.author:
+        raise ConflictError(f"only the member that has proposed {name!r} can start it; ask that one")
+    if record.stage is not Stage.PROPOSED:
+        raise ConflictError(f"{name!r} is {record.stage} already")
+    if record.possible_charter(file.addresses) is None:
+        raise ConflictError(
+            f"too few members have approved {name!r}; `ledgerfed study show {name}` says who is missing"
+        )
+    book.hurry(record)
+    return book.record_in(record.folder)
+
+
+def _member_of(home: Path) -> tuple[FederationFile, Signer]:
+    require_home(home)
+    file, signer = require_founded(home), own_signer(home)
+    if signer.address not in file.addresses:
+        raise NotFoundError(f"the key of {home} is no member of {file.config.name!r}, and can sign nothing")
+    return file, signer
+
+
+def _invited(file: FederationFile, proposer: bytes, names: Sequence[str]) -> tuple[bytes, ...]:
+    """Return the addresses of the proposer and of these members, or all, in the consortium's order."""
+    places = file.places
+    for name in names:
+        if name not in places:
+            raise NotFoundError(f"no member is called {name!r:.80}; the members are {', '.join(places)}")
+    chosen = [file.addresses[index] for name, index in places.items() if not names or name in names]
+    others = [address for address in chosen if address != proposer]
+    if not others:
+        raise InvalidValueError("a study needs a partner; invite another member than yourself")
+    return proposer, *others
+
+
+def _predecessor(book: StudyBook, file: FederationFile, name: str) -> bytes:
+    """Return the hash of a study's proposal; for the one on the consortium's contract, its genesis."""
+    is_roots = name == file.config.name and file.config.task_name != CONSORTIUM
+    return file.genesis_transcript if is_roots else book.named(name).proposal.hash()
+
+
+def _block_seconds(home: Path) -> float:
+    if (url := remembered_chain(home)) is None:
+        raise NotFoundError(f"{home} has reached no chain yet; start its node once with `ledgerfed up`")
+    return measured_block_seconds(JsonRpc(url), time.sleep)
+
+
+def _told(stake: Stake | None, tell: Reporter) -> Stake | None:
+    if stake is not None:
+        tell("size", own_stake_in_words(stake), **stake.document())
+    return stake
+
+
+def _require_invited(record: StudyRecord, member: bytes) -> None:
+    if member not in record.proposal.invited:
+        raise ConflictError(f"you are not invited to {record.name!r}; propose a successor if you want a part")
+
+
+def _require_open(record: StudyRecord, member: bytes) -> None:
+    _require_invited(record, member)
+    if record.runs_at(member):
+        raise ConflictError(f"{record.name!r} has started, and you are in it already")
+    if record.stage is not Stage.PROPOSED:
+        raise ConflictError(
+            f"{record.name!r} is {record.stage}, and takes no more approvals; propose a successor"
+        )
+
+
+def _signed(
+    signer: Signer,
+    record: StudyRecord,
+    stance: Stance,
+    *,
+    reason: str = "",
+    stake: Stake | None = None,
+    least: int = FEWEST_IN_STUDY,
+) -> SignedAnswer:
+    earlier = [one.answer.number for one in record.answers if one.answer.author == signer.address]
+    answer = Answer(
+        proposal=record.proposal.hash(),
+        author=signer.address,
+        number=max(earlier, default=0) + 1,
+        stance=stance,
+        time=int(time.time()),
+        reason=reason,
+        least=least,
+        stake=stake,
+    )
+    return SignedAnswer(answer, signer.sign_digest(study_digest(record.proposal.federation, answer)))

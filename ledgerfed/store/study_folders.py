@@ -1,0 +1,38 @@
+"""Where a node's directory keeps its studies, and which directory a study's folder belongs to.
+
+A study's folder is a node's directory without key, lock, door, outbox and chain: those are the consortium's.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import Final
+
+STUDIES: Final = "studies"
+PROPOSAL: Final = "proposal.json"
+"""Marks a study's folder."""
+DRAFT: Final = ".draft-"
+"""Begins the name of a study's folder until it is complete."""
+
+
+def is_study(directory: Path) -> bool:
+    """Return whether a directory is the folder of a study."""
+    whole = Path(os.path.abspath(directory))
+    return whole.parent.name == STUDIES and (whole.name.startswith(DRAFT) or (whole / PROPOSAL).exists())
+
+
+def consortium_home(directory: Path) -> Path:
+    """Return the node's directory that has a study's folder; any other directory is returned as it is."""
+    return Path(os.path.normpath(directory / ".." / "..")) if is_study(directory) else directory
+
+
+def study_folders(home: Path) -> list[Path]:
+    """Return the folders of all studies that a node's directory knows, by name."""
+    try:
+        folders = sorted((home / STUDIES).iterdir())
+    except (FileNotFoundError, NotADirectoryError):
+        return []
+    return [one for one in folders if not one.name.startswith(DRAFT) and (one / PROPOSAL).exists()]
