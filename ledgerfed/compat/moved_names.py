@@ -108,6 +108,7 @@ NAMES: Final[dict[str, dict[str, str]]] = {
     "node.trainer": {"forecasting.training.update": "TrainingContext UpdateMaker honest_update"},
     "observer": {"observer.finality": "parse_finality=Finality.from_text"},
     "runtime.chain.move": {"runtime.chain.move": "Cast=HostVote"},
+    "runtime.founding": {"membership.objections": "FORCE_SECONDS CHALLENGE_SECONDS"},
     "runtime.health.standing": {"runtime.health.standing": "Standing=LedgerSummary"},
     "runtime.health.state_reporter": {"runtime.health.state_reporter": "Condition=StateReporter"},
     "runtime.health.weak_points": {"runtime.health.weak_points": "Layout=Dependencies"},

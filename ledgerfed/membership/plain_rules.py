@@ -14,6 +14,7 @@ from ledgerfed.membership.defaults import (
     THETA_SCALE,
     WINDOWS,
     fewest_updates,
+    updates_among,
 )
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.configuration import FederationConfig
@@ -30,7 +31,7 @@ def plain_configuration(name: str, members: int) -> FederationConfig:
         width=2,
         depth=max(1, (members - 1).bit_length()),
         committee=tuple(range(committee)),
-        min_updates=min(members, fewest_updates(committee)),
+        min_updates=updates_among(members, fewest_updates(committee)),
         windows=WINDOWS,
         gates=GATES,
         genesis_reputation=Reputation(EARNED, EARNED),

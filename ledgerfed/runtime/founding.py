@@ -6,7 +6,6 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from math import ceil
 from pathlib import Path
 from typing import Final
 
@@ -18,34 +17,24 @@ from ledgerfed.ledger.deployment import KEPT, creation_payload, deploy
 from ledgerfed.ledger.funding import fund_unpaid, unpaid
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.ledger.rpc import JsonRpc
-from ledgerfed.membership.defaults import (
-    EARNED,
-    GATES,
-    MAX_COMMITTEE,
-    PRECISION_SCALE,
-    PRIOR,
-    THETA_SCALE,
-    WINDOWS,
-    fewest_updates,
-    updates_among,
-)
 from ledgerfed.membership.federation_file import (
     FOUNDED,
     FederationFile,
     write_federation_file,
 )
 from ledgerfed.membership.founder_file import Founder
+from ledgerfed.membership.objections import with_time_to_object
+from ledgerfed.membership.plain_rules import plain_configuration
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.stakes import founding_roster, sizes_in_words
 from ledgerfed.network import Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.anchor import AnchorPlace
-from ledgerfed.protocol.canonical import canonical_json
-from ledgerfed.protocol.configuration import FederationConfig, Windows
 from ledgerfed.protocol.hashing import keccak, word
-from ledgerfed.protocol.reputation import Reputation, reputation_tree
+from ledgerfed.protocol.reputation import reputation_tree
 from ledgerfed.protocol.totals import Stake
+from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.access import chain_host
 from ledgerfed.runtime.control import Pause
 from ledgerfed.runtime.progress import Reporter, tell_caveats
@@ -58,8 +47,6 @@ PACE: Final = "block.seconds"
 LOOK_SECONDS: Final = 0.5
 TIMED_BLOCKS: Final = 3
 STILL_SECONDS: Final = 120.0
-FORCE_SECONDS, CHALLENGE_SECONDS = 1.5, 3.0
-"""The least on the embedded chain. Every round waits out the first, and only the next round the second."""
 
 
 def found(
@@ -104,29 +91,9 @@ def found(
         tell("sizes", f"the members' sizes are {sizes_in_words(config, file.names)}")
 
 
-def with_time_to_object(windows: Windows, pace: float) -> Windows:
-    """Return windows that leave a member time to force its leaf or to challenge, however fast blocks are."""
-    force, challenge = ceil(FORCE_SECONDS / pace), ceil(CHALLENGE_SECONDS / pace)
-    return replace(windows, force=max(windows.force, force), challenge=max(windows.challenge, challenge))
-
-
 def trial_payload(members: int) -> bytes:
     """Return what would deploy a federation of so many members; its rules hardly change the gas."""
-    committee = min(members, MAX_COMMITTEE)
-    config = FederationConfig(
-        name="trial",
-        basis=canonical_json({"target": {"lags": [1]}}),
-        width=2,
-        depth=max(1, (members - 1).bit_length()),
-        committee=tuple(range(committee)),
-        min_updates=updates_among(members, fewest_updates(committee)),
-        windows=WINDOWS,
-        gates=GATES,
-        genesis_reputation=Reputation(EARNED, EARNED),
-        prior=PRIOR,
-        theta_scale=THETA_SCALE,
-        precision_scale=PRECISION_SCALE,
-    )
+    config = plain_configuration("trial", members)
     addresses = tuple(keccak(word(index))[12:] for index in range(members))
     return creation_payload(config, addresses, keccak(b"model"), keccak(b"reputations"), addresses[0])
 
@@ -157,12 +124,12 @@ def block_seconds(home: Path, chain: JsonRpc, pause: Pause) -> float:
     if (home / KEPT).exists():
         with suppress(FileNotFoundError):
             return float((home / PACE).read_text("ascii"))
-    seconds = _measured(chain, pause)
+    seconds = measured_block_seconds(chain, pause)
     write_whole(home / PACE, repr(seconds).encode())
     return seconds
 
 
-def _measured(chain: JsonRpc, pause: Pause) -> float:
+def measured_block_seconds(chain: JsonRpc, pause: Pause) -> float:
     """Return the usual time between the newest blocks of a chain."""
     deadline = time.monotonic() + STILL_SECONDS
     while (newest := block_number(chain)) < TIMED_BLOCKS:
@@ -174,3 +141,6 @@ def _measured(chain: JsonRpc, pause: Pause) -> float:
     first = max(1, newest - 50)
     spent = read_header(chain, newest).timestamp - read_header(chain, first).timestamp
     return max(spent / (newest - first), 0.05)
+
+
+keep_released(__name__)

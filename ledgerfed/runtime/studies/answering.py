@@ -41,7 +41,7 @@ from ledgerfed.protocol.charter import (
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.protocol.totals import Stake
 from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS, known_place
-from ledgerfed.runtime.founding import _measured as measured_block_seconds
+from ledgerfed.runtime.founding import measured_block_seconds
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.site import Site, founders_site
 from ledgerfed.runtime.storage.directory import (

@@ -18,6 +18,7 @@ from ledgerfed.membership.studies.record import StudyRecord
 from ledgerfed.membership.terms import MemberTerms
 from ledgerfed.protocol.charter import Charter, SignedStart, Start, study_digest
 from ledgerfed.protocol.federation import Federation
+from ledgerfed.runtime.progress import tell_caveats
 from ledgerfed.runtime.running import Running
 from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.store.blobs import BlobStore
@@ -90,4 +91,5 @@ def take_up(running: Running, record: StudyRecord) -> FederationFile:
     write_federation_file(folder / FOUNDED, file)
     for name in (CHOSEN, KEPT):
         (folder / name).unlink(missing_ok=True)
+    tell_caveats(running.control.tell, config)
     return file
