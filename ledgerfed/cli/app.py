@@ -38,6 +38,7 @@ from ledgerfed.cli.serve import serve
 from ledgerfed.cli.simulate import compare, simulate
 from ledgerfed.cli.statement import statement_app
 from ledgerfed.cli.status import status
+from ledgerfed.cli.study import study_app
 from ledgerfed.cli.terms import terms_app
 from ledgerfed.cli.up import up
 from ledgerfed.cli.upgrade import upgrade
@@ -63,6 +64,7 @@ app = typer.Typer(
     add_completion=True,
     rich_markup_mode=None,  # with frames and colours, help takes twice as long
 )
+app.add_typer(study_app, name="study")
 app.add_typer(audit_app, name="audit")
 app.add_typer(chain_app, name="chain")
 app.add_typer(key_app, name="key")

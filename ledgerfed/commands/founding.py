@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 
 from ledgerfed.commands.init import write_task_settings
 from ledgerfed.commands.init_options import InitOptions
-from ledgerfed.commands.keywords import InitKeywords, Place
+from ledgerfed.commands.keywords import InitKeywords, ModelKeywords, Place
 from ledgerfed.commands.values import client_of, plan_of, source_of
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.membership.modality_tables import as_places
@@ -17,7 +18,8 @@ from ledgerfed.runtime.proposal import Written
 
 def write_settings_of(table: Place, given: InitKeywords, tell: Reporter | None = None) -> Written:
     """Write the settings that the table and the keywords suggest; it raises what `ledgerfed.init` raises."""
-    source, options = source_of(table, given), _init_options_of(given)
+    source = source_of(table, given)
+    options = replace(init_options_of(given), task=_task_of(given), privacy=given["privacy"])
     return write_task_settings(Path(given["file"]), source, given["name"], given["members"], options, tell)
 
 
@@ -31,15 +33,14 @@ def _task_of(given: InitKeywords) -> str:
     return CONSORTIUM
 
 
-def _init_options_of(given: InitKeywords) -> InitOptions:
+def init_options_of(given: ModelKeywords) -> InitOptions:
+    """Return the options that these keywords give, with the default task and privacy."""
     horizon = given["horizon"]
     return InitOptions(
-        task=_task_of(given),
         modalities=as_places(given["modalities"]),
         horizon=None if horizon is None else str(horizon),
         publish_units=given["publish_units"],
         family=given["family"],
-        privacy=given["privacy"],
         epsilon=given["epsilon"],
         client=client_of(given),
         plan=plan_of(given),

@@ -15,7 +15,7 @@ from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
 from ledgerfed.protocol.task import FORECAST, IMPLIED, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Request, Written, write_proposal
-from ledgerfed.runtime.task import refuse_options, task_named
+from ledgerfed.runtime.task import Task, refuse_options, task_named
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.settings import NO_SECURE_SUMS
 
@@ -37,6 +37,24 @@ def write_task_settings(
         ConfigurationError: the options contradict each other, or the file exists or cannot be written.
         InvalidValueError: there is no such task, or it cannot use the table.
     """
+    task, request = task_request(file, source, name, members, wanted, tell)
+    return write_proposal(task.propose, request)
+
+
+def task_request(
+    file: Path,
+    source: Source,
+    name: str | None,
+    members: int,
+    wanted: InitOptions,
+    tell: Reporter | None,
+    *,
+    hidden: bool = False,
+) -> tuple[Task, Request]:
+    """Return the task that is `wanted`, and what it is asked; raises as `write_task_settings`.
+
+    With `hidden`, the usual privacy is secure sums wherever the task has them.
+    """
     usual = InitOptions()
     options = {key: getattr(wanted, key) for key in _OF_SOME_TASKS}
     options = {key: value for key, value in options.items() if value not in (getattr(usual, key), [])}
@@ -53,12 +71,12 @@ def write_task_settings(
         name=name,
         members=members,
         modalities=wanted.modalities,
-        privacy=_secure_settings(wanted, task.USUAL_PRIVACY),
+        privacy=_secure_settings(wanted, SECURE_SUM if hidden and task.can_hide else task.USUAL_PRIVACY),
         client=wanted.client,
         options=options,
         tell=tell,
     )
-    return write_proposal(task.propose, request)
+    return task, request
 
 
 def _implied_task(wanted: InitOptions, source: Source, options: Mapping[str, Any]) -> str:

@@ -1,4 +1,4 @@
-"""The options of `init`, `join` and `up`, each with its type, default and help.
+"""The options of `init`, `join`, `up` and `study`, each with its type, default and help.
 
 The commands (`cli.flags`) and the Python functions (`commands.signature`) get their parameters from here.
 `--help` imports this module, so it imports nothing that takes long.
@@ -171,7 +171,21 @@ class RunKeywords(TypedDict, total=False):
     ]
 
 
-class InitKeywords(TableKeywords, ClientKeywords, PlanKeywords, PredictorKeywords, total=False):
+class ModelKeywords(TableKeywords, ClientKeywords, PlanKeywords, PredictorKeywords, total=False):
+    """What a task makes its settings from, in `init` and in `study propose`."""
+
+    modalities: Annotated[Mapping[str, Place] | None, _MODALITIES]
+    horizon: Annotated[str | None, Option("Risk: the table logs events; predict one within, say, '30 days'.")]
+    publish_units: Annotated[
+        bool, Option("Risk: publish the centres and scales of your features.", default=False)
+    ]
+    family: Annotated[str | None, _FAMILY]
+    epsilon: Annotated[
+        float | None, Option("Risk: secure sums with this differential privacy for each patient.")
+    ]
+
+
+class InitKeywords(ModelKeywords, total=False):
     """What `init` takes beside the table."""
 
     consortium: Annotated[
@@ -190,20 +204,72 @@ class InitKeywords(TableKeywords, ClientKeywords, PlanKeywords, PredictorKeyword
             default="forecast",
         ),
     ]
-    modalities: Annotated[Mapping[str, Place] | None, _MODALITIES]
-    horizon: Annotated[str | None, Option("Risk: the table logs events; predict one within, say, '30 days'.")]
-    publish_units: Annotated[
-        bool, Option("Risk: publish the centres and scales of your features.", default=False)
-    ]
-    family: Annotated[str | None, _FAMILY]
     privacy: Annotated[
         str | None,
         Option(
             "open (default): members read each other's updates; secure-sum (statistics' default): only sums."
         ),
     ]
-    epsilon: Annotated[
-        float | None, Option("Risk: secure sums with this differential privacy for each patient.")
+
+
+class ProposeKeywords(ModelKeywords, total=False):
+    """What `study propose` takes beside name, table and purpose."""
+
+    task: Annotated[
+        str | None,
+        Option("forecast (default), risk, statistics, network, or a plug-in's name; as for `init`."),
+    ]
+    privacy: Annotated[
+        str | None,
+        Option("secure-sum (default where the task has it): members learn only sums; open: each update."),
+    ]
+    predecessor: Annotated[
+        str | None,
+        Option(
+            "Start from the settings of this study, and name it as the predecessor.",
+            flag="--from",
+            settings={"metavar": "STUDY"},
+        ),
+    ]
+    file: Annotated[
+        Place | None,
+        Option(
+            "Take the settings and your files from this file, as --write makes it.",
+            written=Path | None,
+            settings={"dir_okay": False},
+        ),
+    ]
+    invite: Annotated[
+        Sequence[str],
+        Option(
+            "The members to invite, such as south,east; default: all.",
+            default=(),
+            written=_REPEATED,
+            settings={"metavar": "MEMBERS"},
+        ),
+    ]
+    least: Annotated[
+        int | None,
+        Option(
+            "Start only with so many members; default: 4, or all if fewer are invited.", settings={"min": 2}
+        ),
+    ]
+    days: Annotated[float, Option("Wait so many days for members that do not answer.", default=14.0)]
+
+
+class ApproveKeywords(TableKeywords, ClientKeywords, total=False):
+    """What `study approve` takes beside name and table."""
+
+    modalities: Annotated[Mapping[str, Place] | None, _MODALITIES]
+    family: Annotated[str | None, _FAMILY]
+    other_size: Annotated[
+        bool, Option("Your values are much larger or smaller than the proposer's.", default=False)
+    ]
+    task: Annotated[
+        str | None, Option("The study's task, if it is a plug-in: your node runs only one that you name.")
+    ]
+    least: Annotated[
+        int | None, Option("Your approval holds only for a study of so many members.", settings={"min": 2})
     ]
 
 

@@ -71,6 +71,11 @@ class Task(TaskSettings):
     GATHERS_BATCHES: ClassVar[bool] = False
     """Whether members may take long to gather a further secure sum's batch, and `status` counts on them."""
 
+    @property
+    def can_hide(self) -> bool:
+        """Whether the task has secure sums."""
+        return type(self).summands is not Task.summands
+
     @abstractmethod
     def propose(self, request: Request) -> Proposal:
         """Return the settings that the founder's files suggest, for `init` to write."""
