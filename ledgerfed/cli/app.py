@@ -39,6 +39,7 @@ from ledgerfed.cli.simulate import compare, simulate
 from ledgerfed.cli.statement import statement_app
 from ledgerfed.cli.status import status
 from ledgerfed.cli.study import study_app
+from ledgerfed.cli.study_option import add_study_option
 from ledgerfed.cli.terms import terms_app
 from ledgerfed.cli.up import up
 from ledgerfed.cli.upgrade import upgrade
@@ -127,6 +128,7 @@ def version(as_json: options.AsJson = False) -> None:
 
 
 add_released_spellings(app)
+add_study_option(app)
 _TyperError: Any = [kind for kind in typer.BadParameter.__mro__ if hasattr(kind, "format_message")][-1]
 """The root of typer's errors: its own, or click's under the older typer that Flower requires."""
 

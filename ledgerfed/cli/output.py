@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from itertools import groupby
 from math import isfinite
 from typing import Any, Final
@@ -15,11 +17,27 @@ from typing import Any, Final
 import typer
 
 from ledgerfed.display.numbers import format_for
+from ledgerfed.display.remedies import in_study
 from ledgerfed.display.text import in_columns, visible
 
 _MIDNIGHT: Final = " 00:00:00"
 MOST_ROWS: Final = 200
 """The rows of a table that are printed, if they are not asked for one by one."""
+_STUDY: Final = ContextVar[str | None]("study", default=None)
+
+
+@contextmanager
+def about_study(name: str | None) -> Iterator[None]:
+    """Meanwhile let the commands that printed lines recommend name this study."""
+    token = _STUDY.set(name)
+    try:
+        yield
+    finally:
+        _STUDY.reset(token)
+
+
+def _printed(line: str) -> str:
+    return visible(line if (study := _STUDY.get()) is None else in_study(line, study))
 
 
 def emit(document: Mapping[str, Any], *, as_json: bool, lines: Iterable[str]) -> None:
@@ -27,13 +45,13 @@ def emit(document: Mapping[str, Any], *, as_json: bool, lines: Iterable[str]) ->
     if as_json:
         sys.stdout.write(json.dumps(document, sort_keys=False) + "\n")
     else:
-        sys.stdout.writelines(f"{visible(line)}\n" for line in lines)
+        sys.stdout.writelines(f"{_printed(line)}\n" for line in lines)
     sys.stdout.flush()
 
 
 def say(line: str, colour: str | None = None) -> None:
     """Print a line for people on stderr; on a terminal, in that colour."""
-    typer.secho(visible(line), fg=colour, file=sys.stderr)
+    typer.secho(_printed(line), fg=colour, file=sys.stderr)
 
 
 def aligned(columns: Mapping[str, Sequence[Any]], decimal: str = ".") -> list[str]:

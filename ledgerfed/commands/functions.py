@@ -26,6 +26,7 @@ from ledgerfed.runtime.members.admission import approve_partners
 from ledgerfed.runtime.members.inviting import invite_partners
 from ledgerfed.runtime.progress import CallbackReporter, NodeEvent
 from ledgerfed.runtime.storage.directory import DEFAULT_FILE, DEFAULT_NODE, make_private
+from ledgerfed.runtime.studies.choosing import require_no_study
 
 LOOK_SECONDS: Final = 0.2
 OnEvent = Callable[[NodeEvent], None]
@@ -94,6 +95,7 @@ def approve(
         WaitTimeoutError: the invitee did not ask in time.
     """
     with _file_errors():
+        require_no_study(Path(directory))
         approve_partners(Path(directory), Path(file), [name], lambda *_: None, timeout=timeout, key=key)
 
 
@@ -148,6 +150,7 @@ def _run(
 def _private(directory: Place) -> Path:
     """Return a node's directory once no other user can enter it: no umask protects the files in it."""
     home = Path(directory)
+    require_no_study(home)
     make_private(home)
     if os.name == "posix" and home.stat().st_mode & 0o077:
         raise ConfigurationError(

@@ -1,4 +1,4 @@
-"""Makes the commands that a message names work as typed in one study of a consortium.
+"""The commands that take `--study`, and messages whose remedies name one of them.
 
 Internal: it may change in any release.
 """
@@ -8,19 +8,23 @@ from __future__ import annotations
 import re
 from typing import Final
 
-OF_A_STUDY: Final = (
-    *("results", "predict", "model", "models", "forecast", "accuracy", "terms accept", "terms"),
-    *("audit export", "audit report", "config show", "config propose", "statement sign", "statement show"),
+OF_RESULTS: Final = ("results", "predict", "model", "models", "forecast", "accuracy")
+"""Without `--study` these mean the root study, or else the only one."""
+OF_RULES: Final = (
+    *("config show", "config propose", "terms", "terms accept"),
+    *("audit export", "audit report", "statement sign", "statement show"),
 )
-"""The commands that mean a consortium's only study unless `--study` names one."""
-OF_EITHER: Final = ("status", "peers", "motions", "remove", "withdraw", "statement check")
-"""The commands that mean the consortium itself unless `--study` names a study."""
-_COMMAND: Final = re.compile(rf"`ledgerfed (?:{'|'.join((*OF_A_STUDY, *OF_EITHER))})(?: [^`]*)?(?=`)")
-_NAMES_ITS_PLACE: Final = re.compile(r" --(study|dir|bundle)\b")
+"""The same; in a consortium without any study they mean its own contract."""
+OF_MEMBERS: Final = ("status", "peers", "motions", "remove", "statement check")
+"""Without `--study` these mean the consortium."""
+_COMMAND: Final = re.compile(
+    rf"`ledgerfed (?:{'|'.join((*OF_RESULTS, *OF_RULES, *OF_MEMBERS))})(?: [^`]*)?(?=`)"
+)
+_HAS_A_PLACE: Final = re.compile(r" --(study|dir|bundle)\b")
 
 
 def in_study(text: str, study: str) -> str:
     """Return the text with `--study` added to each command in backticks that takes it and has no place."""
     return _COMMAND.sub(
-        lambda found: found[0] if _NAMES_ITS_PLACE.search(found[0]) else f"{found[0]} --study {study}", text
+        lambda found: found[0] if _HAS_A_PLACE.search(found[0]) else f"{found[0]} --study {study}", text
     )
