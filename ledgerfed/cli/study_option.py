@@ -48,7 +48,7 @@ def _commands(
     if app.registered_callback is not None:
         yield above, app.registered_callback
     for command in app.registered_commands:
-        yield (*above, command.name or getattr(command.callback, "__name__", "")), command
+        yield (*above, command.name or str(getattr(command.callback, "__name__", ""))), command
     for group in app.registered_groups:
         assert group.typer_instance is not None
         yield from _commands(group.typer_instance, (*above, str(group.name)))
