@@ -49,11 +49,11 @@ def task_request(
     wanted: InitOptions,
     tell: Reporter | None,
     *,
-    hidden: bool = False,
+    of_study: bool = False,
 ) -> tuple[Task, Request]:
     """Return the task that is `wanted`, and what it is asked; raises as `write_task_settings`.
 
-    With `hidden`, the usual privacy is secure sums wherever the task has them.
+    The usual privacy `of_study` is secure sums wherever the task has them.
     """
     usual = InitOptions()
     options = {key: getattr(wanted, key) for key in _OF_SOME_TASKS}
@@ -71,10 +71,11 @@ def task_request(
         name=name,
         members=members,
         modalities=wanted.modalities,
-        privacy=_secure_settings(wanted, SECURE_SUM if hidden and task.can_hide else task.USUAL_PRIVACY),
+        privacy=_secure_settings(wanted, task.usual_privacy(hidden=of_study)),
         client=wanted.client,
         options=options,
         tell=tell,
+        of_study=of_study,
     )
     return task, request
 

@@ -13,7 +13,7 @@ from ledgerfed.commands.keywords import ModelKeywords, Place, ProposeKeywords
 from ledgerfed.commands.signature import declared
 from ledgerfed.commands.values import source_of
 from ledgerfed.errors import ConfigurationError
-from ledgerfed.membership.settings_file import read_founder
+from ledgerfed.membership.settings_file import read_study_settings
 from ledgerfed.protocol.task import FORECAST
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.proposal import Written, write_proposal
@@ -26,14 +26,14 @@ def study_settings(name: str, table: Place, given: ProposeKeywords, members: int
     """Return the settings of a study of so many `members`, with notes; raises what `ledgerfed.init` does."""
     if (file := given["file"]) is not None:
         _require_only_file(table, given)
-        return Written(read_founder(Path(file)), (), ())
+        return Written(read_study_settings(Path(file), name, members), (), ())
     wanted = replace(init_options_of(given), task=given["task"] or FORECAST, privacy=given["privacy"])
     with TemporaryDirectory() as scratch:  # through a file, so that --write and --file give the same
         path = Path(scratch, "study.toml")
         source = source_of(table, given)
-        task, request = task_request(path, source, name, members, wanted, tell, hidden=True)
+        task, request = task_request(path, source, name, members, wanted, tell, of_study=True)
         written = write_proposal(lambda asked: task.propose(replace(asked, file=UNWRITTEN)), request)
-        return Written(read_founder(path), written.table_notes, written.choices[:-1])
+        return Written(read_study_settings(path, name, members), written.table_notes, written.choices)
 
 
 def _require_only_file(table: Place, given: ProposeKeywords) -> None:

@@ -59,6 +59,14 @@ member = {member}  # its name among the members
 address = {address}  # where partners reach this machine; the next two ports are used too
 peers = {peers}  # addresses of other members that this node dials besides, such as "south.example:9100"
 """
+_OF_STUDY: Final = """\
+# The settings of a study, for `ledgerfed study propose NAME --file FILE`. All members will see what follows
+# from them; --dry-run shows that, and signs nothing.
+{model}{least}{of_privacy}
+[own]  # what concerns this member alone
+{data}"""
+_NO_ADDRESS: Final = "localhost:1"
+"""A study listens nowhere; its messages take the consortium's links."""
 
 
 def require_new(path: Path) -> None:
@@ -68,9 +76,14 @@ def require_new(path: Path) -> None:
 
 
 def write_founder(
-    path: Path, founder: Founder, size: int | None = None, encodings: Sequence[Encoding] = ()
+    path: Path,
+    founder: Founder,
+    size: int | None = None,
+    encodings: Sequence[Encoding] = (),
+    *,
+    of_study: bool = False,
 ) -> None:
-    """Write a new `federation.toml`, with a comment on each decision.
+    """Write a new `federation.toml`, with a comment on each decision; that `of_study` has none on the node.
 
     `size` is the power of ten of the founder's values; it is written as a comment, which partners do not see.
     `encodings` are those of the founder's modalities.
@@ -79,7 +92,7 @@ def write_founder(
     source, lines = founder.source, load_task(founder.task_name).lines(founder, size)
     common = {name: getattr(founder.decisions, name) for name in field_names(Settings) if name != "privacy"}
     own = {"member": founder.member, "address": founder.at(0), "peers": founder.peers}
-    text = _TEXT.format(
+    text = (_OF_STUDY if of_study else _TEXT).format(
         **spelled_values(common | own),
         data=setting_lines({"data": source.place or None}),
         model=lines.model,
@@ -103,11 +116,28 @@ def write_founder(
 def read_founder(path: Path) -> Founder:
     """Read `federation.toml`; NotFoundError: there is none. ConfigurationError: a key is wrong."""
     document = read_toml(path, "`ledgerfed init TABLE --target COLUMN` writes it", _without_replaced_family)
+    return _read(path, document, hidden=False)
+
+
+def read_study_settings(path: Path, name: str, members: int) -> Founder:
+    """Read the settings of a study with this name and so many members; raises as `read_founder`.
+
+    A file that names no privacy gets secure sums, if its task has them.
+    """
+    document = read_toml(path, "`ledgerfed study propose --write FILE` makes it", _without_replaced_family)
+    own = document.get("own", {})
+    if not isinstance(own, dict):
+        raise ConfigurationError(f"{path}: own is a table that begins with [own], got {own!r:.80}")
+    given = {"name": name, "members": members, "own": {"address": _NO_ADDRESS} | own}
+    return _read(path, {**document, **given}, hidden=True)
+
+
+def _read(path: Path, document: Mapping[str, Any], *, hidden: bool) -> Founder:
     unknown: Collection[str] = ()
     try:
         task = load_task(task_in_settings(document))
         unknown = document.keys() - {*task.known_keys(), *_OF_EVERY_TASK}
-        return _founder(task, _parts(path, document, task.USUAL_PRIVACY))
+        return _founder(task, _parts(path, document, task.usual_privacy(hidden=hidden)))
     except InvalidValueError as error:
         raise ConfigurationError(f"{path}: {error}{_LATER if unknown else ''}") from error
 

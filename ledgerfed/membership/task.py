@@ -42,6 +42,11 @@ class TaskSettings(ABC):
     USUAL_PRIVACY: ClassVar[str] = OPEN
     """The privacy mode of a founder who names none."""
 
+    def usual_privacy(self, *, hidden: bool) -> str:
+        """Return the mode of a founder who names none; with `hidden`, secure sums if the task has them."""
+        del hidden
+        return self.USUAL_PRIVACY
+
     def read(self, file: FounderFile) -> Chosen:
         """Return what the founder's file says for this task; InvalidValueError: a key is wrong."""
         settings = self.settings.from_document({**self.settings.CONSTANTS, **file.shared})

@@ -33,7 +33,7 @@ class Request:
     """The arguments of `init`: the `file` to write, for a federation of so many `members`.
 
     `name` is None unless the founder chose one. `source`, `modalities`, `client` and `options` are as in
-    `runtime.site.Site`.
+    `runtime.site.Site`. `of_study`: the settings are those of a study in a consortium.
     """
 
     file: Path
@@ -45,6 +45,7 @@ class Request:
     client: OwnClient = field(default_factory=OwnClient)
     options: Mapping[str, Any] = field(default_factory=dict)
     tell: Reporter | None = None
+    of_study: bool = False
 
     def founder(self, settings: Settings, *, subject: str = "", **fields: Any) -> Founder:
         """Return a founder with these settings on free ports of this machine; `fields` are `Founder`'s.
@@ -101,7 +102,9 @@ def write_proposal(propose: Callable[[Request], Proposal], request: Request) -> 
     founder = proposal.founder
     if file.resolve().parent != Path.cwd():  # a relative path in the file starts at its folder
         founder = _with_absolute_paths(founder)
-    write_founder(file, founder, proposal.size, proposal.encodings)
+    write_founder(file, founder, proposal.size, proposal.encodings, of_study=request.of_study)
+    if request.of_study:  # its members have their names, and their number is open
+        return Written(founder, tuple(proposal.table_notes), tuple(proposal.choices))
     members, privacy = founder.decisions.members, founder.decisions.privacy
     caveats = planned_caveats(members, has_noise=privacy is not None and privacy.epsilon is not None)
     choices = (*proposal.choices, *caveats, known_as(founder.member, file))

@@ -20,7 +20,9 @@ from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.settings_words import in_words
 from ledgerfed.membership.task import TaskSettings, load_task, task_of_federation
+from ledgerfed.protocol.privacy import SECURE_SUM
 
 if TYPE_CHECKING:
     from ledgerfed.membership.founder_file import Founder
@@ -71,14 +73,32 @@ class Task(TaskSettings):
     GATHERS_BATCHES: ClassVar[bool] = False
     """Whether members may take long to gather a further secure sum's batch, and `status` counts on them."""
 
-    @property
-    def can_hide(self) -> bool:
-        """Whether the task has secure sums."""
-        return type(self).summands is not Task.summands
+    def usual_privacy(self, *, hidden: bool) -> str:
+        has_secure_sums = type(self).summands is not Task.summands
+        return SECURE_SUM if hidden and has_secure_sums else self.USUAL_PRIVACY
 
     @abstractmethod
     def propose(self, request: Request) -> Proposal:
         """Return the settings that the founder's files suggest, for `init` to write."""
+
+    def succeed(self, request: Request, earlier: Any) -> Proposal:
+        """Return the settings of a study's successor: the `earlier` ones, with what the request changes.
+
+        `earlier` has the successor's name, members and privacy already.
+        """
+        from ledgerfed.runtime.proposal import Proposal
+
+        refuse_options(request.options, earlier.task_name())
+        return Proposal(request.founder(earlier))
+
+    def settings_in_words(self, settings: Any) -> dict[str, str]:
+        """Return the task's own settings by subject, for a member that reads or compares proposals."""
+        return in_words(settings.own_document())
+
+    def from_proposers_data(self, settings: Any) -> str:
+        """Return what finished settings show of the data of the member that has made them."""
+        del settings
+        return "whatever the task has taken from your files"
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
         """Return the founder's settings with all that its configuration needs, at each start of its node."""

@@ -1,0 +1,36 @@
+"""Settings as a member reads and compares them: a line for each subject.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from hashlib import sha256
+from typing import Any, Final
+
+LONGEST: Final = 300
+"""The characters of a value that are shown; the digest of a longer one stands for the rest."""
+
+
+def in_words(document: Mapping[str, Any]) -> dict[str, str]:
+    """Return each value of a JSON object that is set, as text."""
+    return {key: _text(value) for key, value in document.items() if value not in (None, "", [], {})}
+
+
+def differences(before: Mapping[str, str], after: Mapping[str, str]) -> Iterator[str]:
+    """Yield what was added, changed and left out between two settings in words."""
+    for subject, text in after.items():
+        if subject not in before:
+            yield f"adds {subject}: {text}"
+        elif text != before[subject]:
+            yield f"changes {subject} to {text}; it was {before[subject]}"
+    yield from (f"leaves out {subject}" for subject in before if subject not in after)
+
+
+def _text(value: object) -> str:
+    text = value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
+    if len(text) <= LONGEST:
+        return text
+    return f"{text[:LONGEST]}… (SHA-256 {sha256(text.encode(errors='replace')).hexdigest()[:16]})"
