@@ -161,6 +161,16 @@ class DevnetServer:
         )
         self._running = _Running(chain, app, listener, self._host, self._producer(chain), self._tls)
 
+    def serve_closed(self, tls: ssl.SSLContext) -> str:
+        """Answer on a further port of loopback, for what forwards others' requests; return its URL.
+
+        Nobody there does more than read and send signed transactions, although all seem to be local.
+        """
+        running = self._live()
+        app = build_app(running.chain, closed=True, read_only=self._read_only, label=self._label)
+        running.servers.append(_Http(app, _listen("127.0.0.1", 0), "127.0.0.1", tls))
+        return running.servers[-1].url
+
     def stay_awake(self, blocks: int) -> None:
         """Make at least the next so many blocks without an idle time between them."""
         producer = self._live().producer
@@ -217,11 +227,34 @@ class _Running:
         producer: IntervalProducer | SealingProducer | None,
         tls: ssl.SSLContext | None,
     ) -> None:
-        self.chain = chain
+        self.chain, self.producer = chain, producer
+        try:
+            self.servers = [_Http(app, listener, host, tls)]
+        except ConfigurationError:
+            chain.close()
+            raise
+        self.url = self.servers[0].url
+        if self.producer is not None:
+            self.producer.start()
+
+    def close(self) -> None:
+        """Stop producing, then serving, then the store."""
+        if self.producer is not None:
+            self.producer.stop()
+        for server in self.servers:
+            server.close()
+        self.chain.close()
+
+
+class _Http:
+    """A server of the chain's application, in a thread."""
+
+    def __init__(
+        self, app: Starlette, listener: socket.socket, host: str, tls: ssl.SSLContext | None
+    ) -> None:
         scheme = "http" if tls is None else "https"
         self.url = f"{scheme}://{f'[{host}]' if ':' in host else host}:{listener.getsockname()[1]}"
         self._listener = listener
-        self.producer = producer
         config = uvicorn.Config(
             app,
             lifespan="off",
@@ -240,17 +273,12 @@ class _Running:
         self._thread = Thread(target=self._server.run, args=([listener],), name="chain-http", daemon=True)
         self._thread.start()
         self._await_start()
-        if self.producer is not None:
-            self.producer.start()
 
     def close(self) -> None:
-        """Stop producing, then serving, then the store."""
-        if self.producer is not None:
-            self.producer.stop()
+        """Finish the requests in hand, and release the port."""
         self._server.should_exit = True
         self._thread.join()
         self._listener.close()
-        self.chain.close()
 
     def _await_start(self) -> None:
         deadline = time.monotonic() + START_SECONDS

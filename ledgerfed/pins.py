@@ -1,7 +1,7 @@
 """HTTP sessions that know a server by the hash of its public key, and the rules for trust and proxies.
 
 A pinned URL is `https://host:port#sha256=<hex>`, with the SHA-256 of the server's SubjectPublicKeyInfo (as in
-RFC 7469). It holds no secret.
+RFC 7469). It holds no secret. `wss://host:port#sha256=<hex>` is a node's one port (`tunnel`).
 
 Rules:
 - the pin is checked after the handshake and before any request is sent; name, dates and issuer of the
@@ -18,6 +18,8 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
+from collections.abc import Callable
 from importlib.util import find_spec
 from ipaddress import ip_address
 from typing import TYPE_CHECKING, Any, Final
@@ -26,10 +28,14 @@ from urllib.parse import urlsplit
 from ledgerfed.errors import PIN, ConfigurationError, WrongServerError, shown_url
 
 if TYPE_CHECKING:
+    import socket
     import ssl
 
     import requests
 
+    Opening = Callable[[], tuple[socket.socket, ssl.SSLContext | None]]
+
+_ONE_PORT: Final = re.compile(r"wss://[^/?@]+:\d+")
 _TRUST_VARIABLES: Final = ("SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE")
 
 
@@ -42,14 +48,15 @@ def split_pin(url: str) -> tuple[str, str]:
     """Return a URL without its pin, and the pin, which is empty if there is none.
 
     Raises:
-        ConfigurationError: the pin is cut short, or the URL is not one of HTTPS.
+        ConfigurationError: the pin is cut short, or the URL is neither one of HTTPS nor a one port.
     """
     bare, mark, digits = url.partition("#sha256")
     pin = (mark + digits).lower()
-    if pin and not (PIN.fullmatch(pin) and bare.startswith("https://")):
+    can_have_pin = bare.startswith("https://") or _ONE_PORT.fullmatch(bare)
+    if pin and not (PIN.fullmatch(pin) and can_have_pin):
         raise ConfigurationError(
-            f"the pin of {shown_url(bare)} is malformed; a pinned URL starts with https:// and ends with "
-            "#sha256= and 64 hexadecimal digits: copy it whole"
+            f"the pin of {shown_url(bare)} is malformed; a pinned URL starts with https:// or wss:// and "
+            "ends with #sha256= and 64 hexadecimal digits: copy it whole"
         )
     return bare, pin
 
@@ -131,15 +138,8 @@ def session_for(url: str) -> requests.Session:
     Raises:
         ConfigurationError: the pin is malformed, or a variable for proxies or authorities cannot be used.
     """
-    import requests
-
-    class Session(requests.Session):
-        def get_redirect_target(self, resp: requests.Response) -> None:  # noqa: ARG002
-            return None
-
     bare, pin = split_pin(url)
-    session = Session()
-    session.trust_env = False  # else each request reads the environment and ~/.netrc again
+    session = _session()
     if proxy := usable_proxy_for(bare, "socks", "PySocks"):
         session.proxies = {"all": proxy}
     if pin:
@@ -148,6 +148,30 @@ def session_for(url: str) -> requests.Session:
     elif bare.lower().startswith("https://"):
         session.mount("https://", _trusting_adapter(tls_context()))
     session.verify = False if pin else authorities()
+    return session
+
+
+def tunnelled_session(url: str, pin: str, opening: Opening) -> requests.Session:
+    """Return a pinned session whose connections are the sockets that `opening` returns.
+
+    With each it may return TLS settings that show a certificate of the client. Errors name the `url`.
+    """
+    session = _session()
+    session.adapters.clear()
+    session.mount("https://", _pinned_adapter(url, pin, opening))
+    session.verify = False
+    return session
+
+
+def _session() -> requests.Session:
+    import requests
+
+    class Session(requests.Session):
+        def get_redirect_target(self, resp: requests.Response) -> None:  # noqa: ARG002
+            return None
+
+    session = Session()
+    session.trust_env = False  # else each request reads the environment and ~/.netrc again
     return session
 
 
@@ -162,15 +186,22 @@ def _trusting_adapter(context: ssl.SSLContext) -> requests.adapters.HTTPAdapter:
     return Adapter()
 
 
-def _pinned_adapter(url: str, pin: str) -> requests.adapters.HTTPAdapter:
+def _pinned_adapter(url: str, pin: str, opening: Opening | None = None) -> requests.adapters.HTTPAdapter:
     from requests.adapters import HTTPAdapter
     from urllib3.connection import HTTPSConnection
 
     class Connection(HTTPSConnection):
+        def _new_conn(self) -> socket.socket:
+            if opening is None:
+                return super()._new_conn()
+            opened, self.ssl_context = opening()
+            opened.settimeout(self.timeout if isinstance(self.timeout, int | float) else None)
+            return opened
+
         def connect(self) -> None:
             super().connect()
-            socket: Any = self.sock
-            if _pin_in(socket.getpeercert(binary_form=True)) != pin:
+            secured: Any = self.sock
+            if pin_in(secured.getpeercert(binary_form=True)) != pin:
                 self.close()
                 raise WrongServerError(
                     f"the server at {shown_url(url)} has another key than the pinned one, so nothing was "
@@ -187,7 +218,8 @@ def _pinned_adapter(url: str, pin: str) -> requests.adapters.HTTPAdapter:
     return Adapter()
 
 
-def _pin_in(certificate: bytes | None) -> str | None:
+def pin_in(certificate: bytes | None) -> str | None:
+    """Return the pin of the key in a certificate (DER); None if it has none that can be read."""
     from cryptography.exceptions import UnsupportedAlgorithm
     from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
     from cryptography.x509 import load_der_x509_certificate

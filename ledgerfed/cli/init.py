@@ -32,7 +32,7 @@ def init(
 
     The file holds the federation's settings, as the table suggests them. Edit it before `ledgerfed up`.
 
-    Example: ledgerfed init --consortium --name liver --members 7
+    Example: ledgerfed init --consortium --name liver --members 7 --address north.example:443
 
     Example: ledgerfed init north.csv --target riders
 
@@ -60,8 +60,11 @@ def init(
         *written.table_notes,
         *written.choices,
         f"wrote {file}: read it, change what you like, and start with `ledgerfed up`",
-        "partners on other machines need an address that they reach: change `address` in it first",
     ]
+    if given["address"] is None:
+        lines.append(
+            "partners on other machines need an address that they reach: change `address` in it first"
+        )
     decisions = written.founder.decisions.document()
     document = {"file": str(file), "notes": list(written.table_notes), "decisions": decisions}
     emit(document, as_json=as_json, lines=lines)

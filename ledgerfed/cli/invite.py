@@ -23,9 +23,13 @@ def invite(
     door: Annotated[
         str | None,
         typer.Option(
-            help="Partner: HOST:PORT where invitees ask, from now on; default: --listen's port + 1."
+            help="Partner: HOST:PORT where invitees ask, from now on; default: --listen's one port, or + 1."
         ),
     ] = None,
+    one_port: Annotated[
+        bool,
+        typer.Option("--one-port", help="Founder: the invitee comes through `one_port`, as from a proxy."),
+    ] = False,
 ) -> None:
     """Print the command by which an invitee joins.
 
@@ -41,7 +45,9 @@ def invite(
     from ledgerfed.runtime.members.inviting import invite_partners
     from ledgerfed.runtime.storage.task_files import task_name_in
 
-    invitations = invite_partners(directory, file, names, again=again, new_key=new_key, door=door)
+    invitations = invite_partners(
+        directory, file, names, again=again, new_key=new_key, door=door, one_port=one_port
+    )
     lines = {name: f"ledgerfed join {invitation.to_text()}" for name, invitation in invitations.items()}
     guests = GuestBook(directory).read()
     for name in names:

@@ -7,6 +7,7 @@ Until there is a file, it lets in nobody.
 from __future__ import annotations
 
 import time
+from contextlib import closing
 from pathlib import Path
 from typing import Annotated, Final
 from urllib.parse import urlsplit
@@ -16,16 +17,20 @@ import typer
 from ledgerfed.cli import options
 from ledgerfed.cli.output import emit
 from ledgerfed.cli.progress import TerminalReporter
+from ledgerfed.commands.keywords import BIND_HELP, CERTIFICATE_HELP, CERTIFICATE_KEY_HELP
 from ledgerfed.errors import ConfigurationError, NotFoundError
 from ledgerfed.network.peer import peer_url
 from ledgerfed.runtime.storage.directory import listening, own_signer
+from ledgerfed.tunnel.address import is_one_port
 
 LOOK_SECONDS: Final = 2.0
 DEFAULT_RELAY: Final = Path("ledgerfed-relay")
 
 
 def relay(
-    listen: Annotated[str, typer.Option(help="HOST:PORT at which members dial it.")],
+    listen: Annotated[
+        str, typer.Option(help="HOST:PORT at which members dial it; wss://HOST:PORT passes proxies.")
+    ],
     federation: Annotated[
         Path, typer.Option(help="A copy of a member's founded.json, which names them.", dir_okay=False)
     ] = Path("founded.json"),
@@ -33,23 +38,36 @@ def relay(
         Path, typer.Option("--dir", help="Where it keeps its key.", file_okay=False)
     ] = DEFAULT_RELAY,
     as_json: options.AsJson = False,
+    bind: Annotated[str | None, typer.Option(help=BIND_HELP)] = None,
+    certificate: Annotated[str | None, typer.Option(help=CERTIFICATE_HELP, metavar="FILE")] = None,
+    certificate_key: Annotated[str | None, typer.Option(help=CERTIFICATE_KEY_HELP, metavar="FILE")] = None,
 ) -> None:
     """Relay messages between nodes without open ports.
 
     It has no vote and can forge nothing. Members give --peer what it prints.
 
-    Example: ledgerfed relay --listen relay.example:9100
+    Example: ledgerfed relay --listen wss://relay.example:443
     """
     from ledgerfed.network.tls import TlsKey
+    from ledgerfed.network.tunnelled_links import tunnels_of
     from ledgerfed.network.wire import Plan, Wire
     from ledgerfed.runtime.members.relay_members import RelayMembers
+    from ledgerfed.runtime.own_port import PortOptions, opened_port, remember_options, require_one_port
 
-    key, parts = TlsKey(own_signer(directory)), urlsplit(peer_url(listen))
+    url, of_port = (
+        peer_url(listen),
+        PortOptions(bind=bind, certificate=certificate, certificate_key=certificate_key),
+    )
+    require_one_port(of_port, url)
+    signer = own_signer(directory)
+    remember_options(directory, of_port)
+    key, parts = TlsKey(signer), urlsplit(url)
     admitted = RelayMembers(directory, federation)
     relay = Wire(hear=admitted.hear)
-    place, known = f"{parts.scheme}://{listening(parts.netloc)}", f"{parts.netloc}#0x{key.public.hex()}"
+    place = None if is_one_port(url) else f"{parts.scheme}://{listening(parts.netloc)}"
+    known = f"{url if is_one_port(url) else parts.netloc}#0x{key.public.hex()}"
     trusted, told, tell = list[bytes](), "", TerminalReporter(as_json=as_json)
-    try:
+    with opened_port(directory, signer, url, "give another --listen, or --bind"), closing(relay):
         while True:
             try:
                 members = admitted.file().members
@@ -59,7 +77,8 @@ def relay(
                 trusted, found = [], f"letting 0 members in; copy a member's founded.json to {federation}"
             except ConfigurationError as error:  # it is being copied, perhaps
                 found = str(error)
-            relay.follow(Plan(place, tls=key.configuration(parts.hostname or "", [*trusted, key.vouched])))
+            tls = key.configuration(parts.hostname or "", [*trusted, key.vouched])
+            relay.follow(Plan(place, tls=tls, tunnels=None if place else tunnels_of(key, (), trusted, {})))
             if not told:
                 said = f"give members --peer {known}"
                 emit({"url": parts.geturl(), "peer": known}, as_json=as_json, lines=[said])
@@ -67,5 +86,3 @@ def relay(
                 tell("members", found, members=len(trusted))
                 told = found
             time.sleep(LOOK_SECONDS)
-    finally:
-        relay.close()

@@ -20,6 +20,7 @@ def write_settings_of(table: Place, given: InitKeywords, tell: Reporter | None =
     """Write the settings that the table and the keywords suggest; it raises what `ledgerfed.init` raises."""
     source = source_of(table, given)
     options = replace(init_options_of(given), task=_task_of(given), privacy=given["privacy"])
+    options = replace(options, address=given["address"])
     return write_task_settings(Path(given["file"]), source, given["name"], given["members"], options, tell)
 
 

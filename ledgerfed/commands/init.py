@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
 from ledgerfed.commands.init_options import InitOptions
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.own_port import AUTO, ONE, OwnPorts, host_and_port
 from ledgerfed.membership.secure_settings import SecureSettings, require_mode
+from ledgerfed.membership.settings_file import read_address
 from ledgerfed.membership.task import require_task
 from ledgerfed.protocol.network_basis import NETWORK
 from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
-from ledgerfed.protocol.task import FORECAST, IMPLIED, RISK, STATISTICS, TRANSFORMER
+from ledgerfed.protocol.task import CONSORTIUM, FORECAST, IMPLIED, RISK, STATISTICS, TRANSFORMER
 from ledgerfed.runtime.progress import Reporter
-from ledgerfed.runtime.proposal import Request, Written, write_proposal
+from ledgerfed.runtime.proposal import Proposal, Request, Written, write_proposal
 from ledgerfed.runtime.task import Task, refuse_options, task_named
 from ledgerfed.tables.source import Source
 from ledgerfed.tasks.network.settings import NO_SECURE_SUMS
@@ -38,7 +41,15 @@ def write_task_settings(
         InvalidValueError: there is no such task, or it cannot use the table.
     """
     task, request = task_request(file, source, name, members, wanted, tell)
-    return write_proposal(task.propose, request)
+    address = None if wanted.address is None else read_address(host_and_port("--address", wanted.address))
+
+    def propose(request: Request) -> Proposal:
+        proposal = task.propose(request)
+        host, port = address or (proposal.founder.host, proposal.founder.port)
+        ports = OwnPorts(ports=ONE if wanted.task == CONSORTIUM else AUTO)
+        return replace(proposal, founder=replace(proposal.founder, host=host, port=port, ports=ports))
+
+    return write_proposal(propose, request)
 
 
 def task_request(

@@ -17,6 +17,7 @@ class InitOptions:
 
     With a `client`, members train a network by the `plan`; the Transformer reads the files of the `task`.
     `predictors`, `ignore` and `categories` name columns of a table of outcomes (`risk.one_table`).
+    `address` is the HOST:PORT at which partners reach the founder.
     """
 
     task: str = FORECAST
@@ -32,3 +33,4 @@ class InitOptions:
     ignore: Sequence[str] = ()
     categories: Sequence[str] = ()
     min_events: int | None = None
+    address: str | None = None

@@ -66,6 +66,13 @@ _FILE: Final = Option(
 _DIRECTORY: Final = Option(
     "Your node's directory.", default=DEFAULT_NODE, flag="--dir", written=Path, settings={"file_okay": False}
 )
+BIND_HELP: Final = "HOST:PORT at which the one port listens, if others dial another: behind a port forward."
+CERTIFICATE_HELP: Final = "The one port's certificate (PEM), with its key; default: a self-signed one."
+CERTIFICATE_KEY_HELP: Final = "The key of that certificate, if it is in a file of its own."
+
+
+def _remembered_file(text: str) -> Option:
+    return Option(text, written=str | None, settings={"metavar": "FILE"})
 
 
 class ColumnKeywords(TypedDict, total=False):
@@ -171,6 +178,20 @@ class RunKeywords(TypedDict, total=False):
     ]
 
 
+class PortKeywords(TypedDict, total=False):
+    """The fields of `PortOptions`; the directory remembers them, and "" makes it forget one."""
+
+    outer_ca: Annotated[
+        Place | None,
+        _remembered_file(
+            "Trust this certificate authority, such as a proxy's, for the outer TLS of one ports."
+        ),
+    ]
+    bind: Annotated[str | None, Option(f"Partner: {BIND_HELP}")]
+    certificate: Annotated[Place | None, _remembered_file(CERTIFICATE_HELP.replace("The", "Partner: the"))]
+    certificate_key: Annotated[Place | None, _remembered_file(CERTIFICATE_KEY_HELP)]
+
+
 class ModelKeywords(TableKeywords, ClientKeywords, PlanKeywords, PredictorKeywords, total=False):
     """What a task makes its settings from, in `init` and in `study propose`."""
 
@@ -190,6 +211,10 @@ class InitKeywords(ModelKeywords, total=False):
 
     consortium: Annotated[
         bool, Option("Found a consortium without a table; its members then propose studies.", default=False)
+    ]
+    address: Annotated[
+        str | None,
+        Option("HOST:PORT at which partners reach this machine; default: a free port of loopback."),
     ]
     name: Annotated[str | None, Option("The federation's name; default: the target's.")]
     members: Annotated[
@@ -273,7 +298,7 @@ class ApproveKeywords(TableKeywords, ClientKeywords, total=False):
     ]
 
 
-class JoinKeywords(TableKeywords, RunKeywords, ClientKeywords, total=False):
+class JoinKeywords(TableKeywords, RunKeywords, ClientKeywords, PortKeywords, total=False):
     """What `join` takes beside the invitation and the table."""
 
     family: Annotated[str | None, _FAMILY]
@@ -302,7 +327,7 @@ class JoinKeywords(TableKeywords, RunKeywords, ClientKeywords, total=False):
     ]
 
 
-class UpKeywords(RunKeywords, ClientKeywords, total=False):
+class UpKeywords(RunKeywords, ClientKeywords, PortKeywords, total=False):
     """What `up` takes for a member's node."""
 
     file: Annotated[Place, _FILE]

@@ -5,11 +5,12 @@ The keywords are checked here, before anybody is asked for anything and before t
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from ledgerfed.commands.keywords import JoinKeywords, Place, RunKeywords, UpKeywords
+from ledgerfed.commands.keywords import JoinKeywords, Place, PortKeywords, RunKeywords, UpKeywords
 from ledgerfed.commands.values import client_of, source_of
 from ledgerfed.errors import InvalidValueError, WaitTimeoutError
 from ledgerfed.membership.invitation import Invitation
@@ -18,9 +19,11 @@ from ledgerfed.membership.modality_tables import as_places
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.node_setup import Run
+from ledgerfed.runtime.own_port import PortOptions
 from ledgerfed.runtime.partner import Partner, run_partner
 from ledgerfed.runtime.start import start_node
 from ledgerfed.runtime.storage.directory import founded
+from ledgerfed.tunnel.address import is_one_port
 
 
 def node_to_join(
@@ -39,6 +42,7 @@ def node_to_join(
         modalities=as_places(given["modalities"]),
         client=client_of(given),
         task=given["task"],
+        port=_port_of(given),
     )
     run = _run_of(given, page=page)
     _require_family(partner.family)
@@ -46,11 +50,14 @@ def node_to_join(
 
 
 def invites_to_consortium(invitation: str, given: JoinKeywords) -> bool:
-    """Return whether the directory's federation, or else the inviter's, is a consortium without a study."""
+    """Return whether the directory's federation, or the inviter's, may be a consortium without a study."""
     if (file := founded(Path(given["directory"]))) is not None:
         return file.config.task_name == CONSORTIUM
     try:
-        return ask(Invitation.from_text(invitation)).decisions.task_name() == CONSORTIUM
+        invited = Invitation.from_text(invitation)
+        if is_one_port(invited.url):  # `join` waits for it and says why; then it asks for a table, if need be
+            return True
+        return ask(invited).decisions.task_name() == CONSORTIUM
     except (InvalidValueError, WaitTimeoutError):  # the caller says what is missing
         return False
 
@@ -73,6 +80,19 @@ def node_to_start(given: UpKeywords, *, page: bool = False) -> Callable[[Control
         private=given["private"],
         listen=given["listen"],
         client=client,
+        port=_port_of(given),
+    )
+
+
+def _port_of(given: PortKeywords) -> PortOptions:
+    def path(place: Place | None) -> str | None:
+        return None if place is None else os.fspath(place)
+
+    return PortOptions(
+        bind=given["bind"],
+        certificate=path(given["certificate"]),
+        certificate_key=path(given["certificate_key"]),
+        outer_ca=path(given["outer_ca"]),
     )
 
 

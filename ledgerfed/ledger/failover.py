@@ -200,6 +200,8 @@ def _is_briefly_busy(endpoint: Endpoint, fault: ChainUnreachableError) -> bool:
 
 def _together(faults: Sequence[ChainUnreachableError]) -> ChainUnreachableError:
     """Return one error for the faults of all endpoints; it passes if any of them does."""
+    if len(faults) == 1 and isinstance(faults[0], NoAnswerError) and faults[0].has_remedy:
+        return faults[0]
     said = "; ".join(map(str, faults))
     if passing := [fault for fault in faults if isinstance(fault, NoAnswerError)]:
         if any(math.isinf(fault.wait) for fault in passing):  # another attempt would take as long again

@@ -38,6 +38,7 @@ from ledgerfed.errors import (
 )
 from ledgerfed.ledger.endpoint import discreet
 from ledgerfed.ledger.rpc_errors import NoAnswerError, RequestRefusedError, error_in, number_in
+from ledgerfed.tunnel.failures import DialError
 
 LONGEST_WAIT: Final = 120.0
 """A call fails at once if `Retry-After` asks for more."""
@@ -190,6 +191,8 @@ def _is_worth_repeating(response: Mapping[str, Any]) -> bool:
 
 
 def _given_up(error: NoAnswerError, attempts: int) -> str:
+    if error.has_remedy:
+        return f"{error}."
     tries = f"{attempts} attempts" if attempts > 1 else "one attempt"
     if error.busy:
         return f"{error} ({tries}); try again later, or name further endpoints, separated by commas"
@@ -235,6 +238,10 @@ class Checked(Web3Middleware):
             return self._refusal(refused.status_code, refused.headers, refused.content)
         except InvalidStatus as error:
             return self._refusal(error.response.status_code, error.response.headers, b"")
+        except DialError as error:
+            raise NoAnswerError(
+                str(error), wait=0.0 if error.passes else math.inf, has_remedy=True
+            ) from error
         except WrongServerError as error:
             raise ChainUnreachableError(str(error)) from error
         except (requests.Timeout, TimeoutError, SocketTimeout) as error:

@@ -17,7 +17,9 @@ from web3.providers.ipc import PersistentSocket
 from web3.types import RPCEndpoint
 
 from ledgerfed.ledger.endpoint import is_socket
-from ledgerfed.pins import session_for, split_pin, tls_context, usable_proxy_for
+from ledgerfed.pins import tls_context, usable_proxy_for
+from ledgerfed.tunnel.address import CHAIN, is_tunnelled
+from ledgerfed.tunnel.session import session_at
 
 CONNECT_SECONDS: Final = 5.0
 """A machine that is switched off refuses no connection; the next endpoint should not wait long for that."""
@@ -30,15 +32,15 @@ def provider_for(endpoint: str, timeout: float) -> tuple[JSONBaseProvider, Calla
     if is_socket(endpoint):
         ipc = _Ipc(endpoint, timeout)
         return ipc, ipc.close
-    if endpoint.startswith("ws"):
+    if endpoint.startswith("ws") and not is_tunnelled(endpoint):
         blocking = _BlockingWebSocket(endpoint, timeout)
         return blocking, blocking.close
-    session = session_for(endpoint)
+    session, url = session_at(endpoint, CHAIN)
     settings = {
         "timeout": (min(CONNECT_SECONDS, timeout), timeout),
         "headers": HTTPProvider.get_request_headers(),
     }
-    http = HTTPProvider(split_pin(endpoint)[0], settings, session, exception_retry_configuration=None)
+    http = HTTPProvider(url, settings, session, exception_retry_configuration=None)
     return http, session.close
 
 

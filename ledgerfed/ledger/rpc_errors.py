@@ -86,11 +86,14 @@ class NoAnswerError(ChainAwayError):
     """One attempt got no answer; the message says how.
 
     `wait` is how many seconds the server wants to be left alone, infinite if it let the time limit pass.
-    A `busy` server works, but is asked too often.
+    A `busy` server works, but is asked too often. A message that `has_remedy` needs no further advice.
     """
 
-    def __init__(self, message: str, *, wait: float = 0.0, busy: bool = False) -> None:
+    def __init__(
+        self, message: str, *, wait: float = 0.0, busy: bool = False, has_remedy: bool = False
+    ) -> None:
         super().__init__(message)
+        self.has_remedy = has_remedy
         self.wait = wait
         self.busy = busy
 

@@ -21,7 +21,8 @@ FILE: Final = "door.json"
 class DoorNote:
     """`decisions` and `chain`, the chain's URLs, are what every newcomer may be told.
 
-    `door` is the HOST:PORT at which newcomers ask this member, None for the default. `inviter` is the address
+    `door` is the HOST:PORT at which newcomers ask this member, or the URL of its one port; None for the
+    default. `inviter` is the address
     of the member who invited this one.
     """
 

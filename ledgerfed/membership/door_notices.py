@@ -54,7 +54,7 @@ class DoorNotice:
         """Read the JSON object; InvalidValueError: it is malformed."""
         try:
             door, rows = document["door"], document["expected"].items()
-            if door != "" and not (door.startswith("https://") and len(door) <= MAX_URL + 80):
+            if door != "" and not (door.startswith(("https://", "wss://")) and len(door) <= MAX_URL + 80):
                 raise ValueError(f"{door!r:.100} is no URL of a door")
             expected = {
                 name: Expected(from_hex("a token's hash", hashed, 32), _address(old))

@@ -17,13 +17,16 @@ from ledgerfed.membership.modality_tables import (
     spelled,
 )
 from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.own_port import ONE, THREE, OwnPorts
 from ledgerfed.membership.secure_settings import AUTO, SecureSettings, mode_of
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.table_options import OPTIONS
 from ledgerfed.network import Links
+from ledgerfed.network.peer import is_loopback
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.task import task_in_settings
 from ledgerfed.tables.source import Source
+from ledgerfed.tunnel.address import PREFIX
 
 NO_TABLE: Final = Source("")
 """The source of a member whose own code reads its data."""
@@ -139,6 +142,7 @@ class Founder:
     `modalities` are the `[modalities.NAME]` tables. `private` is None where the file leaves it to the
     directory (`runtime.storage.closing`). `plan` is what the founder writes for its task and sends to nobody.
     `client` names its own code and options. `inputs` are the settings of another task, whose files it reads.
+    `ports` say how its node listens.
     """
 
     decisions: Settings
@@ -155,6 +159,7 @@ class Founder:
     private: bool | None = None
     client: OwnClient | None = None
     inputs: Settings | None = None
+    ports: OwnPorts = field(default_factory=OwnPorts)
 
     @property
     def task(self) -> str:
@@ -185,6 +190,21 @@ class Founder:
     def url(self) -> str:
         """The URL where partners ask to join, unless the directory is private."""
         return f"http://{self.at(0)}"
+
+    @property
+    def is_one_port(self) -> bool:
+        """Whether door, chain and links share the port of the address."""
+        return self.ports.ports == ONE or (self.ports.ports != THREE and not is_loopback(self.host))
+
+    @property
+    def one_port(self) -> str | None:
+        """The URL of its one port, alone or beside three; None if it has none."""
+        place = self.at(0) if self.is_one_port else self.ports.one_port
+        return None if place is None else PREFIX + place
+
+    def serving(self, further: int) -> str:
+        """Return the address of door, node or chain: `at(further)` with three ports, else the one's URL."""
+        return PREFIX + self.at(0) if self.is_one_port else self.at(further)
 
     def at(self, further: int) -> str:
         """Return this machine's address as HOST:PORT, with the port number raised by `further`."""

@@ -18,6 +18,7 @@ from ledgerfed.errors import (
     NewerVersionError,
     VerificationError,
     WaitTimeoutError,
+    WrongServerError,
 )
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.membership.invitation import Invitation, read_answer, write_question
@@ -27,6 +28,7 @@ from ledgerfed.membership.join_server import (
     LISTS_HEADER,
     NO_ANCHOR_CHAIN,
     NO_CHAIN,
+    ONE_PORT,
     PATH,
     TOKEN_HEADER,
 )
@@ -34,10 +36,13 @@ from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.stakes import FixedStake
 from ledgerfed.membership.task import settings_class
 from ledgerfed.network import MAX_MESSAGE_BYTES
-from ledgerfed.pins import session_for, split_pin
+from ledgerfed.pins import split_pin
 from ledgerfed.protocol.canonical import fields
-from ledgerfed.protocol.hashing import to_hex
+from ledgerfed.protocol.hashing import keccak, to_hex
 from ledgerfed.protocol.task import BUILT_IN, task_in_settings
+from ledgerfed.tunnel.address import DOOR
+from ledgerfed.tunnel.failures import Cause, DialError
+from ledgerfed.tunnel.session import session_at
 
 ANSWER_SECONDS: Final = 10.0
 
@@ -46,7 +51,7 @@ ANSWER_SECONDS: Final = 10.0
 class Welcome:
     """A door's answer: the state of the request, the decisions, the chain's URLs (empty if it names none),
     and the federation file once the partner is a member. `keeper` is the address of who has answered.
-    `fixed` is set once the roster of a federation on the scheme `sum` is."""
+    `fixed` is set once the roster of a federation on the scheme `sum` is. `is_one_port` is as in `Host`."""
 
     state: str
     decisions: Settings
@@ -54,6 +59,7 @@ class Welcome:
     federation: FederationFile | None
     keeper: bytes = b""
     fixed: FixedStake | None = None
+    is_one_port: bool = False
 
     @property
     def anchor_url(self) -> str:
@@ -85,8 +91,12 @@ def _ask_at(
     invitation: Invitation, body: Mapping[str, Any], headers: Mapping[str, str], task: str | None
 ) -> Welcome:
     question = write_question(invitation, body)
+    token = invitation.secret if TOKEN_HEADER in headers else invitation.token
     try:
-        status, answer = _post(invitation.url, question, headers)
+        status, answer = _post(invitation.url, question, headers, keccak(token))
+    except DialError as error:
+        lasting = {Cause.NOT_INVITED: VerificationError, Cause.WRONG_PIN: WrongServerError}
+        raise lasting.get(error.cause, WaitTimeoutError)(f"the inviter cannot be asked: {error}") from error
     except (requests.RequestException, urllib3.exceptions.HTTPError) as error:
         remedy = "it must run `ledgerfed up`"
         if not invitation.is_pinned or isinstance(error, requests.exceptions.SSLError):
@@ -102,6 +112,7 @@ def _ask_at(
     require_named(task_in_settings(said.get("decisions")), task)
     decided = settings_class(said.get("decisions"))
     fixed = FixedStake.from_document(said.pop(FIXED)) if FIXED in said else None
+    is_one_port = said.pop(ONE_PORT, False) is True
     if unknown := [*sorted(said.keys() - {*ANSWER_KEYS}), *decided.unknown_keys(said.get("decisions"))]:
         raise NewerVersionError(
             f"the inviter runs a later release, whose answer has {', '.join(unknown)}; upgrade ledgerfed"
@@ -110,7 +121,7 @@ def _ask_at(
     chain = "" if said["chain"] == NO_CHAIN else str(said["chain"])
     file = None if said["federation"] is None else FederationFile.from_text(json.dumps(said["federation"]))
     decisions = decided.from_document(said["decisions"])
-    return Welcome(str(said["state"]), decisions, chain, file, invitation.founder, fixed)
+    return Welcome(str(said["state"]), decisions, chain, file, invitation.founder, fixed, is_one_port)
 
 
 def require_named(task: object, named: str | None) -> None:
@@ -126,11 +137,14 @@ def require_named(task: object, named: str | None) -> None:
         )
 
 
-def _post(url: str, question: bytes, headers: Mapping[str, str]) -> tuple[int, bytes]:
+def _post(
+    url: str, question: bytes, headers: Mapping[str, str], token_hash: bytes | None = None
+) -> tuple[int, bytes]:
     """Return status and body of the answer; not decompressed, as a short one could expand without end."""
-    place, sent = split_pin(url)[0], {"Accept-Encoding": "identity", LISTS_HEADER: "1", **headers}
+    session, place = session_at(url, DOOR, token_hash)
+    sent = {"Accept-Encoding": "identity", LISTS_HEADER: "1", **headers}
     with (
-        session_for(url) as session,
+        session,
         session.post(place + PATH, question, headers=sent, timeout=ANSWER_SECONDS, stream=True) as response,
     ):
         answer: bytes = response.raw.read(MAX_MESSAGE_BYTES + 1, decode_content=False)

@@ -24,15 +24,18 @@ from ledgerfed.ledger.endpoint import endpoints, for_partners
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.door_notices import DoorNotice
 from ledgerfed.membership.federation_file import FederationFile
-from ledgerfed.membership.invitation import SECRET_BYTES, read_node, read_question, write_answer
+from ledgerfed.membership.invitation import SECRET_BYTES, read_node, read_question, token_of, write_answer
 from ledgerfed.membership.invitees import Guest, GuestBook
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.stakes import FixedStake
 from ledgerfed.network.peer import twin_at
 from ledgerfed.network.web_server import listen, web_server
-from ledgerfed.pins import session_for, split_pin
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import from_hex, keccak
+from ledgerfed.tunnel.address import DOOR
+from ledgerfed.tunnel.failures import DialError
+from ledgerfed.tunnel.services import Key
+from ledgerfed.tunnel.session import session_at
 
 PATH, NODE_PATH = "/v1/join", "/v1/node"
 LISTS_HEADER, TOKEN_HEADER = "Ledgerfed-Lists", "Ledgerfed-Token"
@@ -44,6 +47,8 @@ INVITED, ASKED, APPROVED, MEMBER = "invited", "asked", "approved", "member"
 ANSWER_KEYS: Final = ("state", "decisions", "chain", "federation")
 FIXED: Final = "fixed"
 """A further key, once a federation on the scheme `sum` is founded; no release without it can join one."""
+ONE_PORT: Final = "one_port"
+"""A further key if the federation's addresses are one ports; no release without it reaches such a door."""
 NO_CHAIN, NO_ANCHOR_CHAIN = "none; give your own with --rpc", "http://"
 """What an answer says in place of a URL. Released partners refuse any further key, quote the first of these
 in their error, and demand that the second begins as a URL does."""
@@ -56,6 +61,7 @@ class Host:
     `chain_url` is the chain's URL for partners, empty for none; `federation` returns the present federation
     file, None before the federation is founded. The decisions' `anchor_chain` is the founder's own: partners
     get `public_anchor_chain`, or what `for_partners` lets pass. `notices` returns the other members'.
+    `is_one_port`: an address without a scheme means a one port in this federation.
     """
 
     signer: Signer
@@ -65,6 +71,7 @@ class Host:
     federation: Callable[[], FederationFile | None]
     public_anchor_chain: str | None = None
     notices: Callable[[], Iterable[DoorNotice]] = tuple
+    is_one_port: bool = False
 
     @property
     def anchor_url(self) -> str:
@@ -98,7 +105,17 @@ class Host:
         }
         if (fixed := FixedStake.of(file, name)) is not None:
             said[FIXED] = fixed.document()
+        if self.is_one_port:
+            said[ONE_PORT] = True
         return write_answer(self.signer, question, said)
+
+    def token_hashes(self) -> set[bytes]:
+        """Return the hashes of the tokens of all who may ask here; a guest who has come and left may not."""
+        file = self.federation()
+        members = () if file is None else file.addresses
+        guests = [one for one in self.book.read().values() if not one.arrived or one.address in members]
+        own = {keccak(guest.secret if guest.passed_on else token_of(guest.secret)) for guest in guests}
+        return own | {one.token_hash for notice in self.notices() for one in notice.expected.values()}
 
     def presence(self) -> bytes:
         """Return federation and address of the founder's node; nothing before the federation is founded."""
@@ -140,19 +157,20 @@ def _is_seated(name: str, guest: Guest, file: FederationFile) -> bool:
     )
 
 
-def require_silent(url: str, federation: Federation, address: bytes) -> None:
-    """Raise ConflictError if the founder's node already runs at `url`.
+def require_silent(url: str, federation: Federation, address: bytes, key: Key | None = None) -> None:
+    """Raise ConflictError if the founder's node already runs at `url`; a one port wants its `key`.
 
     The answer is unsigned: this stops mistakes, not attackers. Once connected, the node also asks the
     members' network.
     """
     from requests import RequestException
 
-    place = split_pin(url)[0].rstrip("/")
+    session, place = session_at(url, DOOR, key)
+    place = place.rstrip("/")
     try:
-        with session_for(url) as session:
+        with session:
             answer = session.get(place + NODE_PATH, timeout=CONNECT_SECONDS)
-    except (RequestException, WrongServerError):
+    except (RequestException, WrongServerError, DialError):
         return
     if answer.content == federation.words() + address:
         raise twin_at(place)
@@ -165,8 +183,10 @@ def reception(
     port: int,
     tls: ssl.SSLContext | None = None,
     remedy: str = "change `address` in the founders' file",
-) -> Iterator[None]:
+) -> Iterator[int]:
     """Serve partners' questions while the `with` block lasts; a function gives the `host` for each anew.
+
+    It yields the port, which the system picks if it is 0.
 
     Raises:
         ConfigurationError: the port is taken; the message ends with the `remedy`.
@@ -201,7 +221,7 @@ def reception(
         thread = threading.Thread(target=server.run, args=([listener],), daemon=True)
         thread.start()  # who asks before it serves waits
         try:
-            yield
+            yield listener.getsockname()[1]
         finally:
             server.should_exit = True
             thread.join()

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -25,6 +26,7 @@ from ledgerfed.membership.modality_tables import (
     spelled,
 )
 from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.own_port import THREE, OwnPorts
 from ledgerfed.membership.secure_settings import AUTO, SETTINGS, SecureSettings
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.table_options import OPTIONS, valid_source
@@ -34,9 +36,18 @@ from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.task import task_in_settings
 from ledgerfed.released import keep_released
+from ledgerfed.tunnel.address import usual_contact
 
 _PUBLIC: Final = ("public_rpc", "public_anchor_chain")
-_OF_EVERY_TASK: Final = ("task", "own", "modalities", "private", *SETTINGS, *field_names(OwnClient))
+_OF_EVERY_TASK: Final = (
+    "task",
+    "own",
+    "modalities",
+    "private",
+    *SETTINGS,
+    *field_names(OwnClient),
+    *field_names(OwnPorts),
+)
 _LATER: Final = "; correct the unknown keys, or upgrade ledgerfed if a later release wrote them"
 _TEXT: Final = """\
 # What the founders of this federation decide. Everything else follows: `ledgerfed config show`.
@@ -56,8 +67,12 @@ closed = {closed}  # true: nobody joins or leaves after the founding, and no rul
 [own]  # what concerns this member alone
 member = {member}  # its name among the members
 {data}\
-address = {address}  # where partners reach this machine; the next two ports are used too
+address = {address}  # where partners reach this machine{ports}
 peers = {peers}  # addresses of other members that this node dials besides, such as "south.example:9100"
+"""
+_NEXT_TWO: Final = "; the next two ports are used too"
+_PORTS: Final = """
+ports = {}  # 1: that port alone; 3: the next two too, as earlier releases need; "auto": 1, but 3 on loopback\
 """
 _OF_STUDY: Final = """\
 # The settings of a study, for `ledgerfed study propose NAME --file FILE`. All members will see what follows
@@ -92,14 +107,17 @@ def write_founder(
     source, lines = founder.source, load_task(founder.task_name).lines(founder, size)
     common = {name: getattr(founder.decisions, name) for name in field_names(Settings) if name != "privacy"}
     own = {"member": founder.member, "address": founder.at(0), "peers": founder.peers}
+    of_port = asdict(founder.ports)
+    count = of_port.pop("ports")
     text = (_OF_STUDY if of_study else _TEXT).format(
         **spelled_values(common | own),
+        ports=_NEXT_TWO if count == THREE else _PORTS.format(spelled(count)),
         data=setting_lines({"data": source.place or None}),
         model=lines.model,
         least=lines.least,
         of_privacy=lines.privacy,
     )
-    text += lines.own
+    text += setting_lines(of_port) + lines.own
     text += setting_lines({name: getattr(source, name) for name in OPTIONS})
     text += setting_lines({name: getattr(founder, name) for name in (*_PUBLIC, "private")})
     text += "".join(modality_text(one, founder.modalities[one.name].data) for one in encodings)
@@ -150,6 +168,8 @@ def _parts(path: Path, document: Mapping[str, Any], usual_privacy: str) -> Found
         raise InvalidValueError("private concerns your own node; move it below [own]")
     if misplaced := sorted(own.keys() & {*SETTINGS}):  # ignored there, it would leave updates open
         raise InvalidValueError(f"{misplaced[0]} concerns all members; move it above [own]")
+    if misplaced := sorted(shared.keys() & {*field_names(OwnPorts)}):
+        raise InvalidValueError(f"{misplaced[0]} concerns your own node; move it below [own]")
     written = frozenset(shared)
     modalities = read_modalities(document.get("modalities", {}), path)
     privacy = SecureSettings.taken_from(shared, usual_privacy)
@@ -160,14 +180,13 @@ def _parts(path: Path, document: Mapping[str, Any], usual_privacy: str) -> Found
 
 def _founder(task: TaskSettings, file: FounderFile) -> Founder:
     chosen, own = task.read(file), file.own
-    host, port = _address(own)
-    return Founder(
+    host, port = read_address(own.get("address"))
+    founder = Founder(
         decisions=chosen.decisions,
         member=str(own.get("member") or "founder"),
         source=valid_source(chosen.source),
         host=host,
         port=port,
-        peers=_peers(own),
         family=str(own.get("family", AUTO)),
         public_rpc=public_url("public_rpc", own.get("public_rpc")),
         public_anchor_chain=public_url("public_anchor_chain", own.get("public_anchor_chain")),
@@ -176,7 +195,9 @@ def _founder(task: TaskSettings, file: FounderFile) -> Founder:
         private=_private(own),
         client=chosen.client,
         inputs=chosen.inputs,
+        ports=OwnPorts.read(own, file.path.parent),
     )
+    return replace(founder, peers=_peers(own, is_one_port=founder.is_one_port))
 
 
 def _without_replaced_family(text: str) -> str:
@@ -198,8 +219,8 @@ def public_url(name: str, url: object) -> str | None:
     )
 
 
-def _address(own: Mapping[str, Any]) -> tuple[str, int]:
-    text = own.get("address")
+def read_address(text: object) -> tuple[str, int]:
+    """Return host and port of the setting `address`; InvalidValueError: it is malformed."""
     host, _, port = text.rpartition(":") if isinstance(text, str) else ("", "", "")
     if not host or not port.isdecimal() or not 0 < int(port) < 65_534:
         raise InvalidValueError(f'address is a host and a port such as "north.example:9100", got {text!r}')
@@ -213,11 +234,11 @@ def _private(own: Mapping[str, Any]) -> bool | None:
     return private
 
 
-def _peers(own: Mapping[str, Any]) -> tuple[str, ...]:
+def _peers(own: Mapping[str, Any], *, is_one_port: bool = False) -> tuple[str, ...]:
     named = own.get("peers", [])
     if not isinstance(named, list) or not all(isinstance(address, str) for address in named):
         raise InvalidValueError(f'peers is a list of addresses such as "south.example:9100", got {named!r}')
-    return tuple(contact(address) for address in named)
+    return tuple(contact(usual_contact(address) if is_one_port else address) for address in named)
 
 
 keep_released(__name__)

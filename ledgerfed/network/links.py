@@ -50,6 +50,11 @@ class Links:
         keys = [known.partition("#")[2] for known in self.contacts]
         return [from_hex("a TLS key", key, PUBLIC_BYTES) for key in keys if key]
 
+    def keys(self) -> dict[str, bytes]:
+        """Return the `trusted` keys by the URLs that they stand behind."""
+        parts = (known.partition("#") for known in self.contacts)
+        return {url: from_hex("a TLS key", key, PUBLIC_BYTES) for url, _, key in parts if key}
+
     def neighbours(self, own: int, listening: Collection[int]) -> tuple[int, ...]:
         """Return the members that `own` connects to, out of those that listen, by registry index."""
         members = sorted({own, *listening})

@@ -30,6 +30,10 @@ class NodeTransport(InProcessTransport, ABC):
         self.inbox.arrived.clear()
         return arrived
 
+    def link_failures(self) -> dict[str, str]:
+        """Return why links through one ports fail, by HOST:PORT; a study has no links of its own."""
+        return {}
+
     @abstractmethod
     def set_members(self, peers: Sequence[Peer]) -> None:
         """Set the members of a new epoch, by registry index: old keys become invalid."""

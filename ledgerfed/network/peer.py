@@ -18,6 +18,7 @@ from ledgerfed.protocol.federation import require_address
 from ledgerfed.protocol.hashing import Address, keccak
 from ledgerfed.protocol.signature import SIGNATURE_BYTES, require_signer
 from ledgerfed.protocol.totals import Stake
+from ledgerfed.tunnel.address import SCHEME
 
 MAX_URL: Final = 300
 """Characters; a host name has at most 253 (RFC 1035)."""
@@ -87,7 +88,7 @@ def peer_url(address: str) -> str:
     if "://" in address:
         return require_peer_url(address)
     host = urlsplit(f"//{address}").hostname or ""
-    return require_peer_url(f"{TCP if _is_loopback(host) else TLS}://{address}")
+    return require_peer_url(f"{TCP if is_loopback(host) else TLS}://{address}")
 
 
 def link_url(url: str) -> str:
@@ -106,7 +107,8 @@ def link_url(url: str) -> str:
     return url
 
 
-def _is_loopback(host: str) -> bool:
+def is_loopback(host: str) -> bool:
+    """Return whether a host is this machine, as only its own programs reach it."""
     try:
         return ip_address(host).is_loopback
     except ValueError:
@@ -114,17 +116,19 @@ def _is_loopback(host: str) -> bool:
 
 
 def require_peer_url(url: str) -> str:
-    """Return `url` if it has the form tls://host:port or tcp://host:port."""
+    """Return `url` if it has the form tls://host:port or tcp://host:port, or wss:// for a one port."""
     if not isinstance(url, str) or len(url) > MAX_URL:
         raise InvalidValueError(f"a URL of a peer is text of at most {MAX_URL} characters, got {url!r:.100}")
     with suppress(ValueError):
         parts = urlsplit(url)
         host = f"[{parts.hostname}]" if ":" in (parts.hostname or "") else parts.hostname
         if (
-            parts.scheme in (TCP, TLS)
+            parts.scheme in (TCP, TLS, SCHEME)
             and host
             and parts.port
             and url == f"{parts.scheme}://{host}:{parts.port}"
         ):
             return url
-    raise InvalidValueError(f"{url!r} is no URL of a peer; write it as tls://host:port")
+    raise InvalidValueError(
+        f"{url!r} is no URL of a peer; write it as tls://host:port, or wss:// for one port"
+    )

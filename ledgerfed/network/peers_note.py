@@ -43,6 +43,7 @@ class PeersNote:
             self._written, self._said = time.monotonic(), said
             if transport is not None:
                 self._seen = {"url": transport.url, "peers": [asdict(sight) for sight in transport.sights()]}
+                self._seen = {**self._seen, "link_failures": transport.link_failures()}
             document = {"at": int(time.time()), **self._seen, **said, **(besides or {})}
             write_whole(self._path, json.dumps(document, indent=1).encode())
 

@@ -5,6 +5,8 @@ Rules:
   for a second or more after a few lost segments, and a shard fills the buffer. So a short stall is borne;
 - it is ended much sooner if anything else waits meanwhile: a call that `Waits` knows of, or data from another
   neighbour that zenoh does not read, because it cannot pass on what came before;
+- a link through a one port ends on loopback, where bytes are taken in large steps. What counts there is what
+  the other machine, or the proxy, acknowledges on the connection that carries it;
 - only Linux tells all that. Elsewhere such a link ends with its lease, or when a message has waited too long
   (`wire`).
 """
@@ -16,11 +18,13 @@ import select
 import sys
 import threading
 import time
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
+from functools import partial
 from typing import Final
 
 from ledgerfed.network.connections import Connection, acknowledged, descriptors, first_unread, shut_down
+from ledgerfed.tunnel.carriers import carrier_of
 
 LOOK_SECONDS: Final = 0.2
 _log = logging.getLogger(__name__)
@@ -80,16 +84,27 @@ class StallWatch:
                 self._changed.clear()
                 watched = descriptors(self._linked().__contains__)
             now = time.monotonic()
-            stalled = _unchanged(stalled, _full(watched), acknowledged, now)
+            stalled = _unchanged(stalled, _full(watched), partial(_taken, watched), now)
             unread = _unchanged(unread, watched, first_unread, now)
             for (descriptor, _), began in stalled.items():
                 # Two looks suffice, or the neighbour whose data waits would take this node for the stuck one.
                 is_unread = any(since < now for (other, _), since in unread.items() if other != descriptor)
                 holds_up = is_unread or self._waits.longest(now) >= self._seconds
                 if now - began >= max(self._seconds, 0.0 if holds_up else self._pause):
-                    stuck = watched.pop(descriptor)
-                    _log.warning("the neighbour at %s takes no data; its link is ended", stuck.there[0])
-                    shut_down(stuck.__eq__)
+                    _end(watched.pop(descriptor))
+
+
+def _taken(watched: Mapping[int, Connection], descriptor: int) -> int | None:
+    """Return how many bytes of a link the neighbour's side has acknowledged."""
+    carrier = carrier_of(watched[descriptor].here, watched[descriptor].there)
+    return acknowledged(descriptor if carrier is None else carrier.descriptor)
+
+
+def _end(stuck: Connection) -> None:
+    carrier = carrier_of(stuck.here, stuck.there)
+    outer = stuck if carrier is None else Connection(carrier.here, carrier.there)
+    _log.warning("the neighbour at %s takes no data; its link is ended", outer.there[0])
+    shut_down({stuck, outer}.__contains__)
 
 
 def _unchanged(

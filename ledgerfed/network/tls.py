@@ -5,7 +5,8 @@ Rules:
 - others need only its pass (`tls_pass`), the public key with the node key's signature;
 - where the federation file lacks a node's pass, its certificate carries it as a URI name (`pass_finder`);
 - a node trusts the TLS keys of members and of nobody else, in both directions (mutual TLS);
-- the node's web servers use the same key; their clients know it by the `pin` in a URL;
+- the node's web servers use the same key; their clients know it by the `pin` in a URL. One that only members
+  may use demands the same of its clients (`member_tls`);
 - certificates are X.509 (RFC 5280), signed by their own key, and made at each start. They never expire: a
   member that leaves the federation is no longer trusted from then on.
 
@@ -20,6 +21,7 @@ import secrets
 import ssl
 from collections.abc import Iterable
 from datetime import UTC, datetime
+from functools import cached_property, lru_cache
 from ipaddress import ip_address
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -57,20 +59,55 @@ class TlsKey:
         self.public: bytes = self._key.public_key().public_bytes(Encoding.X962, PublicFormat.CompressedPoint)
         self.vouched = self.public + signer.sign_digest(pass_digest(self.public))
         self._made: dict[tuple[bytes, str, bool], bytes] = {}
+        self._client_context: ssl.SSLContext | None = None
 
-    @property
+    @cached_property
     def pin(self) -> str:
         """What follows https://host:port in the URL of a server with this key: `#sha256=…`."""
         return pin_of_pass(self.vouched)
 
-    def server_context(self) -> ssl.SSLContext:
+    def server_context(self, host: str = "localhost") -> ssl.SSLContext:
         """Return the TLS settings of a web server that clients know by the `pin`, under any host name."""
-        context, password = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), secrets.token_hex(32).encode()
+        return self._showing(self._certificate(self.public, host), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))
+
+    def context_for_members(self, trusted: Iterable[bytes]) -> ssl.SSLContext:
+        """Return a `server_context` that demands a `client_context` of one of the `trusted` passes."""
+        context = self.server_context()
+        context.minimum_version, context.verify_mode = ssl.TLSVersion.TLSv1_3, ssl.CERT_REQUIRED
+        context.num_tickets = 0  # a resumed session would show no certificate
+        roots = (self._issued(one[:PUBLIC_BYTES], is_authority=True) for one in trusted)
+        context.load_verify_locations(cadata=b"".join(roots).decode("ascii"))
+        return context
+
+    def client_context(self) -> ssl.SSLContext:
+        """Return the TLS settings of a web client that shows this key, and checks the server's pin itself."""
+        if self._client_context is None:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            self._client_context = self._showing(self._issued(self.public, is_authority=False), context)
+        return self._client_context
+
+    def _issued(self, public: bytes, *, is_authority: bool) -> bytes:
+        """Return a client's certificate (PEM) of a key, or the one that marks that key as its authority.
+
+        OpenSSL trusts a self-signed certificate only if it has the very bytes, which only its owner can make.
+        """
+        issuer = _name(public.hex()[2:])
+        subject = issuer if is_authority else _name("member")
+        return (
+            x509.CertificateBuilder(issuer, subject, _public_key(public), 1, _FROM, _UNTIL)
+            .add_extension(x509.BasicConstraints(ca=is_authority, path_length=None), critical=True)
+            .sign(self._key, SHA256(), ecdsa_deterministic=True)
+            .public_bytes(Encoding.PEM)
+        )
+
+    def _showing(self, certificate: bytes, context: ssl.SSLContext) -> ssl.SSLContext:
+        password = secrets.token_hex(32).encode()
         context.minimum_version = ssl.TLSVersion.TLSv1_2
         key = self._key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(password))
         with TemporaryDirectory() as private:  # ssl reads keys from files only; the password stays in memory
             path = Path(private, "server.pem")
-            path.write_bytes(key + self._certificate(self.public))
+            path.write_bytes(key + certificate)
             context.load_cert_chain(path, password=password)
         return context
 
@@ -101,7 +138,7 @@ class TlsKey:
         That of another node's key marks it as trusted; only name and key count there, not the signature.
         """
         if (public, host, shows) not in self._made:
-            name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, public.hex()[2:])])
+            name = _name(public.hex()[2:])
             shown = [x509.UniformResourceIdentifier(_PASS_URI + self.vouched.hex())] if shows else []
             self._made[public, host, shows] = (
                 x509.CertificateBuilder(name, name, _public_key(public), 1, _FROM, _UNTIL)
@@ -112,6 +149,7 @@ class TlsKey:
         return self._made[public, host, shows]
 
 
+@lru_cache(maxsize=2048)
 def pin_of_pass(vouched: bytes) -> str:
     """Return the `TlsKey.pin` of the node with this pass."""
     known = _public_key(vouched[:PUBLIC_BYTES]).public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
@@ -139,6 +177,10 @@ def _public_key(public: bytes) -> ec.EllipticCurvePublicKey:
         return ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), public)
     except ValueError as error:
         raise InvalidValueError(f"0x{public.hex()} is no public key of TLS") from error
+
+
+def _name(common: str) -> x509.Name:
+    return x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, common)])
 
 
 def _reached_as(host: str) -> x509.GeneralName:

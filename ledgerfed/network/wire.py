@@ -24,7 +24,7 @@ import socket
 import threading
 import time
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from functools import partial
@@ -39,6 +39,7 @@ from ledgerfed.network.connections import Connection, shut_down
 from ledgerfed.network.envelope import EVERYONE
 from ledgerfed.network.in_process import MAX_MESSAGE_BYTES
 from ledgerfed.network.stalls import StallWatch, Waits
+from ledgerfed.network.tunnelled_links import TunnelledLinks, Tunnels
 
 _log = logging.getLogger(__name__)
 STUCK_SECONDS: Final = 0.5
@@ -67,17 +68,22 @@ _SETTINGS: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """A node's links: the URLs where it listens and to which it connects, and zenoh's TLS settings."""
+    """A node's links: the URLs where it listens and to which it connects, and zenoh's TLS settings.
+
+    `tunnels` are further ones, through one ports.
+    """
 
     listen: str | None
     dial: tuple[str, ...] = ()
     tls: dict[str, object] | None = None
+    tunnels: Tunnels | None = None
 
-    def configuration(self) -> zenoh.Config:
+    def configuration(self, listen: Sequence[str] = (), connect: Sequence[str] = ()) -> zenoh.Config:
+        """Return zenoh's settings, with further endpoints at which it listens and to which it connects."""
         found = zenoh.Config()
         links = {
-            "listen/endpoints": [] if self.listen is None else _listeners(self.listen),
-            "connect/endpoints": [_endpoint(url) for url in self.dial],
+            "listen/endpoints": [*(() if self.listen is None else _listeners(self.listen)), *listen],
+            "connect/endpoints": [*map(_endpoint, self.dial), *connect],
         }
         tls = {} if self.tls is None else {"transport/link/tls": self.tls}
         for key, value in (_SETTINGS | links | tls).items():
@@ -110,6 +116,7 @@ class Wire:
         self._heard, self._patience = time.monotonic(), inf  # there may be nobody yet
         self._stalls: StallWatch | None = None
         self._waits = Waits()
+        self._tunnelled = TunnelledLinks(None)
 
     def follow(self, plan: Plan) -> None:
         """Set up exactly these links; if they exist and work, repeat this node's subscriptions."""
@@ -177,13 +184,12 @@ class Wire:
                 return frozenset(map(str, session.info.routers_zid()))
         return frozenset()
 
+    def failures(self) -> dict[str, str]:
+        """Return why links through one ports have failed for a while, by the HOST:PORT that is dialled."""
+        return self._tunnelled.failures()
+
     def _open(self, plan: Plan) -> None:
-        try:
-            session = self._session = zenoh.open(plan.configuration())
-        except zenoh.ZError as error:
-            raise ConfigurationError(
-                f"cannot listen on {plan.listen} ({str(error)[:200]}); give another address with --listen"
-            ) from error
+        session = self._session = self._new_session(plan)
         self._plan, self._heard = plan, time.monotonic()
         linked = partial(self._connections, session)
         stalls = self._stalls = StallWatch(linked, STUCK_SECONDS, PAUSE_SECONDS, self._waits)
@@ -195,6 +201,20 @@ class Wire:
         with self._surviving(session):
             session.info.declare_transport_events_listener(on_link, history=True)
             self._declare(session)
+        self._tunnelled.offer()
+
+    def _new_session(self, plan: Plan, tries: int = 3) -> zenoh.Session:
+        tunnelled = self._tunnelled = TunnelledLinks(plan.tunnels)
+        try:
+            return zenoh.open(plan.configuration(tunnelled.listen, tunnelled.connect))
+        except zenoh.ZError as error:
+            tunnelled.close()
+            if tunnelled.listen and tries > 1:  # another program may have taken the port that was picked
+                return self._new_session(plan, tries - 1)
+            place = plan.listen or tunnelled.inner_url
+            raise ConfigurationError(
+                f"cannot listen on {place} ({str(error)[:200]}); give another address with --listen"
+            ) from error
 
     def _renew(self) -> bool:
         """Repeat this node's subscriptions, which takes the session's locks; return whether it works."""
@@ -206,19 +226,23 @@ class Wire:
 
     def _close(self) -> None:
         """Close the session, and leave none of its connections open."""
-        session, listen = self._session, self._plan and self._plan.listen
+        session = self._session
+        listening = [
+            url for url in (self._plan.listen if self._plan else None, self._tunnelled.inner_url) if url
+        ]
         if session is None:
             return
         if self._stalls is not None:
             self._stalls.close()
         linked = self._connections(session)
         with self._surviving(session):
-            if listen and not session.is_closed():
-                shut_down(lambda found: found.came_in_at(listen) and found not in linked)
+            if listening and not session.is_closed():
+                shut_down(lambda found: any(map(found.came_in_at, listening)) and found not in linked)
         with self._surviving(session):
             session.close()  # a poisoned one frees its port, and panics at its first link
         if left := linked | self._connections(session):
             shut_down(left.__contains__)
+        self._tunnelled.close()
         self._session = self._plan = self._poisoned = None
         self._declared.clear()
 

@@ -17,6 +17,7 @@ import time
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import filterfalse
 from math import inf
 from typing import TYPE_CHECKING, Final, Self
 from urllib.parse import urlsplit
@@ -45,10 +46,14 @@ from ledgerfed.network.links import DYNAMIC, Links
 from ledgerfed.network.node_transport import NodeTransport
 from ledgerfed.network.peer import TLS, Peer, Signs, twin_at
 from ledgerfed.network.peer_tracker import HELLO_SECONDS, PeerStatus, PeerTracker
+from ledgerfed.network.tunnelled_links import tunnels_of
 from ledgerfed.network.wire import Plan, Wire
+from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import keccak
 from ledgerfed.released import keep_released
+from ledgerfed.tunnel.address import is_one_port
+from ledgerfed.tunnel.services import open_pins
 
 if TYPE_CHECKING:
     from ledgerfed.network.pass_finder import PassFinder
@@ -163,6 +168,10 @@ class ZenohTransport(NodeTransport):
     def sights(self) -> tuple[PeerStatus, ...]:
         """Return the status of the other members, by registry index."""
         return self._peers.sights(self._wire.neighbours())
+
+    def link_failures(self) -> dict[str, str]:
+        """Return why links through one ports have failed for a while, by the HOST:PORT that is dialled."""
+        return self._wire.failures()
 
     def neighbours(self, own: int, members: Collection[int]) -> tuple[int, ...]:
         """Return those of the `members` that are next to `own` in this node's topology."""
@@ -341,7 +350,9 @@ class ZenohTransport(NodeTransport):
         near = {urls[index] for some in choices for index in self._links.neighbours(self._index, some)}
         contacts = {known.partition("#")[0] for known in self._links.contacts}
         dial = tuple(sorted({url for url in (*near, *contacts, before) if url} - {self.url or ""}))
-        if not any(url.startswith(TLS) for url in (self._listen or "", *dial)):
+        direct, tunnelled = tuple(filterfalse(is_one_port, dial)), tuple(filter(is_one_port, dial))
+        may_tunnel = bool(tunnelled or open_pins())
+        if not may_tunnel and not any(url.startswith(TLS) for url in (self._listen or "", *dial)):
             return Plan(self._listen, dial)
         if self._tls is None:
             from ledgerfed.network.tls import TlsKey  # reading it takes a tenth of a second
@@ -351,7 +362,11 @@ class ZenohTransport(NodeTransport):
         host = urlsplit(self.url or "").hostname or "localhost"
         is_unknown = peers[self._index].tls is None
         settings = self._tls.configuration(host, [self._tls.vouched, *trusted], shows=is_unknown)
-        return Plan(self._listen, dial, settings)
+        if not may_tunnel:
+            return Plan(self._listen, direct, settings)
+        keys = {peer.url: peer.tls for peer in peers if peer.url and peer.tls and peer.address != VACANT}
+        tunnels = tunnels_of(self._tls, tunnelled, [self._tls.vouched, *trusted], self._links.keys() | keys)
+        return Plan(self._listen, direct, settings, tunnels)
 
     def _find_passes(self) -> None:
         """Ask for the passes that no file has told, if this node has encrypted links."""
@@ -389,7 +404,9 @@ class ZenohTransport(NodeTransport):
 
 
 def _listening(url: str | None, bind: str | None) -> str | None:
-    """Return the URL at which a node listens, None if it does not."""
+    """Return the URL at which a node listens, None if it does not, or on a one port (`front`)."""
+    if is_one_port(url):
+        return None
     if bind is not None and "://" in bind:
         return bind
     return url if url is None or bind is None else f"{urlsplit(url).scheme}://{bind}"

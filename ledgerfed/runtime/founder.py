@@ -22,12 +22,14 @@ from ledgerfed.runtime.founding import block_seconds, found, trial_payload
 from ledgerfed.runtime.members.door import await_partners, founders_door, require_only_founder
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.node_setup import Run
+from ledgerfed.runtime.own_port import as_founded, opened_port, remember_founders
 from ledgerfed.runtime.progress import Reporter, tell_privacy
 from ledgerfed.runtime.site import founders_site
 from ledgerfed.runtime.storage.directory import (
     BLOCK_SECONDS,
     NODE_PORT,
     founded,
+    own_signer,
     startup_of,
 )
 from ledgerfed.runtime.storage.inputs import require_table_spared
@@ -50,7 +52,7 @@ def run_founder(
     Raises:
         Stopped: `control.stop` ended it before its last round.
     """
-    founder = read_founder(decided)
+    founder = as_founded(home, read_founder(decided))
     tell, pause = control.tell, control.pause
     public = founder.public_rpc if public_rpc is None else public_url("--public-rpc", public_rpc)
     task = task_named(founder.task_name)
@@ -65,7 +67,11 @@ def run_founder(
     if stake is not None:
         tell("size", own_stake_in_words(stake), **stake.document())
     require_only_founder(home, founder)  # before a copy of the chain runs beside the chain
-    with control.running(control.stop), pausing_by(pause), ChainAccess(home, control) as chain:
+    remember_founders(home, founder)
+    port = opened_port(
+        home, own_signer(home), founder.one_port, f"change `address`, or set `bind`, in {decided}"
+    )
+    with control.running(control.stop), pausing_by(pause), port, ChainAccess(home, control) as chain:
         if by_url is None:
             rpc, reached = chain.host(founder, public)
             told = reached if public is None else for_partners(reached, public)
@@ -79,7 +85,7 @@ def run_founder(
                 guests = await_partners(GuestBook(home), decisions.members - 1, tell, pause)
                 pace = block_seconds_in(home) if by_url is None else block_seconds(home, JsonRpc(rpc), pause)
                 found(home, founder, rpc, pace, guests, tell, pause, stake)
-            startup = startup_of(decisions, rpc, founder.at(NODE_PORT), founder.source, founder.links)
+            startup = startup_of(decisions, rpc, founder.serving(NODE_PORT), founder.source, founder.links)
             startup = replace(
                 startup, family=founder.family, modalities=founder.places, client=founder.client
             )

@@ -64,7 +64,7 @@ def found(
     `pace` is the chain's time between blocks in seconds. `stake` is the founder's own under the scheme `sum`.
     """
     signer, chain, decisions = own_signer(home), JsonRpc(rpc), founder.decisions
-    url = peer_url(founder.at(NODE_PORT))
+    url = peer_url(founder.serving(NODE_PORT))
     members = (Peer(signer.address, url, founder.member, TlsKey(signer).vouched, stake), *guests)
     config = founding_roster(decisions.configuration(len(members), pace), members)
     members = tuple(replace(peer, stake=None) for peer in members)

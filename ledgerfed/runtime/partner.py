@@ -27,11 +27,20 @@ from ledgerfed.network import Links, Peer
 from ledgerfed.network.links import contact
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
+from ledgerfed.pins import split_pin
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.totals import Stake
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.node_setup import Run
+from ledgerfed.runtime.own_port import (
+    PortOptions,
+    further_addresses,
+    listening_address,
+    remember_options,
+    require_one_port,
+    usual_address,
+)
 from ledgerfed.runtime.progress import Reporter, tell_caveats, tell_privacy
 from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import (
@@ -50,8 +59,10 @@ from ledgerfed.runtime.storage.directory import (
 )
 from ledgerfed.runtime.storage.inputs import require_table_spared
 from ledgerfed.runtime.task import task_for
+from ledgerfed.store.port_note import read_port_note, write_port_note
 from ledgerfed.store.privacy import keep_private
 from ledgerfed.tables.source import Source
+from ledgerfed.tunnel.address import is_one_port
 
 ASK_SECONDS: Final = 1.0
 
@@ -75,6 +86,7 @@ class Partner:
     modalities: Places = field(default_factory=dict)
     client: OwnClient = field(default_factory=OwnClient)
     task: str | None = None
+    port: PortOptions = field(default_factory=PortOptions)
 
 
 def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> None:
@@ -98,14 +110,17 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
             _require_as_invited(partner.invitation, file.config)
             join_client.require_named(file.config.task_name, partner.task or file.config.task_name)
         partner = replace(partner, client=partner.client.resolved(Path.cwd()))
+        remember_options(home, partner.port)
         startup = remembered(home) or _admitted(home, partner, control)
-        contacts = tuple(map(contact, partner.peers)) or startup.links.contacts
+        contacts = _contacts(home, partner, startup.links.contacts)
+        listen = listening_address(home, partner.listen, control.tell) if partner.listen else startup.address
+        require_one_port(partner.port, listen, *further_addresses(home))
         country = partner.source.country or startup.source.country
         startup = replace(
             startup,
             rpc=partner.rpc or startup.rpc,
             anchor_chain=partner.anchor_chain or startup.anchor_chain,
-            address=partner.listen or startup.address,
+            address=listen,
             source=replace(partner.source.resolved(), country=country),
             links=replace(startup.links, contacts=contacts),
             family=partner.family or startup.family,
@@ -118,6 +133,14 @@ def run_partner(home: Path, partner: Partner, run: Run, control: Control) -> Non
         run_node(home, startup, run, control)
 
 
+def _contacts(home: Path, partner: Partner, before: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the nodes to dial besides the members; no file names a one port that is open beside three."""
+    named = tuple(contact(usual_address(home, one)) for one in partner.peers) or before
+    door = split_pin(partner.invitation.url)[0]
+    is_beside = is_one_port(door) and not read_port_note(home).is_usual
+    return (*named, door) if is_beside and door not in named else named
+
+
 def with_client(home: Path, startup: Startup, changes: OwnClient, tell: Reporter) -> Startup:
     """Return what a partner starts with after changes of its client; ConfigurationError: they do not work."""
     config = require_founded(home).config
@@ -127,8 +150,11 @@ def with_client(home: Path, startup: Startup, changes: OwnClient, tell: Reporter
 
 def _admitted(home: Path, partner: Partner, control: Control) -> Startup:
     """Check the files, make a key, and ask until it is let in; return what the node needs."""
-    invitation, listen, tell = partner.invitation, partner.listen, control.tell
+    invitation, tell = partner.invitation, control.tell
     welcome = _patiently(partial(join_client.ask, invitation, task=partner.task), control)
+    write_port_note(home, replace(read_port_note(home), is_usual=welcome.is_one_port))
+    listen = listening_address(home, partner.listen, tell) if partner.listen else None
+    require_one_port(partner.port, listen)
     rpc, anchor_chain = _endpoints(welcome, partner.rpc, partner.anchor_chain)
     promised = _promised(welcome)
     _require_as_invited(invitation, promised)

@@ -17,6 +17,13 @@ from ledgerfed.network.peer import peer_url
 from ledgerfed.runtime.control import Control
 from ledgerfed.runtime.node import run_node
 from ledgerfed.runtime.node_setup import Run
+from ledgerfed.runtime.own_port import (
+    PortOptions,
+    further_addresses,
+    listening_address,
+    remember_options,
+    require_one_port,
+)
 from ledgerfed.runtime.partner import with_client
 from ledgerfed.runtime.storage.closing import settle_founders_privacy
 from ledgerfed.runtime.storage.directory import (
@@ -31,6 +38,7 @@ from ledgerfed.runtime.storage.inputs import require_table_spared
 from ledgerfed.runtime.task import task_for
 from ledgerfed.store.chain_place import OWN_CHAIN, read_place, remembered_chain
 from ledgerfed.store.privacy import keep_private
+from ledgerfed.tunnel.address import is_tunnelled
 
 
 def start_node(
@@ -47,11 +55,12 @@ def start_node(
     private: bool = False,
     listen: str | None = None,
     client: OwnClient | None = None,
+    port: PortOptions | None = None,
 ) -> None:
     """Hold the directory and run its node until its rounds are over; `file` has a founder's settings.
 
     The directory remembers `rpc` and `private`, and a partner's also `anchor_chain`, `family`, `listen`
-    and what `client` sets.
+    and what `client` and `port` set.
     Raises:
         ConfigurationError: the node runs already, or an argument is for the other kind of member.
         Stopped: `control.stop` ended it before its last round.
@@ -64,7 +73,15 @@ def start_node(
         peer_url(listen)
     with held(directory):
         require_key_kept(directory)
-        startup = remembered(directory)
+        startup, port = remembered(directory), port or PortOptions()
+        if startup is None and port.are_for_listening:
+            raise ConfigurationError(
+                f"--bind and --certificate are for partners; set them under [own] in {file}"
+            )
+        if startup is not None:
+            listen = listen and listening_address(directory, listen, control.tell)
+            require_one_port(port, listen or startup.address, *further_addresses(directory))
+        remember_options(directory, port)
         if startup is None:
             _require_no_partners_options(file, anchor_chain, family, listen)
             if not client.is_empty:
@@ -139,7 +156,7 @@ def _founded_on(home: Path, founder: Founder) -> str | None:
         return None
     last = remembered_chain(home)
     is_embedded = f"://127.0.0.1:{founder.port + CHAIN_PORT}" in (last or "")  # and its folder is lost
-    return None if is_embedded else last
+    return None if is_embedded or is_tunnelled(last or "") else last
 
 
 def _last_told(home: Path, founder: Founder) -> str | None:

@@ -40,6 +40,7 @@ from ledgerfed.runtime.chain.move import ChainNotes, chain_address, name_of
 from ledgerfed.runtime.chain.replica import BLOCKS, Blocks, ChainCopy, after_move, hand_out
 from ledgerfed.runtime.control import Control, Pause
 from ledgerfed.runtime.node_setup import NodeSetup
+from ledgerfed.runtime.own_port import opened_port
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.running import Again, DutyStep, Running
 from ledgerfed.runtime.storage.directory import CHAIN_PORT, NODE_PORT, founded, own_signer, require_founded
@@ -52,6 +53,7 @@ from ledgerfed.store.chain_place import (
     read_place,
     remember_chain,
 )
+from ledgerfed.tunnel.session import last_failure
 
 if TYPE_CHECKING:
     from ledgerfed.runtime.chain.hosting import Hosting
@@ -89,7 +91,7 @@ class ChainAccess:
         signer = own_signer(home)
         place = read_place(home)
         file = founded(home)
-        hosting = Hosting(home, founder.at(CHAIN_PORT), number=0, file=file, signer=signer)
+        hosting = Hosting(home, founder.serving(CHAIN_PORT), number=0, file=file, signer=signer)
         if place is not None and place.number:
             return place.url or hosting.own_url, place.url or hosting.url
         hosting.require_port("change `address` in the founders' file")
@@ -97,7 +99,7 @@ class ChainAccess:
             clear_for_founding(home)
         bring_back(
             home,
-            address=founder.at(NODE_PORT),
+            address=founder.serving(NODE_PORT),
             links=founder.links,
             signer=signer,
             tell=control.tell,
@@ -110,7 +112,16 @@ class ChainAccess:
 
     @contextmanager
     def reached(self, setup: NodeSetup) -> Iterator[str]:
-        """Yield the chain's endpoints once one of them answers."""
+        """Yield the chain's endpoints once one of them answers.
+
+        The node's one port is open from before then: the others may have to meet there to bring it back.
+        """
+        port = opened_port(self._home, setup.signer, setup.url, "give another --listen, or --bind")
+        with port, self._awaited(setup) as url:
+            yield url
+
+    @contextmanager
+    def _awaited(self, setup: NodeSetup) -> Iterator[str]:
         self._place = self._embedded(setup)
         if self._place is None:
             yield setup.rpc
@@ -193,6 +204,8 @@ class ChainAccess:
                 if url := _answering(place, setup):
                     self._place, self._url_tried = place, place.url
                     return url
+                for why in filter(None, map(last_failure, dict.fromkeys((setup.rpc, place.url)))):
+                    self._control.tell.once("waiting", why)
                 if meeting is None:
                     self._tell_waiting(setup, place)
                     meeting = _Meeting(self._home, setup, self._control, network)

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import time
+from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import Final
 
 from chain_devnet import DevnetServer
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.network.member_tls import MemberTls
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.network.web_server import listen
 from ledgerfed.node import NodeAgent
@@ -16,9 +19,12 @@ from ledgerfed.node.round_trigger import LONGEST_PAUSE
 from ledgerfed.protocol.quorum import at_least
 from ledgerfed.protocol.transcript import Phase
 from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS, EMBEDDED_ID, label
-from ledgerfed.runtime.storage.directory import bound
+from ledgerfed.runtime.own_port import opened_port
+from ledgerfed.runtime.storage.directory import bound, founded
 from ledgerfed.store.chain_place import OWN_CHAIN
 from ledgerfed.store.privacy import is_private
+from ledgerfed.tunnel.address import CHAIN, is_one_port
+from ledgerfed.tunnel.services import LOOPBACK, Service, offering, open_pins
 
 IDLE_SECONDS: Final = 15.0
 """Between two blocks of a chain that rests."""
@@ -27,19 +33,25 @@ AWAKE_BLOCKS: Final = 320
 
 
 class Hosting:
-    """The chain of the directory `home` after the move `number`, served at `address` (HOST:PORT).
+    """The chain of the directory `home` after the move `number`, at `address`: HOST:PORT, or a one port.
 
     `file` is None before the founding. `own_url` is for this node and `url` for the others; both pin the
     node's TLS key in a private directory. Its length and `read` are those of a `BlockCopy`.
+    A node that has a one port offers the chain there in either case, to members only.
     """
 
     def __init__(
         self, home: Path, address: str, number: int, file: FederationFile | None, signer: Signer
     ) -> None:
-        host, _, port = address.rpartition(":")
+        self._is_direct = not is_one_port(address)
+        host, _, port = address.rpartition(":") if self._is_direct else (LOOPBACK, "", "0")
         local = bound(host.strip("[]"))
         chain_id = EMBEDDED_ID if file is None else file.federation.chain_id
-        key = TlsKey(signer) if is_private(home) else None
+        self._home, self._key = home, TlsKey(signer)
+        self._members = MemberTls(self._key, self._may_read)
+        self._port_opened, self._open = partial(opened_port, home, signer, address), ExitStack()
+        key = self._key if is_private(home) or not self._is_direct else None
+        tls = None if key is None else key.server_context() if self._is_direct else self._members.context()
         is_closed = key is not None or chain_id == EMBEDDED_ID
         self._address = signer.address
         self._senders = {self._address, *(peer.address for peer in (file.members if file else ()))}
@@ -59,7 +71,7 @@ class Hosting:
             free=is_closed,
             admits=(lambda sender: sender in self._senders) if is_closed else None,
             idle_blocks=AWAKE_BLOCKS if chain_id == EMBEDDED_ID else None,
-            tls=None if key is None else key.server_context(),
+            tls=tls,
             label=label(number),
         )
         scheme = "http" if key is None else "https"
@@ -69,19 +81,39 @@ class Hosting:
             near = f"[{near}]"
         self.own_url = f"{scheme}://{near}:{port}{pin}"
         self.url = f"{scheme}://{address}{pin}"
+        if not self._is_direct:
+            self.own_url = self.url = address + pin
         self._host, self._port = local, int(port)
 
     def require_port(self, remedy: str) -> None:
         """Raise ConfigurationError, which ends with the `remedy`, if the chain could not listen."""
-        listen(self._host, self._port, remedy).close()
+        with self._port_opened(remedy):
+            listen(self._host, self._port, remedy).close()
 
     def start(self) -> None:
         """Make blocks and answer."""
-        self._server.start()
+        with ExitStack() as stack:
+            stack.enter_context(self._port_opened("name another address"))
+            stack.enter_context(self._server)
+            if self._key.pin in open_pins():
+                inner = (
+                    self._server.serve_closed(self._members.context())
+                    if self._is_direct
+                    else self._server.url
+                )
+                service = Service(int(inner.rpartition(":")[2]), self._members.admits)
+                stack.enter_context(offering(self._key, CHAIN, service))
+            self._open = stack.pop_all()
 
     def stop(self) -> None:
         """Make no more blocks, and release port and directory."""
-        self._server.stop()
+        self._open.close()
+
+    def _may_read(self, address: bytes) -> bool:
+        """The file lists a newcomer, and the founding members, before this node's next look at the chain."""
+        return address in self._senders or (
+            (file := founded(self._home)) is not None and address in file.addresses
+        )
 
     def __len__(self) -> int:
         return self._server.chain.head.header.number + 1

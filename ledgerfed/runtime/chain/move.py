@@ -17,6 +17,7 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundErro
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.membership.federation_file import FederationFile
 from ledgerfed.network.in_process import ASIDE
+from ledgerfed.network.peer import peer_url
 from ledgerfed.protocol.change import VACANT
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.quorum import quorum
@@ -29,10 +30,13 @@ from ledgerfed.runtime.chain.votes import (
     vote_digest,
     votes_for,
 )
+from ledgerfed.runtime.own_port import usual_address
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.storage.directory import bound, own_signer, remembered, require_founded, require_home
 from ledgerfed.store.chain_place import BALLOT, Ballot, ChainPlace, keep, read_ballot
 from ledgerfed.store.lock import locked
+from ledgerfed.store.port_note import read_port_note
+from ledgerfed.tunnel.address import is_one_port, place_of
 
 if TYPE_CHECKING:
     from ledgerfed.network import InProcessTransport
@@ -87,13 +91,13 @@ def vote_for_host(home: Path, name: str, listen: str | None = None) -> HostVote:
         if listen is not None and host != signer.address:
             raise ConfigurationError(f"only {name} says where it listens; leave out --listen")
         last = last or Ballot(0, place.host, b"", None)
-        last = replace(last, listen=listen or last.listen)
+        last = replace(last, listen=usual_address(home, listen) if listen else last.listen)
         is_open = last.after == place.number
         address = None
         if host == signer.address:
             address = chain_address(home, _node_url(home, file, host), last.listen)
-            if host != place.host:
-                _require_free(address)
+            if host != place.host and not _is_open(home, address):
+                _require_free(place_of(address))
         if host == place.host:
             keep(home, replace(last, after=None))
             state = WITHDRAWN if is_open else THERE
@@ -107,7 +111,9 @@ def vote_for_host(home: Path, name: str, listen: str | None = None) -> HostVote:
 
 
 def chain_address(home: Path, node_url: str | None, listen: str) -> str:
-    """Return the HOST:PORT at which a member serves the chain after a move: `listen`, or next to its node."""
+    """Return where a member serves the chain after a move: `listen`, its node's one port, or next to it."""
+    if is_one_port(address := listen or node_url):
+        return peer_url(address or "")
     if not listen:
         if node_url is None:
             raise ConfigurationError(
@@ -248,6 +254,12 @@ def _node_url(home: Path, file: FederationFile, address: bytes) -> str | None:
     if (startup := remembered(home)) is not None:
         return startup.url
     return next(peer.url for peer in file.members if peer.address == address)
+
+
+def _is_open(home: Path, address: str) -> bool:
+    """Return whether an address is that of a one port which the member's node opens anyway."""
+    note = read_port_note(home)
+    return is_one_port(address) and (bool(note.bind) or note.near.endswith(f":{address.rpartition(':')[2]}"))
 
 
 def _require_free(address: str) -> None:

@@ -89,7 +89,7 @@ class Note:
         vote = Vote(*votes[0]) if votes else None
         if max(number, vote.number if vote else 0) > LAST_NUMBER:
             raise InvalidValueError(f"moves of the chain are numbered up to {LAST_NUMBER}")
-        is_web = all(part.startswith(("http://", "https://")) for part in url.split(","))
+        is_web = all(part.startswith(("http://", "https://", "wss://")) for part in url.split(","))
         if not (is_web and url.isprintable()):
             url = ""
         return Note(ChainPlace(number, host, url, signatures), vote)

@@ -1,13 +1,14 @@
 """The door at which invited partners ask to join.
 
 The founder's is open whenever its node runs. A partner's is open while it expects somebody: an invitee of its
-own, or, in a private directory, one of another member (`membership.door_notices`).
+own, or, in a private directory, one of another member (`membership.door_notices`). On a one port, which
+admits invitees only, it is always open.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -24,6 +25,7 @@ from ledgerfed.network.tls import TlsKey
 from ledgerfed.runtime.control import Control, Pause
 from ledgerfed.runtime.members.inviting import founders_url
 from ledgerfed.runtime.members.node_door import NodeDoor, host_of, tell_request
+from ledgerfed.runtime.members.tunnelled_door import tunnelled_door
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.running import DutyStep, Running
 from ledgerfed.runtime.storage.closing import tell_if_open
@@ -41,14 +43,19 @@ def founders_door(home: Path, founder: Founder, rpc: str, told: str, control: Co
     anchors = for_partners(decisions.anchor_chain, founder.public_anchor_chain)
     if decisions.anchor_every:
         decisions = replace(decisions, anchor_chain=anchors or NO_ANCHOR_CHAIN)
-    note = DoorNote(decisions, told, founder.at(0))
+    note = DoorNote(decisions, told, founder.serving(0))
     write_door_note(home, note)
     if rpc and not told:
         _tell_withheld(control.tell, rpc, flag="--rpc", setting="--public-rpc")
     if (url := founder.decisions.anchor_chain) and not anchors:
         _tell_withheld(control.tell, url, flag="--anchor-chain", setting="`public_anchor_chain` in [own]")
-    tls = TlsKey(signer).server_context() if is_private(home) else None
-    with reception(partial(host_of, home, signer, note), bound(founder.host), founder.port, tls):
+    host = partial(host_of, home, signer, note)
+    with ExitStack() as doors:
+        if not founder.is_one_port:
+            tls = TlsKey(signer).server_context() if is_private(home) else None
+            doors.enter_context(reception(host, bound(founder.host), founder.port, tls))
+        if founder.one_port is not None:
+            doors.enter_context(tunnelled_door(home, signer, host, founder.one_port))
         if founded(home) is None:  # else the running node says it
             tell_if_open(home, control.tell)
         yield
@@ -58,7 +65,7 @@ def require_only_founder(home: Path, founder: Founder) -> None:
     """Raise ConflictError if the founder's node already runs at its address."""
     if (file := founded(home)) is not None:
         signer = own_signer(home)
-        require_silent(founders_url(home, founder, signer), file.federation, signer.address)
+        require_silent(founders_url(home, founder, signer), file.federation, signer.address, TlsKey(signer))
 
 
 @contextmanager

@@ -20,9 +20,11 @@ from ledgerfed.network import Peer
 from ledgerfed.network.peer import peer_url
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.protocol.change import VACANT
+from ledgerfed.runtime.own_port import as_founded, usual_address
 from ledgerfed.runtime.storage.closing import settle_founders_privacy
 from ledgerfed.runtime.storage.directory import JOINED, founded, own_signer, remembered
 from ledgerfed.store.privacy import is_private
+from ledgerfed.tunnel.address import is_one_port, place_of
 
 DOOR_PORT: Final = 1
 """How far after a partner's node its door listens, unless it is told a port."""
@@ -38,11 +40,13 @@ def invite_partners(
     again: bool,
     new_key: bool = False,
     door: str | None = None,
+    one_port: bool = False,
 ) -> dict[str, Invitation]:
     """Return an invitation for each name: the one that it has, or with `again` a new one in its place.
 
     With `new_key` the names are members' that have lost their keys. `door` is the HOST:PORT at which a
-    partner's node answers its invitees from now on. Only the founder needs the settings `file`.
+    partner's node answers its invitees from now on. Only the founder needs the settings `file`. With
+    `one_port` a founder's invitees come through the one port that it has beside three.
     Raises:
         ConfigurationError: this member has no open port, or lacks the federation's terms.
         ConflictError: the federation is immutable, or `again` names a partner that was approved.
@@ -53,16 +57,18 @@ def invite_partners(
     is_secure = False
     if (directory / JOINED).exists():
         require_joinable(directory, file)
+        if one_port:
+            raise ConfigurationError("--one-port is for the founder; write --door as wss://HOST:PORT")
         signer = own_signer(directory)
         url = pinned_door(_own_door(directory, door), signer)
     else:
-        founder = read_founder(file)
+        founder = as_founded(directory, read_founder(file))
         if door is not None:
             raise ConfigurationError(f"--door is for partners; the founder's is `address` in {file}")
         require_open(founder, directory)
         signer = own_signer(directory)
         settle_founders_privacy(directory, founder.private, file)
-        url = founders_url(directory, founder, signer)
+        url = _beside(founder, signer, file) if one_port else founders_url(directory, founder, signer)
         is_secure = founder.decisions.privacy is not None
     federation = founded(directory)
     book = GuestBook(directory)
@@ -111,18 +117,34 @@ def members_by_name(file: FederationFile) -> dict[str, Peer]:
 
 def founders_url(home: Path, founder: Founder, signer: Signer) -> str:
     """Return the URL of the founder's door: pinned in a private directory, else plain HTTP."""
-    return pinned_door(founder.at(0), signer) if is_private(home) else founder.url
+    is_pinned = is_private(home) or founder.is_one_port
+    return pinned_door(founder.serving(0), signer) if is_pinned else founder.url
+
+
+def _beside(founder: Founder, signer: Signer, file: Path) -> str:
+    if founder.one_port is None:
+        raise ConfigurationError(
+            f'this node has no one port; set one_port = "HOST:PORT" under [own] in {file}, and start it again'
+        )
+    return pinned_door(founder.one_port, signer)
 
 
 def pinned_door(address: str, signer: Signer) -> str:
-    """Return the URL of the door at HOST:PORT of the member with this key."""
-    return f"https://{address}{TlsKey(signer).pin}"
+    """Return the URL of the door at an address of the member with this key."""
+    return door_url(address, TlsKey(signer).pin)
+
+
+def door_url(address: str, pin: str) -> str:
+    """Return the URL of the door at HOST:PORT, or on a one port."""
+    return address + pin if is_one_port(address) else f"https://{address}{pin}"
 
 
 def door_address(note: DoorNote, listen: str | None) -> str | None:
-    """Return the HOST:PORT of a door: the one in the note, else next to the node's own, if it has one."""
+    """Return the address of a door: the one in the note, else the node's one port, or next to its own."""
     if note.door is not None or listen is None:
         return note.door
+    if is_one_port(listen):
+        return listen
     host, _, port = urlsplit(peer_url(listen)).netloc.rpartition(":")
     return f"{host}:{int(port) + DOOR_PORT}" if int(port) + DOOR_PORT < 1 << 16 else None
 
@@ -137,7 +159,7 @@ def _own_door(home: Path, given: str | None) -> str:
         )
     listen = None if startup is None else startup.address
     if given is not None:
-        note = replace(note, door=_checked_door(given, listen))
+        note = replace(note, door=_checked_door(usual_address(home, given), listen))
         write_door_note(home, note)
     address = door_address(note, listen)
     if address is None:
@@ -157,9 +179,10 @@ def _checked_door(given: str, listen: str | None) -> str:
         url = peer_url(given)
     except InvalidValueError:
         url = ""
-    if not url or "://" in given:
+    if not url or ("://" in given and not is_one_port(given)):
         raise InvalidValueError(f"--door is a host and a port such as south.example:9101, got {given!r}")
-    if listen is not None and url == peer_url(listen):
+    is_shared = is_one_port(url) and url == listen
+    if listen is not None and not is_shared and place_of(url) == place_of(listen):
         raise InvalidValueError(f"the node itself listens at {given}; give --door another port")
     return given
 

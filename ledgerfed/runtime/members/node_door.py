@@ -33,13 +33,16 @@ from ledgerfed.protocol.hashing import keccak
 from ledgerfed.protocol.totals import Stake
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.access import chain_host, endpoints_for_partners
-from ledgerfed.runtime.members.inviting import door_address
+from ledgerfed.runtime.members.inviting import door_address, door_url
+from ledgerfed.runtime.members.tunnelled_door import tunnelled_door
+from ledgerfed.runtime.own_port import opened_port
 from ledgerfed.runtime.progress import Reporter
 from ledgerfed.runtime.running import Running
 from ledgerfed.runtime.storage.closing import tell_if_open
 from ledgerfed.runtime.storage.directory import JOINED, bound, founded, remembered
 from ledgerfed.runtime.storage.inputs import file_stamp
 from ledgerfed.store.privacy import is_private
+from ledgerfed.tunnel.address import is_one_port, place_of
 
 NOTICES, TERMS = f"{ASIDE}doors", "terms"
 """The topic of notices, and the request for the founder's terms."""
@@ -81,7 +84,7 @@ def tell_request(tell: Reporter, name: str, address: bytes, stake: Stake | None 
 
 def _told(door: str, public: str, *, private: str) -> str:
     """Return the `public` endpoints, and the `private` ones that hold no secret and an invitee can reach."""
-    is_near = _is_loopback(f"//{door}")
+    is_near = _is_loopback(f"//{place_of(door)}")
     reached = [url for url in endpoints(for_partners(private, None)) if is_near or not _is_loopback(url)]
     return ",".join(endpoints(",".join(filter(None, (*public.split(","), *reached)))))
 
@@ -131,10 +134,10 @@ class NodeDoor:
         seen = [sight.index for sight in self._transport.sights() if sight.silent is not None]
         heard = {peer.address for index, peer in enumerate(self._peers) if index in (*seen, self._index)}
         waiting = self._waiting(heard)
-        address = self._note and door_address(self._note, self._running.setup.url)
+        address = None if self._note is None else door_address(self._note, self._running.setup.url)
         if self._is_partner:
             expects = any(not one.passed_on or one.approved for one in waiting.values())
-            is_wanted = expects or self._stands_in()
+            is_wanted = expects or self._stands_in() or is_one_port(address)  # links may come in there too
             self._keep_open(address if address and is_wanted else "")
         if address:
             self._announce(address, waiting, len(heard))
@@ -188,20 +191,24 @@ class NodeDoor:
         return self._is_private and any(notice.expected for notice in self._notices.values())
 
     def _keep_open(self, address: str) -> None:
-        """Let the door listen for those who reach this machine at HOST:PORT; nowhere if that is empty."""
+        """Let the door listen for those who reach this machine at `address`; nowhere if that is empty."""
         if address == self._open_at:
             return
         self._door.close()
         self._open_at = ""
         if not address or self._note is None:
             return
-        host, _, port = address.rpartition(":")
-        answering = partial(host_of, self._home, self._running.setup.signer, self._note)
+        home, signer = self._home, self._running.setup.signer
+        answering = partial(host_of, home, signer, self._note)
         remedy = "name another port with `ledgerfed invite NAME --door HOST:PORT`"
-        local = bound(host.strip("[]"))
         try:
-            tls = self._key.server_context()
-            self._door.enter_context(reception(answering, local, int(port), tls, remedy))
+            if is_one_port(address):
+                self._door.enter_context(opened_port(home, signer, address, remedy))
+                self._door.enter_context(tunnelled_door(home, signer, answering, address))
+            else:
+                host, _, port = address.rpartition(":")
+                local, tls = bound(host.strip("[]")), self._key.server_context()
+                self._door.enter_context(reception(answering, local, int(port), tls, remedy))
         except ConfigurationError as error:
             self._tell.once("warning", f"invitees cannot ask this node: {error}")
             return
@@ -217,7 +224,7 @@ class NodeDoor:
         }
         notice = DoorNotice()
         if self._is_private:
-            notice = DoorNotice(f"https://{address}{self._key.pin}", expected)
+            notice = DoorNotice(door_url(address, self._key.pin), expected)
         if (notice, listeners) != self._said:
             self._said = notice, listeners
             self._due = -inf

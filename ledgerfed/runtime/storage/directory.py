@@ -63,7 +63,7 @@ member that named none, so a record means the autoregression only with the field
 class Startup:
     """What a member's node is started with.
 
-    `rpc` is the chain's URL, `address` where others can dial the node (HOST:PORT; None: it only dials them),
+    `rpc` is the chain's URL, `address` where others can dial the node (HOST:PORT or a URL; None: nowhere),
     `news_rows` how many new rows make a round worth it, `horizon` how many rows ahead the node predicts
     then, `links` whom it dials, `anchor_chain` the URL of the chain with the anchors, if there are any, and
     `family` the name of its model family, or "auto". `modalities` has the member's file of each.
@@ -172,6 +172,7 @@ def own_signer(home: Path) -> Signer:
     home = consortium_home(home)
     key, password = home / KEY, home / PASSWORD
     make_private(home)
+    introduce_member(home)
     with locked(home / "key.lock"):  # `invite` and `up` may both be the first
         require_key_kept(home)
         if not key.exists():
@@ -182,6 +183,15 @@ def own_signer(home: Path) -> Signer:
             replace_file(home / f".{PASSWORD}", password)
             sync_directory(home)
     return read_keystore(key, password.read_text("utf-8", "replace").strip())
+
+
+def introduce_member(home: Path) -> None:
+    """Let this process dial one ports as the member of a directory; its key is read only then."""
+    from ledgerfed.runtime.storage.caller import DirectoryCaller
+    from ledgerfed.store.study_folders import consortium_home
+    from ledgerfed.tunnel.callers import introduce
+
+    introduce(DirectoryCaller(consortium_home(home).absolute() / KEY, own_signer))
 
 
 def require_key_kept(home: Path) -> None:
@@ -213,6 +223,7 @@ def founded(home: Path, rpc: str | None = None) -> FederationFile | None:
     from ledgerfed.store.directory_version import require_known
 
     require_known(home)
+    introduce_member(home)
     if (home / FOUNDED).exists():
         return read_federation_file(home / FOUNDED)
     if (home / EARLIER).exists():

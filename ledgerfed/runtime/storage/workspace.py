@@ -19,6 +19,7 @@ from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import OWN_CHAIN, remembered_chain
 from ledgerfed.store.privacy import is_private
+from ledgerfed.tunnel.session import last_failure
 
 ANSWER_SECONDS: Final = 5.0
 
@@ -57,6 +58,8 @@ def chain_of(directory: Path, rpc: str | None, *, or_copy: bool = False) -> Iter
                 return
     if known is None:
         raise ChainUnreachableError(f"no chain is known for {directory}; say where it is with --rpc URL")
+    if why := last_failure(known):
+        raise ChainUnreachableError(f"the chain of {directory} does not answer: {why}")
     remedy = ""
     if place is not None:
         remedy = "; if its host is lost, a quorum moves it with `ledgerfed chain move NAME`"
