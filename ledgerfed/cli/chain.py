@@ -128,7 +128,7 @@ def _changes(written: ChainFiles, *, is_usual_genesis: bool) -> Iterator[str]:
 @chain_app.command()
 def check(
     url: Annotated[str, typer.Argument(help="The endpoint; several are separated by commas.")],
-    members: Annotated[int, typer.Option(min=4, max=1000, help="How many members will found.")] = 4,
+    members: Annotated[int, typer.Option(min=2, max=1000, help="How many members will found.")] = 4,
     as_json: options.AsJson = False,
 ) -> None:
     """Test an endpoint before anything is paid.

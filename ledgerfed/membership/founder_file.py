@@ -40,10 +40,10 @@ _PRIVACY: Final = """\
 privacy = {privacy}  # "open": members read each other's updates; "secure-sum": only sums. It never changes
 """
 _SECURE: Final = """\
-holders = {holders}  # 4 to 13 hold shares, and more than a third can read updates; "auto": 7, or all
+holders = {holders}  # 4 to 13 hold shares, over a third can read updates; all of 2 or 3. "auto": 7, or all
 """
 _LEAST_MEMBERS: Final = """\
-min_members = {min_members}  # no sum of fewer members is opened; "auto": 5 with 7 holders, 3 with fewer
+min_members = {min_members}  # no sum of fewer members is opened; "auto": 5 with 7 holders, 3 with 3 to 6
 """
 
 

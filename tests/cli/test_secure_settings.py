@@ -111,7 +111,7 @@ def test_forecasts_take_the_mode_and_its_settings_from_python_too() -> None:
         ('= "secure-sum"', "= true", "got True"),
         ('privacy = "secure-sum"', "privacy_mode = 'secure-sum'", "privacy_mode"),
         ("[own]", '[own]\nprivacy = "secure-sum"', "move it above [own]"),
-        ('holders = "auto"', "holders = 14", "from 4 to 13, got 14"),
+        ('holders = "auto"', "holders = 14", "from 2 to 13, got 14"),
         ('holders = "auto"', "holders = 8", "there are 7 members"),
         ('min_members = "auto"', "min_members = 4", "from 5 to 7, got 4"),
         ('min_cases = "auto"', 'min_cases = "many"', "got 'many'"),
@@ -226,8 +226,7 @@ def test_a_node_whose_settings_say_secure_does_not_start_in_an_open_federation()
 
 def test_the_holders_grow_to_seven_and_sums_never_shrink_by_themselves() -> None:
     file = file_of(decided(4))
-    with pytest.raises(ConflictError, match="secure sums need 4 holders"):
-        without_place(file, 1)
+    assert without_place(file, 1).config.min_updates == 3
     sizes = []
     for index in range(4, 9):
         file = with_newcomer(file, peer(index))

@@ -97,7 +97,7 @@ def test_two_of_three_train_beside_one_that_cannot_yet():
 def test_an_unlike_pair_trains_a_network_by_the_mean_and_never_stalls(rule):
     federation = lf.simulate_network(unlike_clients(2), rounds=25, rule=rule)
     assert [manifest.aggregation.rule for manifest in federation.manifests()] == ["mean"] * 25
-    assert federation.verdicts()["weight"].min() > 0.1
+    assert [*federation.verdicts()["weight"][-2:]] == pytest.approx([1 / 3, 2 / 3], abs=0.001)
     assert told_once(federation.notes, 2)
 
 

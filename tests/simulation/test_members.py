@@ -88,10 +88,10 @@ def test_series_are_dealt_into_members_on_request():
     assert list(fed.forecast().columns) == ["unique_id", "ds", "ledgerfed"]
 
 
-def test_with_three_members_each_series_is_forecast_alone():
-    fed = lf.simulate(shops(40, FIRMS[:3]), 2, member_col="firm")
+def test_with_one_member_each_series_is_forecast_alone():
+    fed = lf.simulate(shops(40, FIRMS[:1]), 2, member_col="firm")
     assert not fed.trained_together
-    assert any("the table has 3 (alm, birch, cedar): each series was" in note for note in fed.notes)
+    assert any("the table has 1 (alm): each series was" in note for note in fed.notes)
 
 
 def test_each_member_has_the_holidays_of_its_country():

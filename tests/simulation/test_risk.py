@@ -231,7 +231,7 @@ def test_a_feature_that_gives_the_outcome_away_is_named(leak):
     [
         (lambda o: o.assign(y=0), "all 720 outcomes are 0; a risk model needs"),
         (lambda o: o.assign(unique_id=o.unique_id + 0.5), "no id of the table 'patients' is that of a case"),
-        (lambda o: o[:360], "'site' names 3 members"),
+        (lambda o: o[:120], "'site' names 1 member,"),
         (lambda o: o.assign(y=o.index % 60 == 0), "0 of 6 members have 5 events"),
     ],
 )

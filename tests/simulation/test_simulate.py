@@ -42,7 +42,7 @@ def test_a_single_series_is_forecast_alone_and_the_reason_is_said(tmp_path):
     assert done.code == 0, done.err
     assert set(done.document["forecasts"]["series"]) == {"east"}
     assert (
-        "a federation needs 4 members, the table has 1 (east): each was forecast alone"
+        "a federation needs 2 members, the table has 1 (east): each was forecast alone"
         in done.document["notes"]
     )
     (errors,) = done.document["errors"]
@@ -198,9 +198,9 @@ def test_the_picture_is_written(attacked, tmp_path):
     ("change", "options", "said"),
     [
         (
-            lambda df: df[df["unique_id"] < "high"],
+            lambda df: df[df["unique_id"] == "east"],
             {"hostile": {"east": "free rider"}},
-            "needs 4 members, the table has 2 (east, far)",
+            "needs 2 members, the table has 1 (east)",
         ),
         (lambda df: df.rename(columns={"y": "riders"}), {}, "no column 'y', only unique_id, ds, riders"),
         (lambda df: df.assign(ds="soon"), {}, "'soon' is no time"),

@@ -29,7 +29,7 @@ MISTAKES = [
     (lambda: study_of().cox("time ~ age", event="died"), "no column 'died'; did you mean 'dead'?"),
     (lambda: study_of(columns={"agee": {"range": [0, 1]}}), "no column 'agee'; did you mean 'age'?"),
     (lambda: lf.simulate_statistics(ROWS), "say which it is with member_col"),
-    (lambda: study_of(ROWS[:300]), "'hospital' names 2 members, and a federation is founded with 4 to"),
+    (lambda: study_of(ROWS[:200]), "'hospital' names 1 member, and a federation is founded with 2 to"),
     (
         lambda: having(hospital=ROWS.hospital.where(ROWS.index > 3)),
         "4 rows have no member in 'hospital'; fill",

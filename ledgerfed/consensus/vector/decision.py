@@ -30,7 +30,7 @@ from ledgerfed.consensus.round_input import Candidate, Decision, RoundInput, mea
 from ledgerfed.consensus.scores import ScorerWeights, counted_scores
 from ledgerfed.consensus.vector.direction import Direction, directions
 from ledgerfed.consensus.vector.gates import vector_of
-from ledgerfed.consensus.vector.weights import Usual, clipping, next_shards, usual_of, weighed
+from ledgerfed.consensus.vector.weights import Usual, clipping, for_a_pair, next_shards, usual_of, weighed
 from ledgerfed.consensus.weights import influences, require_weight
 from ledgerfed.errors import RoundAbortedError
 from ledgerfed.protocol.hashing import keccak
@@ -52,6 +52,8 @@ def decision(given: RoundInput, candidates: Sequence[Candidate], scorer_weights:
     if not given.enough_updates.is_met(c.index for c in passed):  # else so many have influence
         raise _aborted(f"{len(passed)} updates passed the gates, {config.min_updates} are needed", verdicts)
     usual = usual_of(passed, influence)
+    if given.is_pair(passed):
+        usual = for_a_pair(given, usual)
     found = directions(given, passed, influence)
     for c in passed:
         verdicts[c.index] = _judge(given, c, usual, found[c.index], scorer_weights)

@@ -17,7 +17,7 @@ So the weights and the rule in a manifest determine the model.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import isqrt
 
 from ledgerfed.aggregation.information import ratio_cap
@@ -46,6 +46,15 @@ def usual_of(passed: Sequence[Candidate], influence: Mapping[int, int]) -> Usual
     heard = [influence[c.index] for c in passed]
     norm = weighted_median([isqrt(c.square) for c in passed], heard)
     return Usual(influence, norm, weighted_median([vector_of(c).n_samples for c in passed], heard))
+
+
+def for_a_pair(given: RoundInput, usual: Usual) -> Usual:
+    """Return what is usual between two updates: the norm grows by `sample_cap`.
+
+    At rest, a member with that much less weight sends an update that much longer. If it were clipped, the
+    model would drift to the other member's optimum.
+    """
+    return replace(usual, norm=usual.norm * given.config.gates.sample_cap >> 16)
 
 
 def clipping(given: RoundInput, candidate: Candidate, usual: Usual) -> int:

@@ -241,8 +241,8 @@ def _members_of(column: nw.Series[Any], most: int) -> dict[str, Integers]:
     names, of_code = np.unique(np.array([*map(str, values)], str), return_inverse=True)
     if not FEWEST_MEMBERS <= len(names) <= most:
         raise InvalidValueError(
-            f"{column.name!r} names {len(names)} members, and a federation is founded with "
-            f"{FEWEST_MEMBERS} to {most}; name the column of the sites with member_col"
+            f"{column.name!r} names {len(names)} member{'s' * (len(names) != 1)}, and a federation is "
+            f"founded with {FEWEST_MEMBERS} to {most}; name the column of the sites with member_col"
         )
     sizes = np.bincount(of_code[codes])
     if sizes.max() > MAX_SIZE:

@@ -16,6 +16,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.settings import FEWEST_MEMBERS, MOST_FOUNDERS, MOST_MEMBERS
 from ledgerfed.modalities.encoder import Cases, Encoded, Flags, Texts, Work
 from ledgerfed.modalities.events import is_list
+from ledgerfed.modalities.labels import counted
 from ledgerfed.modalities.outcomes import Outcomes, latest_cases, read_cases
 from ledgerfed.modalities.read import Data
 from ledgerfed.modalities.source import open_source
@@ -182,8 +183,8 @@ def members_of(outcomes: Outcomes, member_col: str, *, on_ledger: bool = True) -
     most = MOST_FOUNDERS if on_ledger else MOST_MEMBERS
     if not FEWEST_MEMBERS <= len(names) <= most:
         raise InvalidValueError(
-            f"{outcomes.origin}: {member_col!r} names {len(names)} members, and a federation is founded with "
-            f"{FEWEST_MEMBERS} to {most}; name the column of the sites with member_col"
+            f"{outcomes.origin}: {member_col!r} names {counted(len(names), 'member')}, and a federation is "
+            f"founded with {FEWEST_MEMBERS} to {most}; name the column of the sites with member_col"
         )
     return {name: outcomes.members == name for name in names}
 
