@@ -218,7 +218,7 @@ class InitKeywords(ModelKeywords, total=False):
     ]
     name: Annotated[str | None, Option("The federation's name; default: the target's.")]
     members: Annotated[
-        int, Option("The number of founding members.", default=4, settings={"min": 4, "max": 1024})
+        int, Option("The number of founding members.", default=4, settings={"min": 2, "max": 1024})
     ]
     file: Annotated[Place, _FILE]
     task: Annotated[
