@@ -65,6 +65,7 @@ SCORES = b"ScoreCommitment(uint32 round,uint32 index,bytes32 commitment,bytes32 
 CERTIFICATE = b"Certificate(uint32 round,bytes32 transcript)"
 ROSTER = b"Roster(bytes32 terms,bytes32 roster)"
 PART = b"Part(bytes32 terms,bytes32 roster,bytes32 share)"
+STUDY = b"StudyDocument(bytes32 document)"
 DECISIONS = {  # what a quorum signs for the event that follows its signatures
     "EpochProposed": b"EpochChange(uint16 epoch,uint256 nonce,bytes32 change)",
     "OwnershipTransferred": b"OwnerChange(uint16 epoch,uint256 nonce,address owner)",
@@ -76,10 +77,10 @@ LARGEST = (1 << 53) - 1  # of the numbers in a document
 NOT_SCORED = {-(1 << 31), -(1 << 31) + 1}  # the first: never held
 WINDOWS = ("commit", "force", "score", "certify", "challenge")
 FIXED = ("name", "basis", "width", "depth", "windows", "prior", "theta_scale", "precision_scale")
-FIXED += ("leaves_on_chain", "exchange", "privacy", "rules", "task")
+FIXED += ("leaves_on_chain", "exchange", "privacy", "rules", "task", "charter")
 UNNAMED_TASKS = ("forecast", "risk", "network", "transformer")
 FIRST_RULES = {"forecasts": (2, 3), "risks": (4,), "secure sums": (5,), "networks": (6,), "plans": ()}
-FORMATS = [(f"ledgerfed-audit-bundle-{version}", "LFR-2") for version in (1, 2, 3)]
+FORMATS = [(f"ledgerfed-audit-bundle-{version}", "LFR-2") for version in (1, 2, 3, 4)]
 FIRST_CONTRACT = bytes.fromhex("81b83affc3d5e038a95f836574782f861634169b12b026b5d4db0daa5ac8b8c3")  # H(code)
 LEFT_OPEN = (
     "whether the blocks before the newest one are on its chain: any explorer tells, by their hashes",
@@ -91,6 +92,10 @@ LEFT_OPEN_OF_DESCENT = "whether gradients came from true rows, with their noise:
 LEFT_OPEN_OF_NETWORKS = "how members trained and gossiped, and whether scores are true: these are only signed"
 LEFT_OPEN_OF_FORECASTS = "whether scores are true: they come from private rows, so they are only signed"
 LEFT_OPEN_OF_PLANS = "whether members answered from true rows, and always from the same: no bundle shows it"
+LEFT_OPEN_OF_CHARTERS = (
+    "whether the approved settings give this configuration: that needs the task, and each node checks it",
+    "when members signed, whether they were in the consortium, and whether a later answer was left out",
+)
 LEFT_OPEN_OF_NOISE = "whether members added their noise: no bundle shows it, and no verifier tells"
 # What Python raises where bytes have another form than they should; `need` raises a ValueError, too.
 BROKEN = (ArithmeticError, AttributeError, LookupError, OSError, RuntimeError, TypeError, ValueError)
@@ -187,11 +192,13 @@ def read_archive(path):
     manifest = document(files.pop("manifest.json"))
     formats = manifest["format"], manifest["protocol"]
     need(formats in FORMATS, f"this verifier does not know the format {formats}; take a newer one")
-    same("whether the bundle has shards", bool(shards), formats == FORMATS[2])
+    if formats != FORMATS[3]:
+        same("whether the bundle has shards", bool(shards), formats == FORMATS[2])
     same("SHA-256", {name: hashlib.sha256(files[name]).digest() for name in files}, manifest["files"])
     blobs = {H(content): content for name, content in files.items() if name.startswith("blobs/")}
     names = {"chain.json", "config.json", *(f"blobs/{digest.hex()}" for digest in blobs)}
     names |= set() if formats == FORMATS[0] else {"proofs.rlp"}
+    names |= {"answers.json"} if formats == FORMATS[3] else set()
     same("the names of the files", sorted(files), sorted(names))
     return manifest, files, blobs, shards
 
@@ -2776,7 +2783,73 @@ def plug_in_of(config):
             ["sum", name],
         )
         return None
-    return f"{name} {version}"
+    return None if name == "consortium" else f"{name} {version}"
+
+
+def task_name_of(config):
+    if "task" in config:
+        return config["task"]["name"]
+    if config["exchange"] == "vector":
+        return "transformer" if config["basis"].get("builtin") else "network"
+    return "risk" if config["exchange"] == "newton" else "forecast"
+
+
+def signed_part(signed, key, kind, proposal):
+    """Return the proposal or the answer under `key`, if its author has signed it in the consortium."""
+    same(f"the keys of a signed {key}", sorted(signed), [key, "signature"])
+    part, home = signed[key], words(proposal["chain_id"], proposal["contract"])
+    same(f"the kind of a signed {key}", part["kind"], kind)
+    author = part["invited"][0] if key == "proposal" else part["author"]
+    same(f"who signed the {key}", signer(home, STUDY, H(canonical(part)), signed["signature"]), author)
+    if key == "answer":
+        same("the proposal of an answer", part["proposal"], H(canonical(proposal)))
+    return part
+
+
+def check_charter(config, chain, charter, later):
+    """Check who agreed to a study, and that only quorums changed its contract; yield what was found."""
+    same(
+        "the charter", [sorted(charter), charter["kind"]], [["approvals", "kind", "signed"], "study charter"]
+    )
+    proposal, events = charter["signed"]["proposal"], chain["events"]
+    signed_part(charter["signed"], "proposal", "study proposal", proposal)
+    approvals = [signed_part(one, "answer", "study answer", proposal) for one in charter["approvals"]]
+    members, invited = [one["author"] for one in approvals], proposal["invited"]
+    same("what the founding members said", {one["stance"] for one in approvals} == {"approve"}, True)
+    same("the founding members", members, [one for one in dict.fromkeys(invited) if one in members])
+    same("the first member, who must be the proposer", members[0], invited[0])
+    least = max(one["least"] for one in (proposal, *approvals))
+    need(enough(members, invited, least), f"the study was approved for {least} members or more")
+    registered = [event for event in events if event["name"] == "MemberRegistered"]
+    same("the first registry", [event["member"] for event in registered if not event["epoch"]], members)
+    about = [chain["chain_id"], config["name"], task_name_of(config)]
+    same("the study's chain, name and task", about, [proposal[key] for key in ("chain_id", "name", "task")])
+    if "roster" in config:
+        same("the stakes of the roster", config["roster"], [one["stake"] for one in approvals])
+    owners = [event["owner"] for event in events if event["name"] == "OwnershipTransferred"]
+    same("the first owner", owners[0], chain["contract"])
+    owner = None
+    for before, event in pairwise(events):
+        is_owners = event["name"] in (*DECISIONS, "OwnershipProposed") and owner == chain["contract"]
+        need(not is_owners or before["name"] == "QuorumSigned", f"{event['name']} has no quorum")
+        owner = event["owner"] if event["name"] == "OwnershipTransferred" else owner
+    same("the keys of answers.json", sorted(later), ["answers"])
+    order = []
+    for answer in (signed_part(one, "answer", "study answer", proposal) for one in later["answers"]):
+        need(answer["author"] in members, "a later answer is not a founding member's")
+        index = members.index(answer["author"])
+        is_later = answer != approvals[index] and answer["number"] >= approvals[index]["number"]
+        need(is_later, f"an answer of member {index} is no later than its approval")
+        order.append((index, answer["number"], H(canonical(answer))))
+    need(order == sorted({*order}), "the later answers are not in their order, once each")
+    yield "PASS", f"all {len(members)} founding members signed the charter, and its contract owned itself"
+    for answer in (one["answer"] for one in later["answers"]):
+        yield "NOTE", f"member {members.index(answer['author'])} later signed {answer['stance']!r:.20}"
+    for event in (event for event in registered if event["epoch"]):
+        yield "NOTE", f"the key of member {event['index']} since epoch {event['epoch']} has not signed it"
+    if owner != chain["contract"]:
+        yield "NOTE", f"a quorum has handed the contract to the owner 0x{owner.hex()}"
+    yield from (("SKIPPED", question) for question in LEFT_OPEN_OF_CHARTERS)
 
 
 def verify(path, genesis="", block="", code="", transcript=""):
@@ -2854,6 +2927,12 @@ def verify(path, genesis="", block="", code="", transcript=""):
         yield "PASS", check_epsilon(config["privacy"]["noise"])
         yield "SKIPPED", LEFT_OPEN_OF_NOISE
     known, last, scored, run = {base, *(name for name, *_ in epochs)}, EMPTY, {}, None
+    same("whether the bundle is a study's", "answers.json" in files, "charter" in config)
+    if "charter" in config:
+        need(config["charter"] in blobs, "the charter that the configuration names is not in the bundle")
+        known.add(config["charter"])
+        charter, later = document(blobs[config["charter"]]), document(files["answers.json"])
+        yield from check_charter(config, chain, charter, later)
     for turn in rounds:
         end, now = turn["end"], configs[turn["rules"]]
         manifest = document(blobs[end["manifest"]])
@@ -2888,7 +2967,9 @@ def verify(path, genesis="", block="", code="", transcript=""):
     if task == "risks":
         yield "PASS", "each fit has members' votes as its ridge, and its counts, step and convergence hold"
         yield from told_of_scores(scored)
-    if task == "forecasts":
+    if task_name_of(config) == "consortium":
+        yield "SKIPPED", "the consortium's studies: each has a bundle of its own"
+    elif task == "forecasts":
         yield "SKIPPED", LEFT_OPEN_OF_FORECASTS
     if task == "networks":
         yield "SKIPPED", LEFT_OPEN_OF_NETWORKS

@@ -6,6 +6,7 @@ Rules of a bundle:
 - manifest.json (RFC 8785) names the format, the federation and the SHA-256 of every other file;
 - version 3 is that of a network federation, and only that: `shards/<keccak-256>` follow, whose names are
   their digests. They are written and read one at a time, and count for no limit of size;
+- version 4 is that of a consortium's study, and only that: it has answers.json, and shards if it needs them;
 - its files together are no longer than the archive, so that reading it cannot take more memory than its size;
 - the bytes equal their own re-encoding, so the same history gives the same archive, and nothing can hide
   between entries, in a second entry of the same name or in a compressed one that expands.
@@ -21,7 +22,7 @@ import re
 import zipfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from importlib.metadata import version
 from itertools import chain
 from pathlib import Path
@@ -32,18 +33,19 @@ from ledgerfed.audit.shards import ShardFile, Shards, require_shard
 from ledgerfed.errors import InvalidValueError, NotFoundError, StoreError, VerificationError
 from ledgerfed.files import write_whole
 from ledgerfed.protocol.canonical import fields
+from ledgerfed.protocol.charter import SignedAnswer
 from ledgerfed.protocol.configuration import PROTOCOL, require_known_protocol
 from ledgerfed.protocol.document import Document
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.versions import BUNDLE
 
-_PLAIN, _WITH_SHARDS = 2, 3
+_PLAIN, _WITH_SHARDS, _OF_STUDY = 2, 3, 4
 FORMAT = BUNDLE.named(_PLAIN)
 MAX_BUNDLE_BYTES = 1 << 30
 """Of all files but the shards, which are held in memory together, and of each shard."""
 MANIFEST, CONFIG, CHAIN, PROOFS = "manifest.json", "config.json", "chain.json", "proofs.rlp"
-BLOBS, SHARDS = "blobs/", "shards/"
+ANSWERS, BLOBS, SHARDS = "answers.json", "blobs/", "shards/"
 _BLOB_NAME = re.compile(r"blobs/[0-9a-f]{64}")
 _HASHED_NAME = re.compile(r"(blobs|shards)/[0-9a-f]{64}")
 _HEADER_BYTES = 30
@@ -65,6 +67,13 @@ class _Manifest(Document):
     def __post_init__(self) -> None:
         if not isinstance(self.software, str):
             raise InvalidValueError(f"software must be a text, got {self.software!r}")
+
+
+@dataclass(frozen=True, slots=True)
+class _LaterAnswers(Document):
+    """The content of answers.json."""
+
+    answers: tuple[SignedAnswer, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +104,8 @@ class Archive:
             raise InvalidValueError(
                 f"{MANIFEST} is about {_name(self.federation)}, {CHAIN} about {_name(history.federation)}"
             )
+        if ANSWERS in self.files:
+            return replace(history, answers=_LaterAnswers.from_bytes(self.files[ANSWERS]).answers)
         return history
 
 
@@ -111,6 +122,8 @@ def write_bundle(
     """
     files = {CONFIG: history.config, CHAIN: history.chain_bytes(), PROOFS: history.proof_bytes()}
     files |= {BLOBS + name.hex(): blob for name, blob in history.blobs.items()}
+    if history.answers is not None:
+        files[ANSWERS] = _LaterAnswers(history.answers).to_bytes()
     software = f"ledgerfed {version('ledgerfed')}"
     files[MANIFEST] = manifest_bytes(files, history.federation, software, has_shards=bool(history.shards))
     _require_size(path, sum(map(len, files.values())))
@@ -159,7 +172,7 @@ def manifest_bytes(
     files: Mapping[str, bytes], federation: Federation, software: str, *, has_shards: bool = False
 ) -> bytes:
     """Return manifest.json for the other files of a bundle, its shards apart."""
-    named = BUNDLE.named(_WITH_SHARDS) if has_shards else FORMAT
+    named = BUNDLE.named(_OF_STUDY if ANSWERS in files else _WITH_SHARDS if has_shards else _PLAIN)
     return _Manifest(named, federation, software, _digests(files)).to_bytes()
 
 
@@ -257,6 +270,7 @@ def _version(path: Path, archive: zipfile.ZipFile, size: int) -> int:
     Where it names none, the files say which is meant, and the checks that follow say what is wrong.
     """
     assumed = _WITH_SHARDS if any(name.startswith(SHARDS) for name in archive.namelist()) else _PLAIN
+    assumed = _OF_STUDY if ANSWERS in archive.namelist() else assumed
     try:
         if archive.getinfo(MANIFEST).compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
             return assumed
@@ -274,6 +288,7 @@ def _version(path: Path, archive: zipfile.ZipFile, size: int) -> int:
 def _require_names(path: Path, entries: list[zipfile.ZipInfo], format_version: int) -> None:
     seen: set[str] = set()
     needed = {MANIFEST, CONFIG, CHAIN} | ({PROOFS} if format_version > 1 else set())
+    needed |= {ANSWERS} if format_version == _OF_STUDY else set()
     hashed = _HASHED_NAME if format_version >= _WITH_SHARDS else _BLOB_NAME
     for entry in entries:
         name = entry.filename
@@ -286,7 +301,7 @@ def _require_names(path: Path, entries: list[zipfile.ZipInfo], format_version: i
         seen.add(name)
     if missing := needed - seen:
         raise VerificationError(f"{path} has no {', '.join(sorted(missing))}; it is not an audit bundle")
-    if format_version >= _WITH_SHARDS and not any(name.startswith(SHARDS) for name in seen):
+    if format_version == _WITH_SHARDS and not any(name.startswith(SHARDS) for name in seen):
         raise VerificationError(f"{path} has no shards, and its format is that of a bundle with shards")
 
 

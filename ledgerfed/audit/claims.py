@@ -22,11 +22,12 @@ from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
 from ledgerfed.protocol.score import ONE
 from ledgerfed.protocol.small_federation import caveats
-from ledgerfed.protocol.task import RISK
+from ledgerfed.protocol.task import CONSORTIUM, RISK
 
 PLACES: Final = 13
 RISK_SCORES: Final = 17
 EPSILON: Final = 18
+CHARTER: Final = 19
 """Numbers of steps in `audit.verify`."""
 
 
@@ -77,6 +78,7 @@ def claims_of(config: FederationConfig, checked: Checked) -> tuple[Claim, ...]:
     found = chain(
         _of_history(checked), _of_decisions(config, checked.scores), _of_members(config), _of_task(config)
     )
+    found = chain(found, _of_charter(config))
     rows = (
         c if {*c.steps} <= {*checked.passed} else replace(c, standing=Standing.NOT_CHECKED) for c in found
     )
@@ -85,7 +87,7 @@ def claims_of(config: FederationConfig, checked: Checked) -> tuple[Claim, ...]:
 
 def claims_before_verifying(config: FederationConfig, *, has_proofs: bool) -> tuple[Claim, ...]:
     """Return the table of a reader with all trust inputs, if the bundle holds and no score is false."""
-    steps = {*range(1, EPSILON + 1)} - (set() if has_proofs else {PLACES})
+    steps = {*range(1, CHARTER + 1)} - (set() if has_proofs else {PLACES})
     best = claims_of(config, Checked(steps, pinned=True, complete=True, located=has_proofs))
     return tuple(replace(c, standing=Standing.PROVABLE) if c.standing is Standing.PROVED else c for c in best)
 
@@ -133,6 +135,10 @@ def _of_history(checked: Checked) -> Iterator[Claim]:
 
 
 def _of_decisions(config: FederationConfig, scores: Sequence[RoundScores]) -> Iterator[Claim]:
+    if config.task_name == CONSORTIUM:
+        what = "the consortium's studies: each has a bundle of its own, from `ledgerfed audit export --study`"
+        yield Claim(Standing.NOT_CHECKED, "studies", what)
+        return
     if config.plan is not None:
         yield from _of_plan(config)
         return
@@ -220,6 +226,9 @@ def _of_descent() -> Iterator[Claim]:
 
 
 def _of_members(config: FederationConfig) -> Iterator[Claim]:
+    if config.task_name == CONSORTIUM:
+        yield Claim(Standing.UNCHECKABLE, "names", "who stands behind a key")
+        return
     told = "their statements, and how much data they have"
     if config.privacy is None and config.task_name == RISK:
         told = "their statements, their numbers of cases and events, and how well the model predicts"
@@ -233,6 +242,23 @@ def _of_members(config: FederationConfig) -> Iterator[Claim]:
     if said := caveats(config):
         yield Claim(Standing.UNCHECKABLE, "few members", f"that every member was honest; {'; '.join(said)}")
     yield Claim(Standing.UNCHECKABLE, "names", "who stands behind a key, and that the model suits a purpose")
+
+
+def _of_charter(config: FederationConfig) -> Iterator[Claim]:
+    if config.charter is None:
+        return
+    what = "that every founding member approved this purpose and these settings before the study began"
+    yield _proved("charter", what, CHARTER)
+    what = "that the contract began as its own owner, so that it took a quorum to change members or rules"
+    yield _proved("owner", what, CHARTER)
+    what = "when members proposed, approved, left or voted to close: each time is its signer's own"
+    yield Claim(Standing.SIGNED, "times", what)
+    what = "that the approved settings give this configuration; that needs the task, and each node checks it"
+    yield Claim(Standing.NOT_CHECKED, "settings", what)
+    what = "that the signers were members of the consortium, and what the study's predecessor was"
+    yield Claim(Standing.NOT_CHECKED, "consortium", what)
+    what = "that the exporter left out no later answer, such as a member's leaving; compare another's bundle"
+    yield Claim(Standing.NOT_CHECKED, "answers", what)
 
 
 def _of_task(config: FederationConfig) -> Iterator[Claim]:

@@ -15,6 +15,7 @@ from typing import Any
 
 from ledgerfed.errors import InvalidValueError
 from ledgerfed.protocol.canonical import canonical_json, fields, parse_canonical, rows
+from ledgerfed.protocol.charter import SignedAnswer
 from ledgerfed.protocol.document import Record, plain, read_value
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import (
@@ -52,6 +53,8 @@ class FederationHistory:
     configurations of later epochs. `proofs` maps keccak-256 to block headers and trie nodes; it is empty
     where the chain or its endpoint does not provide them. `shards` are those of a network's genesis model and
     available updates, by keccak-256; they may be read only when asked for (`audit.shards`).
+    A study of a consortium has its charter among the blobs, and its members' later `answers`
+    (`audit.charter`); any other federation has None.
 
     `log_index` counts the events here from 0: no proof shows how many logs of other contracts come before in
     a block.
@@ -65,6 +68,7 @@ class FederationHistory:
     blobs: Mapping[bytes, bytes]
     proofs: Mapping[bytes, bytes]
     shards: Mapping[bytes, bytes] = field(default_factory=dict)
+    answers: tuple[SignedAnswer, ...] | None = None
 
     def __post_init__(self) -> None:
         require_hash("the code hash", self.code_hash)

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from datetime import UTC, datetime
 
+from ledgerfed.audit.charter import in_utc
 from ledgerfed.audit.claims import ranges
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.report import AuditReport
@@ -77,7 +77,7 @@ def report_page(report: AuditReport, names: Sequence[str] = ()) -> str:
         name=name,
         listed=lambda indices: ", ".join(map(name, indices)),
         hex=to_hex,
-        time=_time,
+        time=in_utc,
         ranges=ranges,
     )
 
@@ -88,7 +88,3 @@ def _by_test(report: AuditReport) -> Counter[int]:
         return Counter()
     verdicts = (pair for entry in report.rounds for pair in entry.rejected)
     return Counter(index for index, reason in verdicts if reason == Reason.REVERSED)
-
-
-def _time(seconds: int) -> str:
-    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%d %H:%M UTC")

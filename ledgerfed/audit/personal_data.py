@@ -12,6 +12,7 @@ from ledgerfed.audit.task_words import words_of
 from ledgerfed.measures.privacy_loss import false_epsilon
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.task import CONSORTIUM
 
 _CARE: Final = "Give it only to those who may see such data."
 
@@ -20,7 +21,7 @@ _CARE: Final = "Give it only to those who may see such data."
 class PersonalData(Record):
     """What a bundle shows of the people in members' data, in `words`; no bundle says whether there are any.
 
-    `holds` is "open updates", "exact sums", "sums of gradients" or "noisy sums".
+    `holds` is "open updates", "exact sums", "sums of gradients" or "noisy sums"; of a consortium, "members".
     """
 
     holds: str
@@ -29,6 +30,8 @@ class PersonalData(Record):
 
 def personal_data(config: FederationConfig) -> PersonalData:
     """Return what the bundle of a federation shows. None is called anonymous."""
+    if config.task_name == CONSORTIUM:
+        return PersonalData("members", words_of(config).of_open_updates)
     if config.privacy is None:
         return PersonalData("open updates", f"{words_of(config).of_open_updates} {_CARE}")
     if config.has_descent:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any
 
+from ledgerfed.audit.charter import CharterSummary
 from ledgerfed.audit.claims import Checked, Claim, claim_lines, claims_of, in_rounds, plug_in_note
 from ledgerfed.audit.history import ChainHead
 from ledgerfed.audit.networks import NetworkFigures
@@ -27,6 +28,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import to_hex
 from ledgerfed.protocol.manifest import Drift, Manifest
 from ledgerfed.protocol.newton import Fit
+from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.replay.words import namer
 
 BY_HASHES = (
@@ -211,7 +213,8 @@ class AuditReport:
     `scores` says for each round of a risk federation with open updates which scores follow from them.
     `anchored` is the last round whose anchor on the second chain was compared. `manifests` are those of the
     certified rounds, if the decisions were replayed. `study` has the results of the scheme `sum`, if no step
-    failed.
+    failed. `charter` says who has agreed to a study of a consortium, if that step passed. `genesis` is the
+    first transcript.
     """
 
     digest: bytes | None
@@ -236,6 +239,8 @@ class AuditReport:
     anchored: int | None = None
     manifests: tuple[Manifest, ...] = field(default=(), repr=False)
     study: Study | None = field(default=None, repr=False)
+    charter: CharterSummary | None = field(default=None, repr=False)
+    genesis: bytes | None = None
 
     @property
     def passed(self) -> bool:
@@ -282,7 +287,7 @@ class AuditReport:
     @property
     def on_scores(self) -> str:
         """What the verdict must add about scores; empty if there are none, or all follow from the updates."""
-        if self.config is None or self.config.has_sums:
+        if self.config is None or self.config.has_sums or self.config.task_name == CONSORTIUM:
             return ""
         if self.config.risk is None:
             return "scores are only signed"
@@ -374,6 +379,7 @@ class AuditReport:
             "personal_data": plain(self.personal_data),
             **{key: found.document() for key, found in figures.items() if found is not None},
             **study,
+            **({} if self.charter is None else {"charter": self.charter.document()}),
         }
 
     def lines(self) -> Iterator[str]:
@@ -381,6 +387,8 @@ class AuditReport:
         width = max(len(step.title) for step in self.steps)
         for step in self.steps:
             yield f"{step.number:>2}  {step.status.value:<7}  {step.title:<{width}}  {step.found}"
+        if self.charter is not None:
+            yield from self.charter.lines(namer(()))
         sums = {one.round: one for one in self.privacy.sums} if self.privacy else {}
         results = "results" if self.config is None else words_of(self.config).results
         for summary in self.rounds:

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from ledgerfed.audit import decisions as replayed
 from ledgerfed.audit.bundle import Archive, open_archive
+from ledgerfed.audit.charter import CharterSummary, check_charter
 from ledgerfed.audit.contract import contract_code_hash, contract_of, contract_source, unread_state
 from ledgerfed.audit.history import FederationHistory
 from ledgerfed.audit.inclusion_proofs import check_places
@@ -83,6 +84,7 @@ class Case:
     weights: CertifiedWeights | None = None
     scores: tuple[RoundScores, ...] = ()
     anchored: int | None = None
+    charter: CharterSummary | None = None
 
     def __init__(
         self,
@@ -151,6 +153,8 @@ def documents(case: Case) -> str:
     """Check that every document is there and canonical, with known keys and integers only."""
     case.history = history = case.archive.history()
     case.config = FederationConfig.from_bytes(history.config)
+    if (case.config.charter is None) != (history.answers is None):
+        raise VerificationError("a bundle has the format of a study if, and only if, it names a charter")
     case.contract = contract_of(case.config, history.code_hash)
     genesis_events = [event for event in history.events if isinstance(event, Genesis)]
     same("the number of Genesis events", len(genesis_events), 1)
@@ -263,6 +267,7 @@ def openings(case: Case) -> str:
         with in_round(trace.number):
             found += check_openings(config, item, case.history.blobs)
     known = {case.genesis.model, *(epoch.config_hash for epoch in case.replay.state.epochs[1:])}
+    known.update(filter(None, [case.config.charter]))
     rounds = ((trace, item) for _, trace, item in case.certified())
     case.statements = statement_summaries(case.history.federation, rounds, case.history.blobs)
     known.update(*((entry.digest, *entry.salts) for entry in case.statements))
@@ -395,6 +400,18 @@ def epsilon(case: Case) -> str:
     return (
         f"noise of scale {noise.scale} gives epsilon {given_epsilon(noise):.4g} at delta {noise.delta}; "
         f"{noise.epsilon} is stated"
+    )
+
+
+# 19
+def charter(case: Case) -> str:
+    """Check that every founding member of a study has approved its proposal (`audit.charter`)."""
+    case.charter = found = check_charter(case.history, case.config, case.founded)
+    later = f"; {len(found.later)} later answers" * bool(found.later)
+    unsigned = f"; {len(found.unsigned)} later keys have not signed it" * bool(found.unsigned)
+    return (
+        f"{to_hex(found.charter.hash())}, signed by all {len(found.charter.members)} founding members; the "
+        f"contract began as its own owner{later}{unsigned}"
     )
 
 

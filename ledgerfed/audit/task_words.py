@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from ledgerfed.protocol.configuration import FederationConfig
-from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
+from ledgerfed.protocol.task import CONSORTIUM, FORECAST, NETWORK, RISK, STATISTICS, TRANSFORMER
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,6 +65,10 @@ BY_TASK: Final = {
     ),
     NETWORK: _NETWORK,
     TRANSFORMER: _NETWORK,
+    CONSORTIUM: TaskWords(
+        results="results",
+        of_open_updates="The audit bundle of a consortium has its members' addresses, and no data.",
+    ),
     STATISTICS: TaskWords(
         results="results",
         of_open_updates=(

@@ -13,7 +13,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from ledgerfed.audit import steps
-from ledgerfed.audit.claims import EPSILON, RISK_SCORES
+from ledgerfed.audit.claims import CHARTER, EPSILON, RISK_SCORES
 from ledgerfed.audit.conduct import is_refusal
 from ledgerfed.audit.decisions import Progress
 from ledgerfed.audit.networks import AdmittedUpdate, Design, NetworkFigures, admitted_updates
@@ -81,6 +81,7 @@ STEPS_OF_SUMS = (
 """The further steps of a federation that hides its updates."""
 STEP_OF_RISK = Step(RISK_SCORES, "scores of Newton steps", (11,), steps.risk_scores)
 STEP_OF_NOISE = Step(EPSILON, "stated epsilon", (3,), steps.epsilon)
+STEP_OF_STUDY = Step(CHARTER, "charter of the study", (6,), steps.charter)
 NO_TRUST = TrustInputs()
 
 
@@ -108,6 +109,8 @@ def verify_bundle(
     if results[1].status is Status.PASS:
         for step in _further_steps(case.config):
             results.append(_run(step, case, results))
+        if case.config.charter is not None:
+            results.append(_run(STEP_OF_STUDY, case, results))
     passed = {result.number for result in results if result.status is Status.PASS}
     has_figures = 11 in passed and all(result.number in passed for result in results[len(STEPS) :])
     is_valid = all(result.status is not Status.FAIL for result in results)
@@ -133,6 +136,8 @@ def verify_bundle(
         study=_study(case) if is_valid else None,
         scores=case.scores,
         anchored=case.anchored,
+        charter=case.charter,
+        genesis=case.genesis.transcript if 5 in passed else None,
         manifests=tuple(found.manifest for _, _, found in case.certified()) if 11 in passed else (),
     )
 

@@ -309,11 +309,11 @@ def audit_export(
     from ledgerfed.protocol.configuration import FederationConfig
     from ledgerfed.protocol.document import plain
     from ledgerfed.replay.events import Certified
-    from ledgerfed.runtime.storage.audit_export import read_directory
+    from ledgerfed.runtime.storage.audit_export import read_held
 
     if output is not None:
         require_spared(node_inputs(directory), [output, _stamp_of(output, time_stamp)])
-    history = read_directory(directory, rpc)
+    history, lacking = read_held(directory, rpc)
     path = output or _own_place(directory, history)
     path.parent.mkdir(parents=True, exist_ok=True)
     digest = write_bundle(history, path, _progress(_WRITTEN))
@@ -329,9 +329,11 @@ def audit_export(
         "time_stamp": None if stamp is None else str(stamp),
         "personal_data": personal.document(),
         "claims": plain(claims),
+        **({} if lacking is None else {"lacking": lacking}),
     }
     lines = [
         f"{path}: {certified} certified rounds",
+        *_cut_words(lacking),
         *([f"{stamp}: its time stamp"] if stamp else []),
         personal.words,
         "Nothing has been verified yet; `ledgerfed audit verify` proves what is provable.",
@@ -360,7 +362,7 @@ def audit_report(
 
     Example: ledgerfed audit report --dir ledgerfed-node -o report.pdf
     """
-    from ledgerfed.runtime.storage.audit_export import read_directory
+    from ledgerfed.runtime.storage.audit_export import read_held
     from ledgerfed.store.names import read_names
 
     bundle = Path(f"{output}.zip")
@@ -369,7 +371,8 @@ def audit_report(
     _require_ending(output)
     if public_key is not None:
         require_home(directory)
-    history, genesis = read_directory(directory, rpc), require_founded(directory).genesis_transcript
+    history, lacking = read_held(directory, rpc)
+    genesis = require_founded(directory).genesis_transcript
     report = _verified(history, genesis, bundle, os.cpu_count() or 1, _progress())
     stamp, head = _stamped(bundle, time_stamp), history.head
     _write_report(report, lambda: history, output, read_names(directory))
@@ -385,8 +388,10 @@ def audit_report(
     check = f"ledgerfed audit verify {bundle} --genesis {to_hex(genesis)} {ended}"
     document = {"report": str(output), "bundle": str(bundle), "check": check, "trusted": report.trusted}
     document |= {key: value for key, value in report.document().items() if key in ("personal_data", "claims")}
+    document |= {} if lacking is None else {"lacking": lacking}
     lines = [
         report.verdict,
+        *_cut_words(lacking),
         f"wrote {output}, and {bundle} for whoever checks it:",
         f"  {check}",
         *([f"{stamp} says since when it exists; --authority checks that"] if stamp else []),
@@ -400,13 +405,19 @@ def audit_report(
 
 def report_for_page(url: str, store: Store, file: FederationFile, ending: str) -> bytes:
     """Return the same report, as `pdf` or `html`; its archive goes where `audit export` puts them."""
-    from ledgerfed.runtime.storage.audit_export import read_history
+    from ledgerfed.runtime.storage.audit_export import read_stored
     from ledgerfed.runtime.storage.workspace import connect
     from ledgerfed.store.names import read_names
 
-    history = read_history(connect(url, file), file.deployed_in, store.blobs.get)
+    history, _ = read_stored(connect(url, file), store, file)
     report = _verified(history, file.genesis_transcript, _own_place(store.directory, history), workers=1)
     return _for_people(report, read_names(store.directory), f".{ending}")
+
+
+def _cut_words(lacking: int | None) -> list[str]:
+    return (
+        [] if lacking is None else [f"it ends before round {lacking}, whose documents are not at this site"]
+    )
 
 
 def _own_place(directory: Path, history: FederationHistory) -> Path:

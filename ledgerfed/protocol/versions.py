@@ -62,7 +62,7 @@ class Format:
 
 RULES: Final = Format("rules", 7)
 CONTRACT: Final = Format("contract", 3)
-BUNDLE: Final = Format("audit bundle", 3)
+BUNDLE: Final = Format("audit bundle", 4)
 DIRECTORY: Final = Format("directory", 3)
 BACKUP: Final = Format("backup", 2)
 FEDERATION_FILE: Final = Format("federation", 1)

@@ -90,7 +90,7 @@ def test_nothing_is_proved_that_no_step_has_checked(verify):
 @pytest.mark.parametrize("kind", ["risks", "noise"])
 def test_the_export_says_the_same_and_calls_nothing_proved(verify, kind, tmp_path, monkeypatch):
     history = history_of(kind)
-    monkeypatch.setattr("ledgerfed.runtime.storage.audit_export.read_directory", lambda *_: history)
+    monkeypatch.setattr("ledgerfed.runtime.storage.audit_export.read_held", lambda *_: (history, None))
     export = ("audit", "export", "--dir", str(tmp_path))
     said, document, report = called(*export).out, called(*export, "--json").document, verify(history)
     assert document["personal_data"] == report.document()["personal_data"]

@@ -5,10 +5,12 @@ from __future__ import annotations
 import logging
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
+from ledgerfed.audit.charter import later_answers
 from ledgerfed.audit.contract import transcript_slot
 from ledgerfed.audit.history import ChainHead, FederationHistory
 from ledgerfed.audit.round_checks import available_shards
@@ -22,24 +24,37 @@ from ledgerfed.ledger.lag import AT_LENGTH
 from ledgerfed.ledger.rpc import JsonRpc, RpcError
 from ledgerfed.ledger.transactions import observe_transaction
 from ledgerfed.ledger.views import Standing
+from ledgerfed.membership.federation_file import FederationFile
+from ledgerfed.membership.studies.book import StudyBook
 from ledgerfed.node.history import after, require_deployment
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import EMPTY, keccak
 from ledgerfed.protocol.leaf import Opening
 from ledgerfed.protocol.manifest import Manifest
+from ledgerfed.protocol.model import encode_model
 from ledgerfed.protocol.statement import bound_statement
 from ledgerfed.replay import FederationState, apply
 from ledgerfed.replay.events import BlockHeader, Certified, EpochOpened, Genesis, LedgerEvent, RoundEvent
 from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.runtime.storage.workspace import chain_of, connect
-from ledgerfed.store import open_store
+from ledgerfed.store import Store, open_store
+from ledgerfed.store.study_folders import is_study
 
 _log = logging.getLogger(__name__)
 Fetch = Callable[[bytes], bytes]
 """Returns bytes by their keccak-256; raises NotFoundError when nobody has them."""
 _Proofs = dict[bytes, bytes] | UnprovableError
 """Proofs by their hash, or why the endpoint tells none."""
+_Told = tuple[ChainHead, tuple[LedgerEvent, ...], _Proofs]
+
+
+class _LackingError(NotFoundError):
+    """A document of the round that `certified` ends is nowhere to be had."""
+
+    def __init__(self, certified: Certified, error: NotFoundError) -> None:
+        super().__init__(f"round {certified.round}: {error}")
+        self.certified = certified
 
 
 def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> FederationHistory:
@@ -49,9 +64,18 @@ def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> Feder
     is nowhere to be had. A network's shards are fetched only when they are read, as `write_bundle` does.
     """
     unread = FederationState(ledger.federation, contract=ledger.contract)
-    head, events, proofs = _read_chain(ledger, deployed_in, unread)
+    return _history(ledger, _read_chain(ledger, deployed_in, unread), fetch, lambda _: True)
+
+
+def _history(
+    ledger: LedgerGateway, told: _Told, fetch: Fetch, has: Callable[[bytes], bool]
+) -> FederationHistory:
+    """Return the history with the documents of what the chain has told; `has` says which shards are here."""
+    head, events, proofs = told
     genesis = next(event for event in events if isinstance(event, Genesis))
     config = fetch(genesis.config_hash)
+    unread = FederationState(ledger.federation, contract=ledger.contract)
+    blobs, shards = _documents(unread, events, config, fetch, has)
     try:
         if isinstance(proofs, UnprovableError):
             raise proofs
@@ -59,7 +83,9 @@ def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> Feder
     except UnprovableError as error:
         _log.warning("the archive does not prove in which blocks its events stand: %s", error)
         proofs = {}
-    blobs, shards = _documents(unread, events, config, fetch)
+    charter = FederationConfig.from_bytes(config).charter
+    if charter is not None:
+        blobs[charter] = fetch(charter)
     return FederationHistory(
         federation=ledger.federation,
         config=config,
@@ -69,12 +95,11 @@ def read_history(ledger: LedgerGateway, deployed_in: int, fetch: Fetch) -> Feder
         blobs=blobs,
         proofs=proofs,
         shards=Shards(shards, fetch),
+        answers=None if charter is None else (),
     )
 
 
-def _read_chain(
-    ledger: LedgerGateway, deployed_in: int, unread: FederationState
-) -> tuple[ChainHead, tuple[LedgerEvent, ...], _Proofs]:
+def _read_chain(ledger: LedgerGateway, deployed_in: int, unread: FederationState) -> _Told:
     """Return a head, the events that lead to its transcript, and its proofs.
 
     All is read once more if they do not fit: a node may have lagged, or the chain changed branch.
@@ -125,9 +150,57 @@ def _head(ledger: LedgerGateway, deployed_in: int) -> tuple[BlockHeader, Standin
 
 def read_directory(directory: Path, rpc: str | None) -> FederationHistory:
     """Read the history of a workspace's federation afresh from its chain."""
+    return read_held(directory, rpc)[0]
+
+
+def read_held(directory: Path, rpc: str | None) -> tuple[FederationHistory, int | None]:
+    """Return what `read_stored` does, for a workspace or a study's folder."""
     file = require_founded(directory, rpc)
     with chain_of(directory, rpc, or_copy=True) as url, open_store(directory) as store:
-        return read_history(connect(url, file), file.deployed_in, store.blobs.get)
+        return read_stored(connect(url, file), store, file)
+
+
+def read_stored(
+    ledger: LedgerGateway, store: Store, file: FederationFile
+) -> tuple[FederationHistory, int | None]:
+    """Return the history of a store's federation, and the certified round before which it ends, if any.
+
+    Only a study's history ends early, and with a warning: a site that has left it gets no later documents.
+    """
+    if not is_study(store.directory):
+        return read_history(ledger, file.deployed_in, store.blobs.get), None
+    record = StudyBook(store.directory).record_in(store.directory)
+    if (charter := record.charter) is None:
+        raise NotFoundError(
+            f"{record.folder} lacks the start of its study; its running node fetches it again"
+        )
+    for document in (charter, file.config):  # a backup has no blobs
+        store.blobs.put(document.to_bytes())
+    store.blobs.put(encode_model(file.config.genesis_model()))
+    unread = FederationState(ledger.federation, contract=ledger.contract)
+    told, lacking = _read_chain(ledger, file.deployed_in, unread), None
+    while True:
+        try:
+            history = _history(ledger, told, store.blobs.get, store.blobs.has)
+        except _LackingError as error:
+            lacking = error.certified.round
+            told = _until(ledger, unread, told[1], error.certified.at.block_number - 1)
+        else:
+            break
+    if lacking is not None:
+        _log.warning("this site lacks the documents of round %d; the history ends before it", lacking)
+    return replace(history, answers=later_answers(charter, record.answers)), lacking
+
+
+def _until(ledger: LedgerGateway, unread: FederationState, events: Sequence[LedgerEvent], last: int) -> _Told:
+    """Return what the chain has told up to an earlier block; the endpoint may have dropped its state."""
+    header = ledger.header(last)
+    earlier = tuple(event for event in events if event.at.block_number <= last)
+    head = ChainHead(last, header.hash, after(unread, earlier).transcript)
+    try:
+        return head, earlier, ledger.prove_slot(header, transcript_slot())
+    except (UnprovableError, RpcError) as error:
+        return head, earlier, UnprovableError(str(error))
 
 
 def gas_by_round(
@@ -146,7 +219,11 @@ def gas_by_round(
 
 
 def _documents(
-    state: FederationState, events: tuple[LedgerEvent, ...], config: bytes, fetch: Fetch
+    state: FederationState,
+    events: tuple[LedgerEvent, ...],
+    config: bytes,
+    fetch: Fetch,
+    has: Callable[[bytes], bool],
 ) -> tuple[dict[bytes, bytes], list[bytes]]:
     """Return what the history refers to by hash: of the certificates that stand manifests, evidences, models,
     available payloads and members' statements, and the rules of the later epochs in which they came about.
@@ -170,15 +247,21 @@ def _documents(
         elif isinstance(event, EpochOpened):
             new_rules = event.config_hash
         elif isinstance(event, Certified) and event in standing:
-            if new_rules != EMPTY:
-                rules = FederationConfig.from_bytes(keep(new_rules))
-                new_rules = EMPTY
-            keep(event.model)
-            manifest = Manifest.from_bytes(keep(event.manifest))
-            evidence = RoundEvidence.from_bytes(keep(manifest.evidence))
-            for opening in held_openings(rules, evidence):
-                keep(opening.update_hash)
-            shards += (digest for _, digest in available_shards(rules, evidence, blobs))
+            try:
+                if new_rules != EMPTY:
+                    rules = FederationConfig.from_bytes(keep(new_rules))
+                    new_rules = EMPTY
+                keep(event.model)
+                manifest = Manifest.from_bytes(keep(event.manifest))
+                evidence = RoundEvidence.from_bytes(keep(manifest.evidence))
+                for opening in held_openings(rules, evidence):
+                    keep(opening.update_hash)
+                for _, digest in available_shards(rules, evidence, blobs):
+                    shards.append(digest)
+                    if not has(digest):
+                        fetch(digest)  # raises, and says where it is missing
+            except NotFoundError as error:
+                raise _LackingError(event, error) from error
             for opening in evidence.openings:
                 blobs |= _statement_blobs(opening, state, fetch)
     return blobs, shards

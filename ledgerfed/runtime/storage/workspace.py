@@ -19,6 +19,7 @@ from ledgerfed.runtime.storage.directory import require_founded
 from ledgerfed.store.block_copy import FOLDER, BlockCopy
 from ledgerfed.store.chain_place import OWN_CHAIN, remembered_chain
 from ledgerfed.store.privacy import is_private
+from ledgerfed.store.study_folders import consortium_home
 from ledgerfed.tunnel.session import last_failure
 
 ANSWER_SECONDS: Final = 5.0
@@ -35,6 +36,7 @@ def chain_of(directory: Path, rpc: str | None, *, or_copy: bool = False) -> Iter
     if rpc is not None:
         yield rpc
         return
+    directory = consortium_home(directory)  # a study is on its consortium's chain
     file = require_founded(directory)
     known = remembered_chain(directory)
     place = known_place(directory, file)
