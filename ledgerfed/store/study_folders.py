@@ -8,6 +8,7 @@ Internal: it may change in any release.
 from __future__ import annotations
 
 import os
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Final
 
@@ -16,6 +17,7 @@ PROPOSAL: Final = "proposal.json"
 """Marks a study's folder."""
 DRAFT: Final = ".draft-"
 """Begins the name of a study's folder until it is complete."""
+LOCK: Final = "study.lock"
 
 
 def is_study(directory: Path) -> bool:
@@ -27,6 +29,13 @@ def is_study(directory: Path) -> bool:
 def consortium_home(directory: Path) -> Path:
     """Return the node's directory that has a study's folder; any other directory is returned as it is."""
     return Path(os.path.normpath(directory / ".." / "..")) if is_study(directory) else directory
+
+
+def study_held(folder: Path, *, wait: bool = True) -> AbstractContextManager[None]:
+    """Return the lock of whoever runs a study, writes its final bundle or erases it; raises as `locked`."""
+    from ledgerfed.store.lock import locked
+
+    return locked(folder / LOCK, wait=wait)
 
 
 def study_folders(home: Path) -> list[Path]:

@@ -27,8 +27,8 @@ from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.study_folders import DRAFT, PROPOSAL, STUDIES, consortium_home, study_folders
 
 SIGNED: Final = "signed"
-"""The folder in a study's with its answers, its start, and the marks HURRIED and CLOSED_HERE."""
-START, HURRIED, CLOSED_HERE = "start.json", "hurried", "closed"
+"""The folder in a study's with its answers, its start, and the marks HURRIED, CLOSED_HERE and ERASED."""
+START, HURRIED, CLOSED_HERE, ERASED = "start.json", "hurried", "closed", "erased"
 MOST_ANSWERS: Final = 32
 """Of one member on one study, for each stance; so a member can always leave."""
 _ANSWER: Final = "answer-"
@@ -102,6 +102,7 @@ class StudyBook:
             start=start,
             is_hurried=HURRIED in names,
             is_closed_here=CLOSED_HERE in names,
+            is_erased=ERASED in names,
         )
         self._read[folder] = names, record
         return record
@@ -168,6 +169,10 @@ class StudyBook:
     def close_here(self, record: StudyRecord) -> None:
         """End a study that has started for this site alone."""
         _add(record, CLOSED_HERE, b"")
+
+    def mark_erased(self, record: StudyRecord) -> None:
+        """Keep the node from ever running a study again, before its files are erased."""
+        _add(record, ERASED, b"")
 
 
 def _add(record: StudyRecord, name: str, data: bytes) -> None:

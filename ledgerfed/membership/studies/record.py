@@ -40,6 +40,7 @@ class StudyRecord:
     """The study in `folder`, with its `answers` oldest first for each member.
 
     `is_hurried`: the proposer waits for no more answers. `is_closed_here`: this site has closed it alone.
+    `is_erased`: it keeps only the signed documents.
     """
 
     folder: Path
@@ -48,6 +49,7 @@ class StudyRecord:
     start: SignedStart | None = None
     is_hurried: bool = False
     is_closed_here: bool = False
+    is_erased: bool = False
 
     @property
     def name(self) -> str:
@@ -117,7 +119,8 @@ class StudyRecord:
 
     def runs_at(self, member: bytes) -> bool:
         """Return whether a member's data may be used for the study now."""
-        return self.stage is Stage.STARTED and member in self.founders and member not in self.leavers
+        is_member = member in self.founders and member not in self.leavers
+        return self.stage is Stage.STARTED and is_member and not self.is_erased
 
     def waits_for(self, member: bytes) -> bool:
         """Return whether the study can still use a first answer of this member."""

@@ -50,18 +50,25 @@ def node_inputs(directory: Path, decided: Path = DEFAULT_FILE) -> list[Path]:
     directory, where `restore` puts them.
     """
     from ledgerfed.runtime.storage.task_files import tasks_of
-    from ledgerfed.tables.read import files_of
+    from ledgerfed.store.study_folders import consortium_home, study_folders
 
-    name = DEFAULT_FILE
-    decisions = (decided, directory / name, Path(os.path.realpath(directory)).parent / name)
-    places = [*_tables(directory, decisions), os.environ.get("LEDGERFED_DATABASE_URL", "")]
+    directory = consortium_home(directory)  # it has the key, and all studies' folders
+    decisions = _decisions(directory, decided)
     return [
         *_node_files(directory),
         *(directory / folder for folder in _FOLDERS),
-        *decisions,
-        *(file for place in places if place for file in files_of(place)),
+        *(path for one in (directory, *study_folders(directory)) for path in member_inputs(one, decided)),
         *tasks_of(directory, decisions).spared(),
     ]
+
+
+def member_inputs(directory: Path, decided: Path = DEFAULT_FILE) -> list[Path]:
+    """Return those of the `node_inputs` that the member has named: decisions, tables, modalities, client."""
+    from ledgerfed.tables.read import files_of
+
+    decisions = _decisions(directory, decided)
+    places = [*_tables(directory, decisions), os.environ.get("LEDGERFED_DATABASE_URL", "")]
+    return [*decisions, *(file for place in places if place for file in files_of(place))]
 
 
 def require_table_spared(directory: Path, place: str, *others: str, task: Task | None = None) -> None:
@@ -92,6 +99,10 @@ def file_stamp(path: Path) -> tuple[int, int] | None:
     except OSError:
         return None
     return found.st_mtime_ns, found.st_size
+
+
+def _decisions(directory: Path, decided: Path) -> tuple[Path, ...]:
+    return decided, directory / DEFAULT_FILE, Path(os.path.realpath(directory)).parent / DEFAULT_FILE
 
 
 def _node_files(directory: Path) -> list[Path]:

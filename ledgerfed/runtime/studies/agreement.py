@@ -3,6 +3,7 @@
 Rules:
 - the proposer's node deploys a study once its charter is due;
 - a node takes a study up only if its member has approved it here, and has not left;
+- a study that is closed gets its final bundle;
 - what fails for one study is told, tried again after a pause, and holds up no other.
 """
 
@@ -28,6 +29,8 @@ from ledgerfed.runtime.running import DutyStep, Running
 from ledgerfed.runtime.storage.directory import JOINED, require_founded
 from ledgerfed.runtime.studies.deploying import deploy_study, take_up
 from ledgerfed.runtime.studies.exchange import StudyExchange
+from ledgerfed.runtime.studies.final_bundle import FinalBundles
+from ledgerfed.store.study_folders import study_held
 
 LOOK_SECONDS: Final = 0.5
 FIRST_RETRY, LONGEST_RETRY = 0.5, 60.0
@@ -50,6 +53,7 @@ def agreement_duty(running: Running) -> Iterator[DutyStep]:
     finally:
         agreement.over.set()
         thread.join()
+        agreement.bundles.join()
 
 
 class _Agreement:
@@ -58,6 +62,7 @@ class _Agreement:
         self._running, self._me = running, running.setup.signer.address
         self._control = replace(running.control, stop=self.over)
         self._book = StudyBook(running.home)
+        self.bundles = FinalBundles(running.setup.rpc, self._control)
         self._exchange = StudyExchange(
             self._book,
             running.transport,
@@ -109,6 +114,7 @@ class _Agreement:
 
     def _advance(self, record: StudyRecord) -> None:
         tell, folder = self._control.tell, record.folder
+        self.bundles.look(record)
         is_own = record.proposal.author == self._me
         if is_own and (charter := record.due_charter(self._present, int(time.time()))):
             self._book.add_start(record, deploy_study(self._running, record, charter, self._control.pause))
@@ -116,7 +122,9 @@ class _Agreement:
         if not record.runs_at(self._me) or (folder / FOUNDED).exists():
             return
         if (folder / JOINED).exists():
-            take_up(self._running, record)
+            with suppress(BlockingIOError), study_held(folder, wait=False):
+                if self._book.record_in(folder).runs_at(self._me):  # it may have been erased since the look
+                    take_up(self._running, record)
         else:
             said = (
                 f"you have approved {record.name!r}, but {folder / JOINED}, which names your files, is lost"
