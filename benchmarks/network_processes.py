@@ -18,8 +18,8 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).parents[1] / "tests"))
 
 from support.command_line import PROGRAM
-from support.consortium import three_ports
 from support.node_processes import Running, called
+from support.typed_federation import three_ports
 
 from ledgerfed.protocol.manifest import Manifest
 from ledgerfed.tasks.network.member import open_network

@@ -15,7 +15,7 @@ from statistics import median
 
 from rich.console import Console
 from support.anvil_process import running_anvil
-from support.consortium import FOUNDER, LISTENER, MEMBERS, Consortium, consortium
+from support.typed_federation import FOUNDER, LISTENER, MEMBERS, Consortium, consortium
 from support.waiting import PATIENCE
 
 ROUNDS = 7

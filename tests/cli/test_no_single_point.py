@@ -4,8 +4,8 @@ import json
 
 import pytest
 from support.anvil_process import running_anvil
-from support.consortium import FOUNDER, LISTENER, MEMBERS, NEWCOMER, consortium
 from support.node_processes import called
+from support.typed_federation import FOUNDER, LISTENER, MEMBERS, NEWCOMER, consortium
 
 pytestmark = [pytest.mark.slow, pytest.mark.integration, pytest.mark.timeout(1200)]
 

@@ -5,8 +5,8 @@ from unittest.mock import patch
 
 import httpx
 import pytest
-from support.consortium import FOUNDER, MEMBERS, consortium
 from support.node_processes import called
+from support.typed_federation import FOUNDER, MEMBERS, consortium
 from support.waiting import PATIENCE, until
 
 pytestmark = pytest.mark.integration

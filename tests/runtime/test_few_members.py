@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 from statistics_reference import fit_errors, generated, pooled_glm
 from support.command_line import PROGRAM
-from support.consortium import FOUNDER, MEMBERS, consortium, three_ports
 from support.node_processes import Running, called
 from support.second_verifier import verify_bundle
+from support.typed_federation import FOUNDER, MEMBERS, consortium, three_ports
 
 import ledgerfed as lf
 

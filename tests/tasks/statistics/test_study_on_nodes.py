@@ -11,8 +11,8 @@ import numpy as np
 import pandas as pd
 import pytest
 from support.command_line import PROGRAM
-from support.consortium import three_ports
 from support.node_processes import Running, called
+from support.typed_federation import three_ports
 from support.waiting import until
 
 import ledgerfed as lf
