@@ -54,6 +54,12 @@ class ModalitySettings:
             )
 
 
+def settings_of(encoding: Encoding, place: str) -> ModalitySettings:
+    """Return the settings that choose this encoding again, for a member's own file."""
+    chosen = {name: value for name, value in encoding.settings.items() if name != BOUNDS}
+    return ModalitySettings(place, {"encoder": encoding.encoder, **chosen}, encoding.weights)
+
+
 def named_places(texts: Iterable[str] | None) -> dict[str, str]:
     """Return the places that `--modality NAME=PATH` names; InvalidValueError: one is malformed or doubled."""
     places: dict[str, str] = {}

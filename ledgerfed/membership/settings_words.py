@@ -25,7 +25,8 @@ def differences(before: Mapping[str, str], after: Mapping[str, str]) -> Iterator
         if subject not in before:
             yield f"adds {subject}: {text}"
         elif text != before[subject]:
-            yield f"changes {subject} to {text}; it was {before[subject]}"
+            is_short = max(len(text), len(before[subject])) <= LONGEST // 2
+            yield f"changes {subject}" + (f" to {text}; it was {before[subject]}" if is_short else "")
     yield from (f"leaves out {subject}" for subject in before if subject not in after)
 
 

@@ -62,8 +62,9 @@ class Reply:
 class StudySummary:
     """A study in `folder`; the one on the consortium's own contract `is_root`, and has no proposal.
 
-    `state` is a word, and `detail` says more. `part` is this site's, and `waits` the command that it should
-    run, if any. `members` are those in it now, or those that have approved. Times are Unix seconds.
+    `state` is a word, and `detail` says more. `part` and `own` answer are this site's, and `waits` the
+    command that it should run, if any. `members` are those in it now, or those that have approved.
+    Times are Unix seconds.
     """
 
     name: str
@@ -75,6 +76,7 @@ class StudySummary:
     privacy: str | None = None
     purpose: str = ""
     part: Part | None = None
+    own: Reply | None = None
     waits: str | None = None
     members: tuple[str, ...] = ()
     answers: tuple[Reply, ...] = ()
@@ -85,6 +87,11 @@ class StudySummary:
     predecessor: str | None = None
     contract: str | None = None
     last_round: int | None = None
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether it is closed or withdrawn."""
+        return self.state in (Stage.CLOSED, Stage.WITHDRAWN)
 
     def document(self) -> dict[str, Any]:
         """Return the JSON object, without the folder."""
@@ -167,6 +174,7 @@ def _of_record(
         privacy=_privacy(proposal.settings),
         purpose=proposal.purpose,
         part=part,
+        own=answers[proposal.invited.index(own)] if own in proposal.invited else None,
         waits=f"ledgerfed study show {record.name}" if record.waits_for(own) else None,
         members=tuple(one.member for one in answers if one.part in (Part.APPROVED, Part.MEMBER)),
         answers=answers,

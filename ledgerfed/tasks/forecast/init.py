@@ -33,22 +33,26 @@ def propose(request: Request) -> Proposal:
     """
     founder, found, encodings = surveyed(request)
     assert isinstance(founder.decisions, Decisions)
-    decisions, file = replace(founder.decisions, privacy=request.privacy), request.file
-    planned = replace(decisions, encodings=encodings)
-    choices = (
-        *([in_logarithms(found.target)] if decisions.logarithm else []),
-        *_about_calendar(decisions, request.source.country, file),
-        *_about_observed(decisions, file),
-        *_about_people(found, decisions.min_series, file),
-        *about_privacy(planned, file, of_people=are_people(found)),
-        *_about_batches(planned),
-    )
+    decisions = replace(founder.decisions, privacy=request.privacy)
     return Proposal(
         replace(founder, decisions=decisions),
         table_notes=found.notes,
-        choices=choices,
+        choices=choices_of(replace(decisions, encodings=encodings), found, request),
         size=found.magnitude,
         encodings=encodings,
+    )
+
+
+def choices_of(planned: Decisions, found: Survey, request: Request) -> tuple[str, ...]:
+    """Return the notes on what was chosen, for decisions that have their encodings."""
+    file = request.file
+    return (
+        *([in_logarithms(found.target)] if planned.logarithm else []),
+        *_about_calendar(planned, request.source.country, file),
+        *_about_observed(planned, file),
+        *_about_people(found, planned.min_series, file),
+        *about_privacy(planned, file, of_people=are_people(found)),
+        *_about_batches(planned),
     )
 
 

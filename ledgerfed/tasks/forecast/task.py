@@ -27,7 +27,7 @@ from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.runtime.task import Recorder, Seat, Task
 from ledgerfed.tables.profile import require_magnitude
-from ledgerfed.tasks.forecast import init, node
+from ledgerfed.tasks.forecast import init, node, successor
 from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files, set_forecasts_aside
 from ledgerfed.tasks.forecast.founding import told_founder, with_encodings
 from ledgerfed.tasks.forecast.lines import forecast_lines, read_decisions
@@ -68,6 +68,19 @@ class Forecasting(Task):
 
     def propose(self, request: Request) -> Proposal:
         return init.propose(request)
+
+    def succeed(self, request: Request, earlier: Decisions) -> Proposal:
+        return successor.succeed(request, earlier)
+
+    def settings_in_words(self, settings: Decisions) -> dict[str, str]:
+        return successor.decisions_in_words(settings)
+
+    def from_proposers_data(self, settings: Decisions) -> str:
+        size = "" if settings.magnitude is None else ", the power of ten of your values"
+        return (
+            f"the names of your columns, their time step, your number of rows{size}, and which covariates "
+            "and transformations suit your series"
+        )
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
         require_family(founder.family)

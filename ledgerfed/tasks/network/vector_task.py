@@ -13,12 +13,14 @@ from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines, setting_lines
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.settings import Settings
+from ledgerfed.membership.settings_words import in_words
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.node.task import TaskMaker
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.document import field_names
 from ledgerfed.protocol.network_basis import NetworkBasis, read_network_basis
 from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.proposal import Proposal, Request
 from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.task import Recorder, Seat, Task, refuse_options
 from ledgerfed.tasks.network.defaults import network_resized
@@ -30,7 +32,7 @@ from ledgerfed.tasks.network.lines import network_text, without_rounds
 from ledgerfed.tasks.network.member import kept_blobs, open_network
 from ledgerfed.tasks.network.own_learners import Learners
 from ledgerfed.tasks.network.record import NetworkRecord
-from ledgerfed.tasks.network.settings import NetworkDecisions
+from ledgerfed.tasks.network.settings import NetworkDecisions, model_in_words
 
 
 class VectorTask(Task):
@@ -72,6 +74,31 @@ class VectorTask(Task):
     ) -> FederationConfig:
         del places
         return network_resized(config, committee, members)
+
+    def succeed(self, request: Request, earlier: NetworkDecisions) -> Proposal:
+        """Keep how rounds go; the first values are made anew, as the proposer's `genesis` gives them."""
+        changes = request.options.get("plan", NetworkPlan()).as_written()
+        plan = NetworkPlan.written(earlier.plan.as_written() | changes)
+        proposal = self.propose(replace(request, options={**request.options, "plan": plan}))
+        measured = decisions_of(proposal.founder)
+        decisions = replace(
+            earlier,
+            basis=None,
+            plan=plan,
+            score_seconds=max(earlier.score_seconds, measured.score_seconds),
+        )
+        return replace(proposal, founder=replace(proposal.founder, decisions=decisions))
+
+    def settings_in_words(self, settings: NetworkDecisions) -> dict[str, str]:
+        basis, own = settings.require_basis(), settings.own_document()
+        of_model = {"model": model_in_words(basis), "basis": f"hash 0x{basis.hash().hex()}"}
+        others = {key: value for key, value in own.items() if key not in ("task", "plan", "basis")}
+        return in_words(of_model | settings.plan.as_written() | others)
+
+    def from_proposers_data(self, settings: NetworkDecisions) -> str:
+        if settings.require_basis().builtin is not None:
+            return "the names of your columns, and the shared units or the time step of the model's inputs"
+        return "the names and shapes of your model's tensors; members of the study get its first weights"
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
         decisions = with_basis(home, decisions_of(founder), lambda: self.genesis(home, founder, tell), tell)

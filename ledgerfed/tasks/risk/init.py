@@ -31,7 +31,12 @@ from ledgerfed.tasks.table_task import about_privacy
 
 def propose(request: Request) -> Proposal:
     """Return the settings that the founder's files suggest; raises what `founding.proposed` raises."""
-    founder, places = risk_founder(request), request.modalities
+    return proposal_of(risk_founder(request), request)
+
+
+def proposal_of(founder: Founder, request: Request) -> Proposal:
+    """Return a founder's settings with the encodings and notes that its files give."""
+    places = request.modalities
     with TemporaryDirectory() as scratch:  # there is no node's directory yet
         work = work_in(Path(scratch), request.tell)
         basis, notes = proposed(founder, work)

@@ -24,7 +24,7 @@ from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.runtime.task import Recorder, Seat, Task
-from ledgerfed.tasks.risk import init, node
+from ledgerfed.tasks.risk import init, node, successor
 from ledgerfed.tasks.risk.cohort_files import own_cohort, told_files
 from ledgerfed.tasks.risk.defaults import fewest_steps
 from ledgerfed.tasks.risk.founding import decisions_of, outcomes_source, settled_basis, shown_basis
@@ -72,6 +72,23 @@ class RiskPrediction(Task):
 
     def propose(self, request: Request) -> Proposal:
         return init.propose(request)
+
+    def succeed(self, request: Request, earlier: RiskDecisions) -> Proposal:
+        return successor.succeed(request, earlier)
+
+    def settings_in_words(self, settings: RiskDecisions) -> dict[str, str]:
+        basis = settings.require_basis()
+        if settings.privacy is None:
+            fit = f"Newton steps, each update from {basis.min_events} events of {basis.min_units} patients"
+        else:
+            fit = "by descent" if settings.by_descent else "in one pass"
+        return successor.basis_in_words(basis) | {"fit": fit}
+
+    def from_proposers_data(self, settings: RiskDecisions) -> str:
+        units = "coarse ranges" if settings.require_basis().has_ranges else "rounded centres and scales"
+        is_sized = settings.privacy is not None and settings.privacy.cases is not None
+        sizes = "; your numbers of cases and patients, to a power of two" if is_sized else ""
+        return f"the names of your variables and categories; the {units} of your features{sizes}"
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
         basis = settled_basis(home, founder, tell)

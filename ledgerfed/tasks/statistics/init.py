@@ -22,6 +22,7 @@ from ledgerfed.tasks.statistics.own_rows import require_only_table
 from ledgerfed.tasks.statistics.plan_file import KEYS, WrittenPlan, require_known
 from ledgerfed.tasks.statistics.settings import StatisticsSettings, analysis_in_words, disclosure_in_words
 from ledgerfed.tasks.statistics.site_file import read_rows
+from ledgerfed.tasks.statistics.successor import as_written, with_changes
 
 PLAN: Final = "plan"
 """The `--option` of `init` that names a file with a plan."""
@@ -29,8 +30,8 @@ _SUBJECT: Final = "patients cohort study trial"
 """Words in a table's name that do not say whose it is."""
 
 
-def propose(request: Request) -> Proposal:
-    """Return settings that hold none of the founder's values.
+def propose(request: Request, earlier: StatisticsSettings | None = None) -> Proposal:
+    """Return settings that hold none of the founder's values; a successor's plan changes the `earlier` one.
 
     Raises:
         LedgerFedError: an option has no use, the plan has a mistake, or the table does not fit it.
@@ -42,14 +43,18 @@ def propose(request: Request) -> Proposal:
     require_only_table(request.source, request.modalities, request.client)
     if not request.source.place:
         raise ConfigurationError("name your table, as in `ledgerfed init patients.csv --task statistics`")
-    settings = StatisticsSettings(
+    settings = earlier or StatisticsSettings(
         name=request.name or "study", members=request.members, privacy=request.privacy
     )
-    if named is None:
+    if named is None and earlier is None:
         template = WrittenPlan(offered=_columns_of(request.source))
         choices = tuple(_about_template(settings, request.file))
         return Proposal(request.founder(settings, subject=_SUBJECT, plan=template), choices=choices)
-    written, plan = _read_plan(Path(str(named)))
+    before = None if earlier is None else as_written(earlier.require_plan())
+    if named is None and before is not None:
+        written, plan = before, before.finished()
+    else:
+        written, plan = _read_plan(Path(str(named)), before)
     settings = replace(settings, plan=plan)
     return Proposal(
         request.founder(settings, subject=_SUBJECT, plan=written),
@@ -62,10 +67,10 @@ def propose(request: Request) -> Proposal:
     )
 
 
-def _read_plan(path: Path) -> tuple[WrittenPlan, AnalysisPlan]:
+def _read_plan(path: Path, before: WrittenPlan | None = None) -> tuple[WrittenPlan, AnalysisPlan]:
     document = read_toml(path, f"correct --option {PLAN}=FILE, or leave it out to get a template")
     try:
-        written = WrittenPlan.taken_from(document)
+        written = WrittenPlan.taken_from(document) if before is None else with_changes(before, document)
         require_known(document, KEYS, "part of a plan")
         return written, written.finished()
     except InvalidValueError as error:

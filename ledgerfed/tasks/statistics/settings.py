@@ -63,6 +63,15 @@ def disclosure_in_words(plan: AnalysisPlan) -> Iterator[str]:
     yield f"a model needs {plan.rows_per_column} complete rows for each of its terms (rows_per_column)"
 
 
+def plan_in_words(plan: AnalysisPlan) -> dict[str, str]:
+    """Return a plan's analyses, columns and controls by subject."""
+    words = {f"analysis {a.name}": analysis_in_words(a).removeprefix(f"{a.name}: ") for a in plan.analyses}
+    words |= {f"times of {one.name}": ", ".join(map(_number, one.edges[1:])) for one in plan.curves}
+    for one in plan.variables:
+        words[f"column {one.name}"] = "; ".join([*_values(one), *["skewed"] * one.skewed])
+    return words | {"min_cell": str(plan.min_cell), "rows_per_column": str(plan.rows_per_column)}
+
+
 def _grouped(by: str | None) -> str:
     return "" if by is None else f", by {by}"
 

@@ -44,6 +44,7 @@ from ledgerfed.tasks.statistics.settings import (
     StatisticsSettings,
     analysis_in_words,
     disclosure_in_words,
+    plan_in_words,
     variable_in_words,
 )
 
@@ -95,6 +96,16 @@ class MultiCentreStatistics(SummingTask):
 
     def propose(self, request: Request) -> Proposal:
         return init.propose(request)
+
+    def succeed(self, request: Request, earlier: StatisticsSettings) -> Proposal:
+        return init.propose(request, earlier)
+
+    def settings_in_words(self, settings: StatisticsSettings) -> dict[str, str]:
+        return plan_in_words(settings.require_plan())
+
+    def from_proposers_data(self, settings: StatisticsSettings) -> str:
+        del settings
+        return "only what you have written into the plan; your approval has a bound on your number of rows"
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
         site = founders_site(home, founder, tell)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import sys
 from collections.abc import Iterable, Sequence
 from contextlib import AbstractContextManager
@@ -78,6 +79,14 @@ class TransformerTraining(NetworkTraining):
         if founder.plan is not None:
             of_units.append(about_units(request.file, published=founder.plan.publish_units))
         return replace(measured(request, founder, self.tried, *of_units), encodings=encodings)
+
+    def succeed(self, request: Request, earlier: NetworkDecisions) -> Proposal:
+        """Keep the target and a risk's horizon too; the inputs are chosen anew, from the proposer's files."""
+        builtin, options = earlier.require_basis().builtin or "", dict(request.options)
+        if inputs_of(builtin) == RISK and (horizon := json.loads(builtin)["linear"]["horizon"]):
+            options.setdefault("horizon", horizon)
+        source = earlier.source_of(replace(request.source, target=request.source.target or earlier.target))
+        return super().succeed(replace(request, source=source, options=options), earlier)
 
     def found(self, home: Path, founder: Founder, tell: Reporter) -> Founder:
         require_family(founder.family)

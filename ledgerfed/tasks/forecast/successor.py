@@ -1,0 +1,58 @@
+"""The settings of a forecasting study's successor, and finished settings in words."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ledgerfed.exchange.basis import PAST
+from ledgerfed.membership.modality_tables import settings_of, spelled
+from ledgerfed.membership.settings_words import in_words
+from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.tasks.forecast.init import choices_of, surveyed
+from ledgerfed.tasks.forecast.settings import Decisions
+
+
+def succeed(request: Request, earlier: Decisions) -> Proposal:
+    """Return the earlier settings; of a modality that the request adds, the features that help are used."""
+    places, source = (
+        request.modalities,
+        replace(request.source, target=request.source.target or earlier.target),
+    )
+    added = {name: place for name, place in places.items() if name not in earlier.modalities}
+    suggested, found, encodings = surveyed(replace(request, source=source, modalities=added))
+    kept = [one for one in earlier.encodings if one.name in places]
+    observed = [one for one in earlier.observed if one.modality == PAST or one.modality in places]
+    decisions = replace(
+        earlier,
+        target=found.target,
+        country=source.country or earlier.country,
+        observed=(*observed, *(one for one in found.observed if one.modality in added)),
+        encodings=(),
+    )
+    modalities = {one.name: settings_of(one, places[one.name]) for one in kept} | {**suggested.modalities}
+    lacking = [name for name in earlier.modalities if name not in places]
+    return Proposal(
+        replace(suggested, decisions=decisions, modalities=modalities),
+        table_notes=(
+            *found.notes,
+            *(f"left out: the modality {name!r}; --modality {name}=FILE keeps it" for name in lacking),
+        ),
+        choices=choices_of(replace(decisions, encodings=(*kept, *encodings)), found, request),
+        encodings=(*kept, *encodings),
+    )
+
+
+def decisions_in_words(decisions: Decisions) -> dict[str, str]:
+    """Return what is forecast from what, by subject."""
+    by_themselves = ("columns", "flags", "observed", "encodings", "rule")
+    plain = {key: value for key, value in decisions.own_document().items() if key not in by_themselves}
+    return {
+        **in_words(plain | {"step": str(decisions.frequency), "every": f"{decisions.news_rows} new rows"}),
+        **{f"column {name}": "a number that is known ahead" for name in decisions.columns},
+        **{f"column {name}": "0 or 1, known ahead" for name in decisions.flags},
+        **{f"covariate {one.name}": f"lags {spelled(one.lags)}" for one in decisions.observed},
+        **{
+            f"modality {one.name}": f"encoder {one.encoder}, {spelled(one.settings)}"
+            for one in decisions.encodings
+        },
+    }

@@ -1,0 +1,137 @@
+"""The settings of a risk study's successor, and a finished model's settings in words."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.founder_file import Founder
+from ledgerfed.membership.modality_tables import ModalitySettings, settings_of, spelled
+from ledgerfed.modalities.source import plain
+from ledgerfed.protocol.encoding import BOUNDS
+from ledgerfed.protocol.risk_basis import RiskBasis, Shape
+from ledgerfed.risk.one_table import ATTRIBUTES, own_encoding
+from ledgerfed.runtime.proposal import Proposal, Request
+from ledgerfed.tasks.risk.init import proposal_of, risk_founder
+from ledgerfed.tasks.risk.settings import DESCENT, ONE_PASS, RiskDecisions, RiskPlan
+
+_OF_VARIABLES: Final = ("variables", "levels", "flags", "missing")
+"""The settings of an encoder that list its variables, or have them as keys."""
+
+
+def succeed(request: Request, earlier: RiskDecisions) -> Proposal:
+    """Return the earlier model with the predictors and modalities that the request adds or ignores.
+
+    The shared units are made anew, from the proposer's files.
+    """
+    basis = earlier.require_basis()
+    source = replace(request.source, target=request.source.target or earlier.target)
+    asked = risk_founder(replace(request, source=source))
+    own = own_encoding(basis.encodings)
+    modalities = {
+        one.name: settings_of(one, request.modalities.get(one.name, ""))
+        for one in basis.encodings
+        if one is own or one.name in request.modalities
+    }
+    lacking = [name for name in basis.modalities if name not in modalities]
+    if own is not None:
+        modalities[own.name] = _with_predictors(modalities[own.name], request.options)
+    added = {
+        name: one
+        for name, one in asked.modalities.items()
+        if name not in modalities and not (name == ATTRIBUTES and own is not None)
+    }
+    founder = replace(
+        asked,
+        decisions=replace(earlier, target=source.target or earlier.target, basis=None, fit=_fit(earlier)),
+        modalities=modalities | added,
+        plan=_plan(basis, asked, request.options),
+    )
+    proposal = proposal_of(founder, request)
+    notes = (f"left out: the modality {name!r}; --modality {name}=FILE keeps it" for name in lacking)
+    return replace(proposal, table_notes=(*proposal.table_notes, *notes))
+
+
+def _fit(earlier: RiskDecisions) -> str:
+    """Return the fit by descent, unless the earlier study had batches, which only one pass takes."""
+    return DESCENT if earlier.privacy is None or earlier.privacy.batches is None else ONE_PASS
+
+
+def _plan(basis: RiskBasis, asked: Founder, options: Mapping[str, Any]) -> RiskPlan:
+    horizon = options.get("horizon", basis.horizon)
+    could_bend = any(not column.flag for column in basis.columns) and basis.is_penalised
+    return RiskPlan(
+        horizon=horizon,
+        every=basis.every if horizon == basis.horizon else "",
+        ridge=basis.ridge,
+        site_intercepts=basis.site_intercepts,
+        nonlinear=_bends(basis) or not could_bend,
+        min_events=options.get("min_events", basis.min_events),
+        min_units=basis.min_units,
+        publish_units=asked.plan.publish_units,
+    )
+
+
+def _bends(basis: RiskBasis) -> bool:
+    return any(column.shape is Shape.DEVIATION for column in basis.columns)
+
+
+def _with_predictors(earlier: ModalitySettings, options: Mapping[str, Any]) -> ModalitySettings:
+    """Return the settings of the table's columns with the `predictors` and `categories`, less `ignore`."""
+    chosen, categories = dict(earlier.chosen), _names(options.get("categories", ()))
+    known = {plain(name): name for name in chosen["variables"]}
+    ignored = _names(options.get("ignore", ()))
+    for name in ignored:
+        if plain(name) not in known:
+            raise ConfigurationError(
+                f"the earlier study has no predictor {name!r} to ignore, only {', '.join(known.values())}"
+            )
+    for key in filter(chosen.__contains__, _OF_VARIABLES):
+        gone = {*map(plain, ignored if key == "variables" else [*ignored, *categories])}
+        kept = [name for name in chosen[key] if plain(name) not in gone]
+        chosen[key] = {name: chosen[key][name] for name in kept} if isinstance(chosen[key], Mapping) else kept
+    if added := [name for name in _names(options.get("predictors", ())) if plain(name) not in known]:
+        chosen["variables"] += added
+        chosen.pop("flags", None)  # found again, among the new predictors too
+    return replace(earlier, chosen=chosen | ({"categories": categories} if categories else {}))
+
+
+def _names(given: str | Sequence[str]) -> list[str]:
+    texts = [given] if isinstance(given, str) else given
+    return [name.strip() for text in texts for name in text.split(",") if name.strip()]
+
+
+def basis_in_words(basis: RiskBasis) -> dict[str, str]:
+    """Return outcome, predictors and model by subject."""
+    within = f", within {basis.horizon}; a case every {basis.every}" if basis.horizon else ""
+    units = [f"{c.label} {c.centre} ± {c.scale}" for c in basis.columns if c.shape is Shape.LINEAR]
+    return {
+        "outcome": f"{basis.outcome}{within}",
+        **dict(_predictors(basis)),
+        "ridge": basis.ridge,
+        "intercept": "one for each member" if basis.site_intercepts else "shared",
+        "shape": "linear, and the size of deviations" if _bends(basis) else "linear",
+        "ranges" if basis.has_ranges else "units": "; ".join(units),
+    }
+
+
+def _predictors(basis: RiskBasis) -> Iterator[tuple[str, str]]:
+    for one in basis.encodings:
+        others = {key: value for key, value in one.settings.items() if key not in (*_OF_VARIABLES, BOUNDS)}
+        parts = [
+            f"encoder {one.encoder}",
+            others and spelled(others),
+            one.weights and f"weights {one.weights}",
+        ]
+        yield f"modality {one.name}", ", ".join(map(str, filter(None, parts)))
+        variables, levels, missing = (one.settings.get(key) for key in ("variables", "levels", "missing"))
+        for name in variables if isinstance(variables, list) else ():
+            kind = spelled(levels[name]) if isinstance(levels, Mapping) and name in levels else "a number"
+            codes = (
+                f", missing {spelled(missing[name])}"
+                if isinstance(missing, Mapping) and name in missing
+                else ""
+            )
+            yield f"predictor {name} of {one.name}", kind + codes
