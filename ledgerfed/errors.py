@@ -129,6 +129,10 @@ class NewerVersionError(ConfigurationError):
     code = "newer-version"
 
 
+class NoMemberError(ConfigurationError):
+    """The node's key is not, or no longer, that of a member."""
+
+
 class UnprovableError(ConfigurationError):
     """The chain, or its endpoint, does not tell what proves to others where events stand."""
 

@@ -111,12 +111,13 @@ def step_reporter(
     def show(progress: Progress) -> None:
         if progress.step not in PLAIN:
             return
+        study = f"{progress.study}: " if progress.study else ""
         if progress.step == "abort":
-            say(f"round {progress.round:>4}  {'again':<12} {given_up(heard(), names())}")
+            say(f"{study}round {progress.round:>4}  {'again':<12} {given_up(heard(), names())}")
             return
         step = "" if progress.step == "round" else f"{progress.step:<12} "
         gas = f"  {progress.gas:,} gas" if progress.gas else ""
-        say(f"round {progress.round:>4}  {step}{progress.detail}{gas}", colours.get(progress.step))
+        say(f"{study}round {progress.round:>4}  {step}{progress.detail}{gas}", colours.get(progress.step))
 
     return show
 

@@ -28,7 +28,7 @@ from ledgerfed.protocol.versions import FEDERATION_FILE
 from ledgerfed.store import names
 
 if TYPE_CHECKING:
-    from ledgerfed.network.zenoh_transport import ZenohTransport
+    from ledgerfed.network.node_transport import NodeTransport
 
 FOUNDED = names.FOUNDED
 """Its name in a node's directory."""
@@ -178,7 +178,7 @@ def _members(value: object) -> tuple[Peer, ...]:
 class AddressBook:
     """Tells the network who the members are; their federation files may change meanwhile."""
 
-    def __init__(self, network: ZenohTransport, paths: Sequence[Path]) -> None:
+    def __init__(self, network: NodeTransport, paths: Sequence[Path]) -> None:
         self._network, self._paths = network, paths
         self._known: tuple[Peer, ...] = ()
         self._files: list[FederationFile] = []

@@ -1,9 +1,13 @@
-"""What a running node asks of its network besides messages: who the members are, and who is there."""
+"""What a running node asks of its network besides messages: who the members are, and who is there.
+
+Internal: it may change in any release.
+"""
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 
 from ledgerfed.errors import LedgerFedError
 from ledgerfed.network.in_process import Inbox, InProcessTransport
@@ -22,7 +26,18 @@ class NodeTransport(InProcessTransport, ABC):
 
     def __init__(self, index: int, url: str | None) -> None:
         super().__init__()
+        self._index = index
         self.inbox, self.url = self._inboxes.setdefault(index, Inbox()), url
+
+    @contextmanager
+    def scoped(self) -> Iterator[None]:
+        """End all subscriptions with the `with` block, and the handlers that were set in it."""
+        handlers = dict(self._handlers)
+        try:
+            yield
+        finally:
+            self._handlers = handlers
+            self.inbox = self._inboxes[self._index] = Inbox()
 
     def wait(self, seconds: float) -> bool:
         """Wait up to `seconds` for a message since the last call; return whether one has arrived."""

@@ -13,7 +13,7 @@ from ledgerfed.files import write_whole
 from ledgerfed.network.peer_tracker import SILENT_SECONDS
 
 if TYPE_CHECKING:
-    from ledgerfed.network.zenoh_transport import ZenohTransport
+    from ledgerfed.network.node_transport import NodeTransport
 
 FILE: Final = "peers.json"
 NOTE_SECONDS: Final = 5.0
@@ -22,11 +22,15 @@ NOTE_SECONDS: Final = 5.0
 class PeersNote:
     """Notes down what a node sees of the others, every NOTE_SECONDS; `transport` is None if it has none."""
 
-    def __init__(self, home: Path, transport: ZenohTransport | None) -> None:
+    def __init__(self, home: Path, transport: NodeTransport | None) -> None:
         self._path, self.transport = home / FILE, transport
         self._written = -NOTE_SECONDS
         self._said: Mapping[str, Any] = {}
         self._seen: Mapping[str, Any] = {"url": None, "peers": []}
+
+    def is_due(self) -> bool:
+        """Return whether it is time to write the file, even if nothing has changed."""
+        return time.monotonic() - self._written >= NOTE_SECONDS
 
     def look(
         self,
@@ -39,7 +43,7 @@ class PeersNote:
         `facts` and `besides` are further keys of the note. Without a transport the peers stay as last seen.
         """
         said, transport = {"under_way": under_way, **(facts or {})}, self.transport
-        if time.monotonic() - self._written >= NOTE_SECONDS or said != self._said:
+        if self.is_due() or said != self._said:
             self._written, self._said = time.monotonic(), said
             if transport is not None:
                 self._seen = {"url": transport.url, "peers": [asdict(sight) for sight in transport.sights()]}

@@ -11,6 +11,8 @@ Rules:
 
 A sealed message is the number of readers (2 bytes, big-endian), for each its address and the sealed content
 key (20 + 80 bytes), and the ciphertext with its tag.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

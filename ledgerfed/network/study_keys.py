@@ -4,6 +4,8 @@ Rules:
 - a pass is signed by its member and never changes, so it is taken from anybody, and kept while links last;
 - a node asks a member for its pass when it first has something to encrypt for it. Each request in a study
   carries the asker's pass, so a node that starts late is known at once.
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations

@@ -8,6 +8,8 @@ Rules:
 - whoever is no present member is not heard, and gets no answer;
 - a study never gains a member. So a chain endpoint that makes up an epoch cannot make its owner a reader;
 - each study has its own inbox, queue and places for requests (`lanes`).
+
+Internal: it may change in any release.
 """
 
 from __future__ import annotations
@@ -56,7 +58,7 @@ class StudyTransport(NodeTransport):
             raise InvalidValueError(f"this node's key is not that of member {index} of the study")
         super().__init__(index, keys.links.url)
         self._keys, self._links = keys, keys.links
-        self._federation, self._index = federation, index
+        self._federation = federation
         self._lane = study_lane(federation.contract)
         self._peers = tuple(peers)
         self._places = _places(peers, {*entitled} - {keys.own.address, VACANT})

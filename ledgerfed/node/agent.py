@@ -89,6 +89,8 @@ class NodeAgent:
             awaited=self.task.awaited,
         )
         self._challenger = Challenger.of(node, self._validator)
+        self.has_turn: Callable[[], bool] = lambda: True
+        """Says whether the node may work on an update now, or lets another study go first."""
 
     @property
     def index(self) -> int:
@@ -209,8 +211,8 @@ class NodeAgent:
         self._take_parts(parts)
 
     def _with_consent(self, part: Callable[[], None]) -> list[Callable[[], None]]:
-        """Return a part that discloses the member's data, unless the epoch's terms await acceptance."""
-        return [part] if self.node.consenting.is_given else []
+        """Return a part that discloses the member's data, unless the member's consent is lacking."""
+        return [part] if self.node.consenting.may_disclose() else []
 
     def _while_open(self) -> None:
         node = self.node
@@ -231,7 +233,7 @@ class NodeAgent:
         self._take_parts(parts)
 
     def _train(self) -> None:
-        if self._news.joins():
+        if self._news.joins() and self.has_turn():
             self._trainer.while_open(self._news.occasion() if self.node.timing.is_idle() else None)
 
     def _take_parts(self, parts: Iterable[Callable[[], None]]) -> None:

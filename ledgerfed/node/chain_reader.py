@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.errors import ConfigurationError, InvalidValueError, NoMemberError
 from ledgerfed.ledger.gateway import LedgerGateway
 from ledgerfed.membership.terms import MemberTerms, weakened
 from ledgerfed.node.history import History
@@ -26,9 +26,9 @@ def read_new(
 
 
 def require_member(view: FederationState, index: int, address: bytes) -> None:
-    """Raise ConfigurationError unless the member at a registry index has this 20-byte address."""
+    """Raise NoMemberError unless the member at a registry index has this 20-byte address."""
     if view.members[index : index + 1] != (address,):
-        raise ConfigurationError(
+        raise NoMemberError(
             f"the key {to_hex(address)} is not that of member {index}; use the member's key. If it has left, "
             "its results stay available, with the last shared model"
         )

@@ -11,6 +11,7 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -40,11 +41,18 @@ class Consenting:
         self._told: tuple[Offer, ...] = ()
         self._seen: object = None
         self.is_given = False
+        self.is_withheld: Callable[[], bool] = lambda: False
+        """Says whether the member's data must not be used under any terms, as after it left a study."""
+
+    def may_disclose(self) -> bool:
+        """Return whether the node may send what comes from the member's data now; for any thread."""
+        return self.is_given and not self.is_withheld()
 
     def covers(self, config: FederationConfig) -> bool:
         """Return whether the member has accepted the terms of a configuration; for any thread."""
         accepted = self._consent.terms
-        return accepted is not None and not weakened(accepted, MemberTerms.of(config))
+        is_accepted = accepted is not None and not weakened(accepted, MemberTerms.of(config))
+        return is_accepted and not self.is_withheld()
 
     def look(self) -> None:
         """Compare again if the epoch, the announcement or the member's consent has changed.

@@ -19,6 +19,9 @@ GATHERING_SECONDS: Final = 15.0
 """A round counts as under way for so long after a leaf has come: too few members may have news."""
 QUIET_PARTS: Final = 6
 """With shards, phases can be long: there the pause grows to this part of the time since anything happened."""
+REST_AFTER, REST_SECONDS = 10.0, 10.0
+"""A node that may rest does so when nothing has happened for a while. Then it looks so seldom: a round begins
+with a message, which wakes it."""
 
 
 def hurried_pause(config: FederationConfig, poll: float) -> float:
@@ -30,7 +33,10 @@ def hurried_pause(config: FederationConfig, poll: float) -> float:
 
 
 class Looks:
-    """Says when the next step of an agent is due, if no message comes; `has_news` asks the member's files."""
+    """Says when the next step of an agent is due, if no message comes; `has_news` asks the member's files.
+
+    Only an agent that `may_rest` ever `is_resting`: one of many in a process.
+    """
 
     def __init__(
         self,
@@ -38,6 +44,8 @@ class Looks:
         poll: float,
         has_news: Callable[[], bool] = lambda: False,
         clock: Callable[[], float] = time.monotonic,
+        *,
+        may_rest: bool = False,
     ) -> None:
         self._agent, self._has_news, self._clock = agent, has_news, clock
         self._pace, self._hurried = Pace(poll), hurried_pause(agent.node.chain.config, poll)
@@ -45,6 +53,16 @@ class Looks:
         self._heard_at = self._looked = clock()
         self._has_left_news = False
         self._poll, self._seen, self._seen_at = poll, self._happened(), self._looked
+        self._may_rest = may_rest
+        self._stirred: tuple[object, float] = None, self._looked
+
+    @property
+    def is_resting(self) -> bool:
+        """Whether no round is under way, and the agent has had nothing to do for REST_AFTER seconds."""
+        view = self._agent.view
+        is_open = view.phase is Phase.OPEN and view.next_epoch is None
+        is_quiet = self._looked - self._stirred[1] >= REST_AFTER
+        return self._may_rest and is_open and is_quiet and not self._is_called_for()
 
     def looked(self) -> None:
         """Note that the agent has taken a step."""
@@ -55,6 +73,9 @@ class Looks:
             self._heard, self._heard_at = heard, self._looked
         if (happened := self._happened()) != self._seen:
             self._seen, self._seen_at = happened, self._looked
+        stirring = self._agent.view.transcript, heard, self._agent.node.reporter.reports
+        if stirring != self._stirred[0]:
+            self._stirred = stirring, self._looked
 
     def pause(self) -> float:
         """Return the seconds until the next step is due, 0 if it is."""
@@ -65,7 +86,12 @@ class Looks:
             return max(0.0, self._looked + max(self._hurried, min(quiet, self._poll)) - now)
         if not self._has_left_news and self._has_news():
             return 0.0
-        return self._pace.pause(now)
+        rest = self._looked + REST_SECONDS - now if self.is_resting else 0.0
+        return max(self._pace.pause(now), rest)
+
+    def _is_called_for(self) -> bool:
+        """Return whether enough members have committed for a seal, so that validators count blocks."""
+        return self._agent.view.epoch.enough_updates.is_met(self._heard)
 
     def _happened(self) -> object | None:
         """Return a value that changes with each piece of a round; None for a scheme without shards."""

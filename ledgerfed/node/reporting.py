@@ -27,17 +27,21 @@ _T = TypeVar("_T")
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """One thing that a node has done, for logs and displays: the step's name and details."""
+    """One thing that a node has done, for logs and displays: the step's name and details.
+
+    `study` is the name of its study, empty for the rounds of a node's own contract.
+    """
 
     round: int
     index: int
     step: str
     detail: str = ""
     gas: int = 0
+    study: str = ""
 
 
 class Reporter:
-    """Passes each step of a node to `on_progress`; `actions_taken` counts reports and published messages.
+    """Passes each step of a node to `on_progress`; `actions_taken` counts `reports` and published messages.
 
     `hindrances` has what keeps the node from sending updates now, each with its first round and the reason.
     Whoever finds one gone calls `unhindered`; SIT_OUT lasts until the node has committed again.
@@ -46,7 +50,7 @@ class Reporter:
     def __init__(self, chain: ChainView, on_progress: Callable[[Progress], None]) -> None:
         self._chain = chain
         self._on_progress = on_progress
-        self.actions_taken = 0
+        self.actions_taken = self.reports = 0
         self.hindrances: dict[str, tuple[int, str]] = {}
         self._noted: dict[tuple[str, str], object] = {}
         self._queued: deque[tuple[str, str]] = deque()
@@ -79,6 +83,7 @@ class Reporter:
     def report(self, step: str, detail: str = "", gas: int = 0, round_number: int | None = None) -> None:
         """Report to `on_progress` what this node has done, by default in this round."""
         self.actions_taken += 1
+        self.reports += 1
         progress = Progress(round_number or self._chain.view.round, self._chain.index, step, detail, gas)
         if step in (NO_UPDATE, OLD_ROWS):
             self.hindered(step, detail)

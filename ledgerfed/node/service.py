@@ -7,7 +7,7 @@ Rules:
 - a certified round is used only after other members confirm its epoch (`node.witnesses`);
 - the documents of every certified round are fetched, so that each node can serve and export the whole
   history; a restart skips the rounds that are complete here. So are the shards, if the scheme has any
-  (`node.kept_shards`).
+  (`node.kept_shards`). The rounds that a stand-in has fetched are told again when the member's task is back.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ from ledgerfed.errors import (
 from ledgerfed.node.agent import NodeAgent
 from ledgerfed.node.kept_shards import KeptShards
 from ledgerfed.node.looks import Looks
+from ledgerfed.node.stand_in import StandIn
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.evidence import RoundEvidence
 from ledgerfed.protocol.hashing import keccak
@@ -38,9 +39,12 @@ from ledgerfed.replay.rounds import CertifiedRound
 
 MAX_PAUSE = 2.0
 TICK_SECONDS = 0.2
+RESTING_TICK, RESTING_LOOK = 1.0, 10.0
+"""While it rests, a node asks the member's files, and calls `on_look`, only so often."""
 STALL_SECONDS = 60.0
 _FATAL = (VerificationError, StoreError)
 _DOCUMENTED: Final = b"the documents of this round and of all before are here: "
+_UNRECORDED: Final = b"the documents of this round and of all before are here, but not its results: "
 
 
 @dataclass(eq=False)
@@ -49,7 +53,7 @@ class NodeService:
 
     `wait` returns when a message arrives, or after so many seconds. `looks` says when to read the chain;
     without it, every `poll_seconds`. After each read, `on_members` is called with the members' addresses,
-    then `on_look`. `on_failure` gets each error that is waited out.
+    then `on_look`. `on_failure` gets each error that is waited out; the `fatal` ones are raised instead.
     `on_certified` is called with each certified round once its documents are here, oldest first; again after
     a restart only if the node died during the call.
     """
@@ -64,6 +68,7 @@ class NodeService:
     clock: Callable[[], float] = time.monotonic
     on_failure: Callable[[LedgerFedError], None] = lambda _: None
     looks: Looks | None = None
+    fatal: tuple[type[LedgerFedError], ...] = ()
     _moved: tuple[int, float] = (-1, 0.0)
     _asked_at: int = -1
     _failures: int = 0
@@ -91,10 +96,13 @@ class NodeService:
             return
         self.looks.looked()
         called = self.clock()
+        tick, between = (
+            (RESTING_TICK, RESTING_LOOK) if self.looks.is_resting else (TICK_SECONDS, self.poll_seconds)
+        )
         while not self._failures and not self.stop.is_set() and (pause := self.looks.pause()):
-            if self.wait(min(pause, TICK_SECONDS)):
+            if self.wait(min(pause, tick)):
                 return
-            if self.clock() - called >= self.poll_seconds:
+            if self.clock() - called >= between:
                 called = self.clock()
                 self._guarded(self.on_look)
 
@@ -131,7 +139,7 @@ class NodeService:
         """Return what `work` returns; None once a failure that may pass has been waited out."""
         try:
             return work()
-        except _FATAL:
+        except _FATAL + self.fatal:
             raise
         except LedgerFedError as error:
             self._wait_out("chain away" if isinstance(error, ChainUnreachableError) else "trouble", error)
@@ -151,11 +159,7 @@ class NodeService:
 
     def _missing(self) -> tuple[CertifiedRound, ...]:
         """Return the certified rounds whose documents are not all here, oldest first."""
-        certified, blobs = self.agent.view.certified, self.agent.node.ports.blobs
-        for count in range(len(certified), 0, -1):
-            if blobs.has(keccak(_DOCUMENTED + certified[count - 1].manifest)):
-                return certified[count:]
-        return certified
+        return missing_rounds(self.agent)
 
     def _keep_documents(self) -> None:
         """Fetch the documents of newly certified rounds; ask for missing ones again at the next block."""
@@ -178,13 +182,27 @@ class NodeService:
                 return
             self._tell(manifest)
             self.on_certified(manifest)
-            node.ports.blobs.put(_DOCUMENTED + done.manifest)
+            node.ports.blobs.put(_marks(self.agent)[-1] + done.manifest)
 
     def _tell(self, manifest: Manifest) -> None:
         admitted = sum(verdict.admitted for verdict in manifest.verdicts)
         out = [f"{v.index} {v.reason.value}" for v in manifest.verdicts if not v.admitted]
         detail = f"{admitted} admitted" + (f"; not {', '.join(out)}" if out else "")
         self.agent.node.reporter.report("certified", detail, round_number=manifest.round)
+
+
+def missing_rounds(agent: NodeAgent) -> tuple[CertifiedRound, ...]:
+    """Return the certified rounds whose documents an agent's service has still to fetch, oldest first."""
+    certified, blobs = agent.view.certified, agent.node.ports.blobs
+    for count in range(len(certified), 0, -1):
+        if any(blobs.has(keccak(mark + certified[count - 1].manifest)) for mark in _marks(agent)):
+            return certified[count:]
+    return certified
+
+
+def _marks(agent: NodeAgent) -> tuple[bytes, ...]:
+    """Return what marks a round as done for an agent; it writes the last."""
+    return (_DOCUMENTED, _UNRECORDED) if isinstance(agent.task, StandIn) else (_DOCUMENTED,)
 
 
 def documents_of(

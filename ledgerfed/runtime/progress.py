@@ -68,7 +68,8 @@ class CallbackReporter:
 
 def tell_step(tell: Reporter, step: Progress) -> None:
     """Report a step of a round as an event for programs."""
-    tell(step.step, step.detail, round=step.round, node=step.index, gas=step.gas)
+    of_study = {"study": step.study} if step.study else {}
+    tell(step.step, step.detail, round=step.round, node=step.index, gas=step.gas, **of_study)
 
 
 def tell_privacy(tell: Reporter, config: FederationConfig) -> None:

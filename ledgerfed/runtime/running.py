@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from ledgerfed.ledger.gateway import LedgerGateway
-from ledgerfed.network.zenoh_transport import ZenohTransport
+from ledgerfed.network.node_transport import NodeTransport
 from ledgerfed.node import NodeAgent
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.control import Control
@@ -26,7 +26,7 @@ class Running:
     control: Control
     store: Store
     ledger: LedgerGateway
-    transport: ZenohTransport
+    transport: NodeTransport
     agent: NodeAgent
     names: Callable[[], dict[int, str]]
 

@@ -111,7 +111,7 @@ class Dealer:
         """Return why the member has no entry for the present batch; None if it has or can make one."""
         view = self._chain.view
         dealt = self._recalled()
-        if not self._node.consenting.is_given:
+        if not self._node.consenting.may_disclose():
             return "this epoch discloses more than the member has accepted; see `ledgerfed terms`"
         until = self._node.archive.reputations(self._chain.config, view)[self._chain.index].quarantined_until
         is_convicted = until >= view.round or self._chain.index in view.faulted

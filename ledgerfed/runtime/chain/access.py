@@ -18,12 +18,13 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Self
 
-from ledgerfed.errors import ChainAwayError, shown_url
+from ledgerfed.errors import ChainAwayError, LedgerFedError, shown_url
 from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.rpc import JsonRpc
 from ledgerfed.membership.federation_file import own_index
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.network import Links
+from ledgerfed.network.node_transport import NodeTransport
 from ledgerfed.network.zenoh_transport import ZenohTransport
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.embedded import (
@@ -59,6 +60,8 @@ if TYPE_CHECKING:
     from ledgerfed.runtime.chain.hosting import Hosting
 
 LOOK_SECONDS: Final = 0.5
+AWAKE: Final = "chain awake"
+"""Asks the host not to let the chain rest; it does not say for which study."""
 
 
 class ChainAccess:
@@ -148,6 +151,8 @@ class ChainAccess:
         copy = None if hosting is not None else ChainCopy(JsonRpc(setup.rpc), self._opened_copy())
         blocks = self._opened_copy() if hosting is None else hosting
         _hand_out(running.transport, agent.index, blocks, place)
+        if hosting is not None:
+            running.transport.serve(agent.index, AWAKE, self._stay_awake)
         self._notes = ChainNotes(
             self._home, setup.signer, running.transport, index=agent.index, tell=self._control.tell
         )
@@ -164,6 +169,21 @@ class ChainAccess:
             yield look
         finally:
             self._notes = None
+
+    def keep_awake(self, links: ZenohTransport) -> None:
+        """Keep the embedded chain from resting for a while, wherever it runs; for any thread."""
+        place, seats = self._place, [peer.address for peer in links.peers]
+        if place is not None and place.host in seats:
+            with suppress(LedgerFedError):  # then the chain is away, which the node reports
+                if (host := seats.index(place.host)) == links.index:
+                    self._stay_awake(host, b"")
+                else:
+                    links.request_bulk(host, AWAKE, b"", links.index, LOOK_SECONDS)
+
+    def _stay_awake(self, _sender: int, _data: bytes) -> bytes:
+        if (hosting := self._hosting) is not None:
+            hosting.stay_awake()
+        return b""
 
     def while_away(self) -> None:
         """Is called in the node's own thread after each step in which the chain did not answer."""
@@ -393,7 +413,7 @@ def _answering(place: ChainPlace, setup: NodeSetup) -> str | None:
     return next((url for url in dict.fromkeys(urls) if url and is_current(url, place)), None)
 
 
-def _hand_out(transport: ZenohTransport, index: int, blocks: Blocks, place: ChainPlace) -> None:
+def _hand_out(transport: NodeTransport, index: int, blocks: Blocks, place: ChainPlace) -> None:
     for protocol in (BLOCKS, after_move(place.number)):
         transport.serve(index, protocol, partial(hand_out, blocks))
 

@@ -15,9 +15,7 @@ from ledgerfed.network.member_tls import MemberTls
 from ledgerfed.network.tls import TlsKey
 from ledgerfed.network.web_server import listen
 from ledgerfed.node import NodeAgent
-from ledgerfed.node.round_trigger import LONGEST_PAUSE
-from ledgerfed.protocol.quorum import at_least
-from ledgerfed.protocol.transcript import Phase
+from ledgerfed.runtime.chain.block_counting import BlockCounting
 from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS, EMBEDDED_ID, label
 from ledgerfed.runtime.own_port import opened_port
 from ledgerfed.runtime.storage.directory import bound, founded
@@ -30,6 +28,8 @@ IDLE_SECONDS: Final = 15.0
 """Between two blocks of a chain that rests."""
 AWAKE_BLOCKS: Final = 320
 """After a transaction, before a chain of the new kind rests: two windows of the default length."""
+STUDY_BLOCKS: Final = 80
+"""After a member has said that one of its studies counts blocks; it repeats that while it does."""
 
 
 class Hosting:
@@ -55,8 +55,7 @@ class Hosting:
         is_closed = key is not None or chain_id == EMBEDDED_ID
         self._address = signer.address
         self._senders = {self._address, *(peer.address for peer in (file.members if file else ()))}
-        self._state: object = None
-        self._state_since = 0
+        self._counting = BlockCounting()
         self._server = DevnetServer(
             home / OWN_CHAIN,
             host=local,
@@ -123,19 +122,13 @@ class Hosting:
         return [*map(self._server.chain.raw_block, range(first, min(first + count, len(self))))]
 
     def look(self, agent: NodeAgent) -> None:
-        """Let the present members send, and keep the chain awake while some of them count blocks.
-
-        They do during a round and before an epoch. After a first leaf they do for a window; after more than f
-        leaves for as long as they may pause between two attempts.
-        """
+        """Let the present members send, and keep the chain awake while some of them count blocks."""
         view = agent.view
-        leaves = frozenset(agent.node.inbox.notebook.leaves)
         coming = () if view.next_epoch is None else view.next_epoch.addresses
         self._senders = {self._address, *view.members, *coming, view.owner, view.successor}
-        if (state := (view.transcript, view.next_epoch, leaves)) != self._state:
-            self._state, self._state_since = state, view.block
-        is_busy = view.phase is not Phase.OPEN or view.next_epoch is not None
-        is_called_for = at_least(agent.node.chain.config.faults + 1, view.epoch.present).is_met(leaves)
-        windows = LONGEST_PAUSE + 1 if is_busy or is_called_for else 1
-        if (is_busy or leaves) and view.block < self._state_since + windows * view.window:
+        if self._counting.goes_on(agent):
             self._server.stay_awake(view.window)
+
+    def stay_awake(self) -> None:
+        """Make the next STUDY_BLOCKS at the usual pace; for any thread."""
+        self._server.stay_awake(STUDY_BLOCKS)

@@ -159,7 +159,8 @@ class NodeSight:
     """What a node noted down `age` seconds ago; None for what it did not know or did not note.
 
     `away` are the members that it does not hear; `obstacle` says why it cannot follow the epoch's rules.
-    `note` is the whole document.
+    `note` is the whole document. So many rounds are `certified`, and the task `is_finished` if further ones
+    would add nothing. `failure` says why a study does not run here; from one it `is_out` after its removal.
     """
 
     age: int
@@ -170,6 +171,10 @@ class NodeSight:
     obstacle: str
     note: Mapping[str, Any]
     turnout: Turnout | None = None
+    certified: int = 0
+    is_finished: bool = False
+    failure: str = ""
+    is_out: bool = False
 
 
 def read_sight(home: Path) -> NodeSight | None:
@@ -185,6 +190,10 @@ def read_sight(home: Path) -> NodeSight | None:
             obstacle=note.get("obstacle", ""),
             note=note,
             turnout=Turnout.from_note(note["turnout"]) if note.get("turnout") else None,
+            certified=int(note.get("certified", 0)),
+            is_finished=bool(note.get("is_finished")),
+            failure=str(note.get("failure", "")),
+            is_out=bool(note.get("is_out")),
         )
     except (OSError, ValueError, KeyError, TypeError, AttributeError):  # a node writes it anew
         return None

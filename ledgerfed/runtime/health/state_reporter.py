@@ -1,7 +1,7 @@
 """What a running node notes down about its state, for whoever looks into its directory.
 
 A thread of its own writes the note, so that it stays true while the node waits for its chain, hangs with it,
-or trains.
+or trains. The notes of its studies have no threads: one writes them all.
 """
 
 from __future__ import annotations
@@ -9,15 +9,19 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final, Self
 
-from ledgerfed.errors import ChainUnreachableError, LedgerFedError
+from ledgerfed.errors import ChainUnreachableError, LedgerFedError, NotFoundError
 from ledgerfed.network.peers_note import PeersNote
 from ledgerfed.network.zenoh_transport import LONGEST_PAUSE, MANY
+from ledgerfed.node import NodeAgent
 from ledgerfed.node.reporting import HELD_BACK, OLD_ROWS
+from ledgerfed.node.service import missing_rounds
+from ledgerfed.node.stand_in import StandIn
+from ledgerfed.protocol.transcript import Phase
 from ledgerfed.released import keep_released
 from ledgerfed.runtime.chain.embedded import BLOCK_SECONDS
 from ledgerfed.runtime.chain.watch import ChainWatch
@@ -33,17 +37,33 @@ AWAY_SECONDS: Final = 2 * LONGEST_PAUSE
 
 
 class StateReporter:
-    """The state of the node in the directory `home`, from before its chain answers until it ends."""
+    """The state of the node in the directory `home`, from before its chain answers until it ends.
 
-    def __init__(self, home: Path, setup: NodeSetup, control: Control) -> None:
+    That of a study shares the watch on the chain with its `consortium`, and is written only by `write`.
+    `failure` and `is_out` are those of a `NodeSight`.
+    """
+
+    def __init__(
+        self, home: Path, setup: NodeSetup, control: Control, *, consortium: StateReporter | None = None
+    ) -> None:
         self._control = control
         self._stack = ExitStack()
-        self._watch = ChainWatch(setup.rpc, is_embedded=setup.file.federation.chain_id in BLOCK_SECONDS)
+        self._is_study = consortium is not None
+        is_embedded = setup.file.federation.chain_id in BLOCK_SECONDS
+        self._watch: ChainWatch = (
+            consortium._watch if consortium else ChainWatch(setup.rpc, is_embedded=is_embedded)
+        )
         self._note = PeersNote(home, None)
         self._lock = threading.Lock()
         self._over = threading.Event()
         before = read_sight(home)
         self._standing = None if before is None else before.standing
+        self._certified = 0 if before is None else before.certified
+        self._is_finished = before is not None and before.is_finished
+        self._judged: object = None
+        self.failure, self.is_out = "", before is not None and before.is_out
+        self._written: object = None
+        self._has_ended = False
         self._turnout: Turnout | None = None
         self._wanted_since = before.turnout.since if before and before.turnout else None
         self._unread = self._held_back = ""
@@ -56,6 +76,9 @@ class StateReporter:
         self._unheard_since: dict[int, float] = {}
 
     def __enter__(self) -> Self:
+        if self._is_study:
+            self._stack.callback(self.write, stopped=True)
+            return self
         self._stack.enter_context(self._watch.running())
         writer = threading.Thread(target=self._keep_noting, name="condition", daemon=True)
         writer.start()
@@ -74,12 +97,14 @@ class StateReporter:
         attendance = Attendance(agent.node, wanted=(self._wanted_since, last_certified))
 
         def look() -> None:
-            if agent.view.block != self._block:  # a step need not have asked the chain
+            if agent.view.block != self._block and not self._is_study:  # a step need not have asked the chain
                 self._block = agent.view.block
                 self._watch.saw(self._block)
             turnout = attendance.look()
             standing = LedgerSummary.of(agent.view, attendance.verdicts(), roster_summary(agent.node))
             self._standing, self._turnout, self._wanted_since = standing, turnout, turnout.since
+            self._certified = len(agent.view.certified)
+            self._judge_end(agent)
             self._obstacle = agent.node.chain.obstacle
             self._under_way = agent.under_way()
             self._unread = agent.node.reporter.hindrances.get(OLD_ROWS, (0, ""))[1]
@@ -91,7 +116,7 @@ class StateReporter:
         try:
             yield look
         finally:
-            self._write()
+            self.write()
             with self._lock:
                 self._note.transport = None
                 self._unheard_since = {}
@@ -101,27 +126,46 @@ class StateReporter:
         if isinstance(error, ChainUnreachableError):
             self._watch.failed(error)
 
-    def _keep_noting(self) -> None:
-        self._write()
-        while not self._over.wait(LOOK_SECONDS):
-            self._write()
-        self._write(stopped=True)
+    def _judge_end(self, agent: NodeAgent) -> None:
+        """Note whether the task is finished, once a block, if the newest model is here."""
+        view = agent.view
+        if view.block == self._judged or isinstance(agent.task, StandIn):
+            return
+        if not view.certified or view.phase is not Phase.OPEN:
+            self._is_finished = False
+        elif not missing_rounds(agent):
+            with suppress(NotFoundError):  # the roles that need the document report that
+                self._is_finished, self._judged = agent.is_finished(), view.block
 
-    def _write(self, *, stopped: bool = False) -> None:
+    def _keep_noting(self) -> None:
+        self.write()
+        while not self._over.wait(LOOK_SECONDS):
+            self.write()
+        self.write(stopped=True)
+
+    def write(self, *, stopped: bool = False) -> None:
         """Bring the note up to date; a disk that refuses is told of once, and ends nothing."""
         with self._lock:
             chain = self._watch.sight()
             standing, turnout = self._standing, self._turnout
             facts = {
                 "stopped": stopped,
-                "standing": None if standing is None else asdict(standing),
-                "turnout": None if turnout is None else asdict(turnout),
+                "certified": self._certified,
+                "is_finished": self._is_finished,
+                "failure": self.failure,
+                "is_out": self.is_out,
                 "unread": self._unread,
                 "held_back": self._held_back,
                 "away": self._away(),
                 "obstacle": self._obstacle,
                 "chain_is_away": chain.is_away,
             }
+            said = dict(facts), standing, turnout, self._under_way
+            if self._has_ended or (said == self._written and not self._note.is_due()):
+                return
+            self._written, self._has_ended = said, stopped
+            facts["standing"] = None if standing is None else asdict(standing)
+            facts["turnout"] = None if turnout is None else asdict(turnout)
             besides = {"chain": asdict(chain), "index": self._index, "contacts": self._contacts}
             try:
                 self._note.look(self._under_way, facts, besides)

@@ -21,6 +21,7 @@ from ledgerfed.protocol.federation import Federation
 from ledgerfed.runtime.progress import tell_caveats
 from ledgerfed.runtime.running import Running
 from ledgerfed.runtime.storage.directory import require_founded
+from ledgerfed.runtime.studies.reporting import StudyReporter
 from ledgerfed.store.blobs import BlobStore
 
 CHOSEN: Final = "charter.chosen"
@@ -91,5 +92,5 @@ def take_up(running: Running, record: StudyRecord) -> FederationFile:
     write_federation_file(folder / FOUNDED, file)
     for name in (CHOSEN, KEPT):
         (folder / name).unlink(missing_ok=True)
-    tell_caveats(running.control.tell, config)
+    tell_caveats(StudyReporter(running.control.tell, record.name), config)
     return file
