@@ -15,7 +15,6 @@ from pathlib import Path
 from typing import Annotated, Any, Final
 
 import typer
-from typer.models import CommandInfo, TyperInfo
 
 from ledgerfed.cli.options import DEFAULT_NODE
 from ledgerfed.cli.output import about_study
@@ -35,16 +34,13 @@ _DEFAULTS: Final = {
 def add_study_option(app: typer.Typer) -> None:
     """Wrap all commands of the program, once they are registered."""
     for words, info in _commands(app, ()):
-        assert info.callback is not None
         if (name := " ".join(words)) in _DEFAULTS:
             info.callback = _with_study(name, info.callback)
         elif words[0] not in _LEFT_ALONE:
             info.callback = _of_consortium(info.callback)
 
 
-def _commands(
-    app: typer.Typer, above: tuple[str, ...]
-) -> Iterator[tuple[tuple[str, ...], CommandInfo | TyperInfo]]:
+def _commands(app: typer.Typer, above: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:
     if app.registered_callback is not None:
         yield above, app.registered_callback
     for command in app.registered_commands:

@@ -54,6 +54,7 @@ from ledgerfed.runtime.storage.directory import (
 from ledgerfed.runtime.storage.inputs import require_table_spared
 from ledgerfed.runtime.task import task_for, task_named
 from ledgerfed.store.chain_place import remembered_chain
+from ledgerfed.store.study_folders import STUDIES
 from ledgerfed.tables.source import Source
 
 USUAL_LEAST: Final = 4
@@ -94,6 +95,25 @@ class Contribution:
     least: int = FEWEST_IN_STUDY
 
 
+def invited_to(home: Path, offer: Offer) -> tuple[tuple[bytes, ...], int]:
+    """Return the addresses that an offer invites, the proposer's first, and with how few the study starts.
+
+    Raises:
+        ConflictError: a study has that name.
+        LedgerFedError: the offer is wrong.
+    """
+    book = StudyBook(home)
+    file, signer = _member_of(book.home)
+    if book.is_taken(require_study_name(offer.name)):
+        raise ConflictError(f"there is a study {offer.name!r} already; choose another name")
+    if not 0 <= offer.days <= MOST_DAYS:
+        raise InvalidValueError(f"a proposal waits 0 to {MOST_DAYS:g} days for answers, got {offer.days}")
+    invited = _invited(file, signer.address, offer.invited)
+    least = min(USUAL_LEAST, len(invited)) if offer.least is None else offer.least
+    _require_least(least, len(invited))
+    return invited, least
+
+
 def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) -> StudyRecord:
     """Sign a proposal with the settings and the files of a `founder`, and this member's approval of it.
 
@@ -103,14 +123,9 @@ def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) ->
     """
     book = StudyBook(home)
     file, signer = _member_of(book.home)
-    if book.is_taken(require_study_name(offer.name)):
-        raise ConflictError(f"there is a study {offer.name!r} already; choose another name")
+    invited, least = invited_to(home, offer)
     if founder.task_name == CONSORTIUM:
         raise ConfigurationError("a study needs a task; name your table, and a --task")
-    if not 0 <= offer.days <= MOST_DAYS:
-        raise InvalidValueError(f"a proposal waits 0 to {MOST_DAYS:g} days for answers, got {offer.days}")
-    invited = _invited(file, signer.address, offer.invited)
-    least = min(USUAL_LEAST, len(invited)) if offer.least is None else offer.least
     predecessor = None if offer.predecessor is None else _predecessor(book, file, offer.predecessor)
     decisions = replace(founder.decisions, name=offer.name, members=len(invited))
     require_fit_for_study(decisions, offer.name)
@@ -151,18 +166,29 @@ def propose_study(home: Path, offer: Offer, founder: Founder, tell: Reporter) ->
         return book.add_proposal(signed, folder, approval)
 
 
+def require_approvable(home: Path, name: str) -> bool:
+    """Return whether this member is in a study already; raises as `approve_study` if it cannot take part."""
+    book = StudyBook(home)
+    _, signer = _member_of(book.home)
+    record = _named(book, name)
+    _require_open(record, signer.address)
+    return record.runs_at(signer.address)
+
+
 def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) -> StudyRecord:
     """Check a site's files against a proposal, keep where they are, and sign its approval.
 
+    A member of a study that has started signs nothing, and only corrects where its files are.
     Raises:
         ConflictError: the study takes no approval, or none of this member.
         LedgerFedError: the files or options do not fit the study; nothing is signed.
     """
     book = StudyBook(home)
     _, signer = _member_of(book.home)
-    record = book.named(name)
+    record = _named(book, name)
     _require_open(record, signer.address)
     proposal, folder = record.proposal, record.folder
+    _require_least(brought.least, len(proposal.invited))
     require_named(proposal.task, brought.task)
     if proposal.is_embedded and proposal.block_millis / 1000 != BLOCK_SECONDS.get(
         proposal.federation.chain_id
@@ -181,7 +207,7 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
         options={option: value for option, value in options.items() if value},
     )
     task.check(site, settings)
-    stake = _told(task.stake(site, settings), tell)
+    stake = task.stake(site, settings)
     usual = startup_of(settings, "", None, brought.source, Links())
     startup = replace(
         usual,
@@ -192,8 +218,11 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     startup = replace(startup, client=task.changed_client(startup.site(folder, tell), config, site.client))
     record = book.record_in(folder)
     _require_open(record, signer.address)  # it may have started while the files were read
+    is_signed = _is_approved(record, signer.address, stake, brought.least)
     remember(folder, startup)
-    book.add_answer(record, _signed(signer, record, Stance.APPROVE, stake=stake, least=brought.least))
+    if not is_signed:
+        approval = _signed(signer, record, Stance.APPROVE, stake=_told(stake, tell), least=brought.least)
+        book.add_answer(record, approval)
     return book.record_in(folder)
 
 
@@ -206,7 +235,7 @@ def answer_study(home: Path, name: str, stance: Stance, reason: str = "") -> Stu
     """
     book = StudyBook(home)
     _, signer = _member_of(book.home)
-    record, me = book.named(name), signer.address
+    record, me = _named(book, name), signer.address
     _require_invited(record, me)
     if stance is Stance.APPROVE:
         raise InvalidValueError("an approval needs the site's files; call `approve_study`")
@@ -228,7 +257,7 @@ def hurry_study(home: Path, name: str) -> StudyRecord:
     """Let a study start with those who have approved so far; ConflictError: it cannot."""
     book = StudyBook(home)
     file, signer = _member_of(book.home)
-    record = book.named(name)
+    record = _named(book, name)
     if signer.address != record.proposal.author:
         raise ConflictError(f"only the member that has proposed {name!r} can start it; ask that one")
     if record.stage is not Stage.PROPOSED:
@@ -247,6 +276,44 @@ def _member_of(home: Path) -> tuple[FederationFile, Signer]:
     if signer.address not in file.addresses:
         raise NotFoundError(f"the key of {home} is no member of {file.config.name!r}, and can sign nothing")
     return file, signer
+
+
+def _named(book: StudyBook, name: str) -> StudyRecord:
+    """Return a study that was proposed; ConflictError: the name is the root study's."""
+    if book.is_taken(name) and not (book.home / STUDIES / name).exists():
+        raise ConflictError(
+            f"{name!r} runs on the consortium's own contract, so all members are in it and none answers; "
+            "`ledgerfed remove` takes a member out of the consortium"
+        )
+    return book.named(name)
+
+
+def _require_least(least: int, invited: int) -> None:
+    if not FEWEST_IN_STUDY <= least <= invited:
+        raise InvalidValueError(
+            f"--least is from {FEWEST_IN_STUDY} to the {invited} members that are invited, got {least}; "
+            "correct it, or let the proposer invite more"
+        )
+
+
+def _is_approved(record: StudyRecord, member: bytes, stake: Stake | None, least: int) -> bool:
+    """Return whether an approval stands as it would be signed now, or the study has started with it.
+
+    Raises:
+        ConflictError: it has started, and the approval does not cover this stake.
+    """
+    newest = record.newest(member)
+    if newest is None or newest.answer.stance is not Stance.APPROVE:
+        return False
+    signed = newest.answer.stake
+    if record.start is None:
+        return (signed, newest.answer.least) == (stake, least)
+    if signed is not None and stake is not None and stake.size > signed.size:
+        raise ConflictError(
+            f"{record.name!r} has started with at most {signed.size} rows of yours, and these files need the "
+            f"size {stake.size}; name those that you approved, or propose a successor"
+        )
+    return True
 
 
 def _invited(file: FederationFile, proposer: bytes, names: Sequence[str]) -> tuple[bytes, ...]:
@@ -287,9 +354,7 @@ def _require_invited(record: StudyRecord, member: bytes) -> None:
 
 def _require_open(record: StudyRecord, member: bytes) -> None:
     _require_invited(record, member)
-    if record.runs_at(member):
-        raise ConflictError(f"{record.name!r} has started, and you are in it already")
-    if record.stage is not Stage.PROPOSED:
+    if record.stage is not Stage.PROPOSED and not record.runs_at(member):
         raise ConflictError(
             f"{record.name!r} is {record.stage}, and takes no more approvals; propose a successor"
         )
