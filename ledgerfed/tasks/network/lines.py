@@ -9,6 +9,7 @@ from ledgerfed.errors import InvalidValueError
 from ledgerfed.membership.founder_file import FounderFile, setting_lines
 from ledgerfed.membership.modality_tables import spelled
 from ledgerfed.membership.own_client import OwnClient
+from ledgerfed.membership.own_port import OwnPorts
 from ledgerfed.membership.table_options import OPTIONS
 from ledgerfed.membership.vector_plan import NetworkPlan
 from ledgerfed.protocol.document import field_names
@@ -82,7 +83,7 @@ def read_client(file: FounderFile) -> OwnClient:
         raise InvalidValueError(f"{name} concerns all members; move it above [own]")
     for name in filter(file.written.__contains__, of_client):
         raise InvalidValueError(f"{name} concerns your own node; move it below [own]")
-    for name in sorted(own.keys() - {*of_client, *_OF_NODE, *OPTIONS}):
+    for name in sorted(own.keys() - {*of_client, *_OF_NODE, *field_names(OwnPorts), *OPTIONS}):
         raise InvalidValueError(f"{name} is no setting of [own]; a client's are {', '.join(_OF_CLIENT)}")
     return file.optional_client() or OwnClient()
 
