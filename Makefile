@@ -34,7 +34,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: demo check test test-all test-timm test-torch test-installed test-lowest test-newest update lint analyse
 .PHONY: dist gas bench bench-api bench-chain bench-decide bench-fit bench-links bench-series screenshots clean
-.PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds test-locks lowest-imports
+.PHONY: bench-accuracy bench-cross-validation bench-network bench-rounds bench-studies test-locks lowest-imports
 
 demo: $(VENV)/installed
 	$(BIN)/ledgerfed demo
@@ -113,6 +113,10 @@ bench-links: $(VENV)/installed-test
 # ARGS="--case four" for four members alone.
 bench-rounds: $(VENV)/installed-test $(CLIENTS)
 	@PYTHONPATH=tests $(BIN)/python benchmarks/round_times.py $(ARGS)
+
+# ARGS="--case first" for the first rounds alone.
+bench-studies: $(VENV)/installed-test
+	@PYTHONPATH=tests $(BIN)/python benchmarks/many_studies.py $(ARGS)
 
 # statsforecast takes about an hour; ARGS="--rival-series 200" gives it a sample.
 bench-series: $(VENV)/installed-test

@@ -6,7 +6,8 @@ Rules:
 - the owner's vote is enough, except to give away its own power. Else a quorum of the committee is needed;
 - an owner that names the contract as its successor renounces: the committee's nodes then vote for that;
 - a key that leaves the registry keeps no power: first the ownership goes to the member's new key, or to the
-  contract itself, whose key nobody has.
+  contract itself, whose key nobody has;
+- a study gains no member and no key.
 """
 
 from __future__ import annotations
@@ -51,6 +52,7 @@ class Admission(Record):
         return _was_registered(self.peer, view)
 
     def applied(self, file: FederationFile) -> FederationFile:
+        _require_chartered(file, self.peer.address)
         return with_newcomer(file, self.peer)
 
 
@@ -76,6 +78,7 @@ class NewKey(Record):
         return _is_empty(self.index, view) or _was_registered(self.peer, view)
 
     def applied(self, file: FederationFile) -> FederationFile:
+        _require_chartered(file, self.peer.address)
         return with_new_key(file, self.index, self.peer)
 
 
@@ -161,6 +164,7 @@ class Amendment(Record):
             raise InvalidValueError("it is for another federation")
         file.config.require_successor(self.file.config)
         require_holders(self.file)
+        _require_chartered(file, *self.file.addresses)
         return self.file
 
 
@@ -234,6 +238,15 @@ def next_step(motion: Motion, file: FederationFile, owner: bytes, successor: byt
 def _require_invitee(peer: Peer) -> None:
     if peer.address == VACANT or not is_name(peer.name):
         raise InvalidValueError(f"an invitee has a key and a name, got {peer.name!r:.100}")
+
+
+def _require_chartered(file: FederationFile, *addresses: bytes) -> None:
+    """Raise ConflictError if a study would gain a key."""
+    if file.config.charter is not None and {*addresses} - {*file.addresses, VACANT}:
+        raise ConflictError(
+            f"the study {file.config.name!r} admits only those who signed its charter and have stayed; "
+            "propose a successor with the new member"
+        )
 
 
 def _was_registered(peer: Peer, view: FederationState) -> bool:

@@ -45,7 +45,7 @@ def propose(sites, study, kind, members, least=None, invited=None, **keywords):
     settings = {
         "statistics": {"task": "statistics", "options": {"plan": str(plan)}},
         "forecast": {"target": "riders"},
-        "risk": {"task": "risk", "target": "DIED", "publish_units": True},
+        "risk": {"task": "risk", "target": "DIED", "publish_units": True, "privacy": "secure-sum"},
     }[kind]
     table = write_table(sites, study, kind, members[0])
     sites.propose(members[0], study, table, {"invited": invited, "least": least}, **settings | keywords)
@@ -85,3 +85,26 @@ def reaches(sites, study, state, members, certified=0, seconds=SECONDS):
         pause=0.5,
     )
     return found()
+
+
+def start_together(sites, kinds):
+    """Let studies of all members start in the same moment; `kinds` has each one's by its name.
+
+    The last member approves them all while its node is stopped. Returns when that node has started again.
+    """
+    *others, last = sites.names
+    for number, (study, kind) in enumerate(kinds.items()):
+        proposer = others[number % len(others)]
+        propose(sites, study, kind, (proposer, *(name for name in sites.names if name != proposer)))
+        approve(sites, study, kind, {*others} - {proposer})
+    sites.nodes[last].end()
+    for study, kind in kinds.items():
+        approve(sites, study, kind, [last])
+    sites.start(last)
+    sites.hear(last, "started")
+
+
+def await_ends(sites, kinds):
+    """Wait until each study is finished at all members; a forecast has no end, and waits for new rows."""
+    for study, kind in kinds.items():
+        reaches(sites, study, "running" if kind == "forecast" else "finished", sites.names, certified=1)
