@@ -28,6 +28,7 @@ from ledgerfed.cli.members import approve, motions, remove
 from ledgerfed.cli.models import models
 from ledgerfed.cli.output import emit, say
 from ledgerfed.cli.peers import peers
+from ledgerfed.cli.policy import policy_app
 from ledgerfed.cli.predict import model, predict
 from ledgerfed.cli.pretrained import pretrained
 from ledgerfed.cli.process import INTERRUPTED
@@ -71,6 +72,7 @@ app.add_typer(chain_app, name="chain")
 app.add_typer(key_app, name="key")
 app.add_typer(config_app, name="config")
 app.add_typer(owner_app, name="owner")
+app.add_typer(policy_app, name="policy")
 app.add_typer(terms_app, name="terms")
 app.add_typer(statement_app, name="statement")
 for command in (

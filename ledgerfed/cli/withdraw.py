@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import asdict
+from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -23,6 +24,9 @@ def withdraw(
         typer.Argument(metavar="[ID]...", help="Patients or machines; default: list the withdrawals."),
     ] = None,
     directory: options.NodeDirectory = options.DEFAULT_NODE,
+    study: Annotated[
+        str | None, typer.Option(metavar="NAME", help="Only this study of a consortium; default: all.")
+    ] = None,
     wait: Annotated[
         float, typer.Option(min=0, help="Seconds to wait for the first model without them, if the node runs.")
     ] = WAIT_SECONDS,
@@ -32,17 +36,62 @@ def withdraw(
 
     It is kept out of the training and predictions of a risk federation, and its cached encodings are
     erased. Your files are not changed. The answer names the first model without it, and what remains in the
-    history; the same command gives its state later.
+    history; the same command gives its state later. In a consortium it says of each study whether the
+    withdrawal has reached it.
 
     Example: ledgerfed withdraw P023
     """
+    from ledgerfed.tasks.site_withdrawal import has_studies
+
+    tell = TerminalReporter(as_json=as_json)
+    if study is not None:
+        from ledgerfed.runtime.studies.choosing import named_directory
+
+        directory = named_directory(directory, study)
+    if not has_studies(directory):  # also a study's folder; the root study's record is the site's
+        _in_one(directory, ids, wait, tell, as_json=as_json)
+    elif ids:
+        _in_all(directory, ids, wait, tell, as_json=as_json)
+    else:
+        _list_all(directory, as_json=as_json)
+
+
+def _in_one(home: Path, ids: list[str] | None, wait: float, tell: TerminalReporter, *, as_json: bool) -> None:
     from ledgerfed.tasks.any_risk import open_any_risk
 
-    require_withdrawals(directory)
-    member = open_any_risk(directory, TerminalReporter(as_json=as_json))
+    require_withdrawals(home)
+    member = open_any_risk(home, tell)
     found = member.withdraw(*ids, wait=wait) if ids else member.withdrawals()
     lines = [line for one in found for line in _lines(one)] or ["nobody has been withdrawn"]
     emit({"withdrawals": [*map(asdict, found)]}, as_json=as_json, lines=lines)
+
+
+def _in_all(home: Path, ids: list[str], wait: float, tell: TerminalReporter, *, as_json: bool) -> None:
+    from ledgerfed.tasks.site_withdrawal import Reach, withdraw_everywhere
+
+    found = withdraw_everywhere(home, ids, wait=wait, tell=tell)
+    emit(found.document(), as_json=as_json, lines=found.lines())
+    if any(one.reach is Reach.FAILED for one in found.studies):
+        raise typer.Exit(1)
+
+
+def _list_all(home: Path, *, as_json: bool) -> None:
+    from ledgerfed.runtime.storage.withdrawal_record import read_record
+    from ledgerfed.tasks.any_risk import open_any_risk
+    from ledgerfed.tasks.site_withdrawal import risk_folders
+
+    found = [
+        (name, one)
+        for name, folder in risk_folders(home).items()
+        for one in open_any_risk(folder).withdrawals()
+    ]
+    count = len(read_record(home).entries)
+    lines = [
+        f"withdrawn at this site as a whole: {count}; `ledgerfed withdraw ID` says which studies have one"
+    ]
+    lines += (f"{name}: {line}" for name, one in found for line in _lines(one))
+    document = {"withdrawals": [asdict(one) | {"study": name} for name, one in found], "site_wide": count}
+    emit(document, as_json=as_json, lines=lines)
 
 
 def _lines(one: Withdrawal) -> Iterator[str]:

@@ -20,12 +20,15 @@ from ledgerfed.protocol.update import Exchange
 class Disclosure:
     """`terms` returns the scheme's fields of `MemberTerms`, and `when_open` sentences on an open update.
 
-    `cases` is what `min_cases` counts under secure sums.
+    `cases` is what `min_cases` counts under secure sums. `holds` returns what leaves a member in any privacy
+    mode, and `cohort` the least number of patients, rows or series that the rules put behind it.
     """
 
     terms: Callable[[FederationConfig], Mapping[str, int]]
     when_open: Callable[[FederationConfig], Iterable[str]] = lambda _: ()
     cases: str = "rows"
+    holds: Callable[[FederationConfig], Iterable[str]] = lambda _: ()
+    cohort: Callable[[FederationConfig], int] = lambda _: 1
 
 
 def _least_series(config: FederationConfig) -> dict[str, int]:
@@ -72,10 +75,92 @@ def _about_answers(config: FederationConfig) -> Iterator[str]:
     )
 
 
+def _of_series(config: FederationConfig) -> Iterator[str]:
+    yield (
+        "no row and no name of a series, but the sums of products of the model's columns and of the target, "
+        f"over {config.min_series} or more series (min_series)"
+    )
+    if config.privacy is None:
+        yield "if this site is on the committee, a score of each update, computed on its own rows"
+    if config.min_series == 1:
+        where = "from its successive updates" if config.privacy is None else "in part even from a small sum"
+        yield f"a site with one series has no cover: its newest values can be read {where}"
+
+
+def _of_cases(config: FederationConfig) -> Iterator[str]:
+    privacy, basis, nothing = config.privacy, read_risk_basis(config.basis), "no row and no id, but"
+    if privacy is None:
+        yield (
+            f"{nothing} the sums of each feature over the cases with and without an event, "
+            "the cross-products of all features, the numbers of events and cases, and the accuracy here"
+        )
+        yield (
+            f"behind an update stand {basis.min_events} or more events and as many non-events (min_events), "
+            f"each from {basis.min_units} or more patients (min_units)"
+        )
+        yield "whoever has a patient's record can tell whether it is behind an update, and read its outcome"
+        return
+    if privacy.noise is not None:
+        yield f"{nothing} shares of the sum of the patients' clipped features or gradients, with noise"
+        return
+    what = "clipped gradients" if config.has_descent else "gradients and information matrix"
+    yield f"{nothing} shares of the patients' summed {what}; the sums also show the number of events"
+    if privacy.shared_units:
+        yield (
+            f"once, shares of each feature's count, sum and sum of squares over {privacy.min_cases} "
+            "patients, which give the model its units"
+        )
+
+
+def _least_patients(config: FederationConfig) -> int:
+    return read_risk_basis(config.basis).min_units if config.privacy is None else config.privacy.min_cases
+
+
+def _of_vectors(config: FederationConfig) -> Iterator[str]:
+    is_distilled = read_network_basis(config.basis).public is not None
+    what = "predictions on the public data set" if is_distilled else "change of the model's values"
+    yield f"no example, but this site's {what}, and its number of examples"
+    yield "if this site is on the committee, a score of each update, computed on its own data"
+
+
+def _of_answers(config: FederationConfig) -> Iterator[str]:
+    plan, shares = config.plan, "" if config.privacy is None else "shares of "
+    if not isinstance(plan, AnalysisPlan):
+        yield f"{shares}the counts and sums that the plan asks for; the totals are exact"
+        return
+    if plan.describe:
+        yield f"for Table 1, {shares}counts by group, level and bin, and each column's sum and sum of squares"
+    if plan.curves:
+        yield f"for curves, {shares}the events and the censored by group and time bin"
+    if plan.regressions:
+        yield (
+            f"for a model, {shares}sums of products of its terms and outcome, gradients and information "
+            "matrices; and in the open, a bound on this site's pull on the fit"
+        )
+    yield "no row and no id is sent. Totals are exact, so the difference of two can show single patients"
+    if plan.min_cell > 1:
+        yield (
+            f"cells of fewer than {plan.min_cell} rows at all sites together are merged (min_cell); counts "
+            "of missing values and of the censored are opened however small"
+        )
+    else:
+        yield "cells are not merged, so a total can stand for a single row (min_cell)"
+
+
+def _least_in_cell(config: FederationConfig) -> int:
+    plan = config.plan
+    return max(1, plan.min_cell) if isinstance(plan, AnalysisPlan) and config.privacy is not None else 1
+
+
+_OF_SERIES: Final = Disclosure(terms=_least_series, holds=_of_series, cohort=lambda config: config.min_series)
 DISCLOSURES: Final[Mapping[Exchange, Disclosure]] = {
-    Exchange.INFORMATION: Disclosure(terms=_least_series),
-    Exchange.PREDICTIONS: Disclosure(terms=_least_series),
-    Exchange.NEWTON: Disclosure(terms=_least_events, cases="patients or machines"),
-    Exchange.VECTOR: Disclosure(terms=_gossip, when_open=_about_vectors),
-    Exchange.SUM: Disclosure(terms=_least_cells, when_open=_about_answers),
+    Exchange.INFORMATION: _OF_SERIES,
+    Exchange.PREDICTIONS: _OF_SERIES,
+    Exchange.NEWTON: Disclosure(
+        terms=_least_events, cases="patients or machines", holds=_of_cases, cohort=_least_patients
+    ),
+    Exchange.VECTOR: Disclosure(terms=_gossip, when_open=_about_vectors, holds=_of_vectors),
+    Exchange.SUM: Disclosure(
+        terms=_least_cells, when_open=_about_answers, holds=_of_answers, cohort=_least_in_cell
+    ),
 }

@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from ledgerfed.errors import ConfigurationError, NotFoundError
+from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings_words import in_words
 from ledgerfed.membership.task import TaskSettings, load_task, task_of_federation
@@ -118,6 +119,25 @@ class Task(TaskSettings):
         """Return what a founding member states of itself under the scheme `sum`; None under any other."""
         del site, settings
         return None
+
+    def data_use(self, config: FederationConfig) -> DataUse:
+        """Return what the task reads at a site, what it computes and how often, for `study show`."""
+        return DataUse(
+            reads=(Read(f"whatever the plug-in {config.task_name!r} reads; it does not say what"),)
+        )
+
+    def patients(self, site: Site, config: FederationConfig) -> Patients:
+        """Return who stands behind a member's data, so that its studies can be compared.
+
+        For one table with a row for each patient, return `table_patients(site.source)`.
+        """
+        del site
+        return Patients(known_by=KnownBy.NOTHING, how=f"the task {config.task_name!r} does not list them")
+
+    def has_fixed_rows(self, site: Site) -> bool:
+        """Return whether later changes of the member's files no longer reach the task."""
+        del site
+        return False
 
     def check_again(self, site: Site, config: FederationConfig) -> None:
         """Hold the modalities and options that a partner names for a later start against its federation."""

@@ -1,5 +1,6 @@
 """The public names that a task in another package is written against (docs/architecture.md)."""
 
+from ledgerfed.membership.data_use import DataUse, Patients, Read
 from ledgerfed.membership.founder_file import Founder
 from ledgerfed.membership.settings import Settings
 from ledgerfed.membership.sum_plan import SumSettings
@@ -13,20 +14,24 @@ from ledgerfed.tasks.network.founding import Genesis
 from ledgerfed.tasks.network.own_learners import Learners
 from ledgerfed.tasks.network.settings import NetworkDecisions as VectorSettings
 from ledgerfed.tasks.network.vector_task import VectorTask
+from ledgerfed.tasks.table_patients import table_patients
 from ledgerfed.training.answers import Answers
 
 __all__ = [
     "Answers",
     "Ask",
+    "DataUse",
     "Evaluated",
     "FixedPlan",
     "Founder",
     "Genesis",
     "Learner",
     "Learners",
+    "Patients",
     "Progress",
     "Proposal",
     "Quantity",
+    "Read",
     "Recorder",
     "Request",
     "Seat",
@@ -38,5 +43,6 @@ __all__ = [
     "Trained",
     "VectorSettings",
     "VectorTask",
+    "table_patients",
     "totals_of",
 ]

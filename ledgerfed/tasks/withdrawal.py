@@ -5,13 +5,15 @@ Internal: it may change in any release.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from pathlib import Path
 from typing import Final
 
-from ledgerfed.errors import ConfigurationError
+from ledgerfed.errors import ConfigurationError, InvalidValueError
 from ledgerfed.protocol.task import FORECAST, NETWORK, RISK, STATISTICS
+from ledgerfed.store.study_folders import consortium_home, study_folders
 from ledgerfed.tasks.products import product_in
 
 WAIT_SECONDS: Final = 300.0
@@ -64,9 +66,35 @@ def require_withdrawals(home: Path) -> None:
     product = product_in(home)
     if product is None or product == RISK:
         return
+    raise ConfigurationError(f"nobody can be withdrawn from the federation of {home}: {remedy_of(product)}")
+
+
+def remedy_of(product: str) -> str:
+    """Return how a patient is taken out of a federation that predicts no risks, and what stays."""
     of_others = f"its task {product!r} has no withdrawals; remove the rows from your table"
-    remedy = _REMEDIES.get(product, f"{of_others}. What was sent of them stays in the history")
-    raise ConfigurationError(f"nobody can be withdrawn from the federation of {home}: {remedy}")
+    return _REMEDIES.get(product, f"{of_others}. What was sent of them stays in the history")
+
+
+def units_of(ids: Sequence[str | int]) -> list[str]:
+    """Return each id once, as a text; InvalidValueError: there is none, or one is no id."""
+    from ledgerfed.modalities.labels import label
+    from ledgerfed.modalities.same_ids import plain
+
+    if not ids or not all(isinstance(one, str | int) or hasattr(one, "item") for one in ids):
+        raise InvalidValueError(f"name each patient or machine by its id, such as 'P023'; got {ids!r:.80}")
+    return [*{plain(unit): unit for unit in map(label, ids)}.values()]
+
+
+def with_other_studies(directory: Path, withdrawal: Withdrawal) -> Withdrawal:
+    """Return a withdrawal from one study, with a note on the site's others that have the id, or may."""
+    if withdrawal.id is None or not study_folders(consortium_home(directory)):
+        return withdrawal
+    from ledgerfed.runtime.studies.overlap import recorded_ids, site_studies
+
+    others = (one for one in site_studies(directory) if not (one.folder and one.folder.samefile(directory)))
+    names = ", ".join(one.name for one in others if any(recorded_ids(one, [withdrawal.id])))
+    note = f"it is, or may be, also in: {names}; the command withdraw without --study covers all studies"
+    return replace(withdrawal, notes=(*withdrawal.notes, note)) if names else withdrawal
 
 
 class WithoutWithdrawals:

@@ -3,6 +3,8 @@
 Rules:
 - it has keyed hashes of the ids, and the key. Only the directory's owner reads it, and it is in backups;
 - an entry is never changed or removed;
+- a consortium's record holds for all its studies, also later ones. A study has a record of its own only once
+  somebody is withdrawn from it alone, and that begins as a copy;
 - a record that cannot be read is an error, so that nobody is trained on by mistake.
 """
 
@@ -11,6 +13,7 @@ from __future__ import annotations
 import json
 import secrets
 from collections.abc import Collection, Mapping
+from contextlib import suppress
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -20,6 +23,7 @@ from ledgerfed.errors import ConfigurationError, NewerVersionError
 from ledgerfed.files import write_whole
 from ledgerfed.modalities.withdrawn import Withdrawn, short_hash
 from ledgerfed.store.lock import locked
+from ledgerfed.store.study_folders import consortium_home, is_study, study_folders
 
 FILE, LOCK = "withdrawals.json", "withdrawals.lock"
 VERSION: Final = 1
@@ -66,7 +70,7 @@ def read_record(home: Path) -> Record:
         if not record.salt or any(len(bytes.fromhex(entry.mark)) != 16 for entry in record.entries):
             raise ValueError("a hash is cut short")
     except (FileNotFoundError, NotADirectoryError):
-        return Record(b"")
+        return read_record(consortium_home(home)) if is_study(home) else Record(b"")
     except (OSError, ValueError, TypeError, KeyError) as error:
         raise ConfigurationError(
             f"{home / FILE} cannot be read ({error}); take it from a backup, or move it away and run "
@@ -77,13 +81,21 @@ def read_record(home: Path) -> Record:
 
 def add_to_record(home: Path, units: Mapping[str, Collection[str]]) -> Record:
     """Write down ids, each with its spellings in the member's files; return the whole record."""
-    with locked(home / LOCK):
-        record = read_record(home)
-        record = Record(record.salt or secrets.token_bytes(32), record.entries)
-        for unit, spellings in units.items():
-            if (entry := record.entry(unit, spellings)) not in record.entries:
-                record = Record(record.salt, (*record.entries, entry))
-        entries = [*map(asdict, record.entries)]
-        document = {"version": VERSION, "salt": record.salt.hex(), "withdrawals": entries}
-        write_whole(home / FILE, json.dumps(document, indent=1).encode(), private=True)
+    with locked(consortium_home(home) / LOCK):
+        record = _added(home, units)
+        for folder in (folder for folder in study_folders(home) if (folder / FILE).exists()):
+            with suppress(ConfigurationError):  # that study uses nobody until its record is mended
+                _added(folder, units)
+    return record
+
+
+def _added(home: Path, units: Mapping[str, Collection[str]]) -> Record:
+    record = read_record(home)
+    record = Record(record.salt or secrets.token_bytes(32), record.entries)
+    for unit, spellings in units.items():
+        if (entry := record.entry(unit, spellings)) not in record.entries:
+            record = Record(record.salt, (*record.entries, entry))
+    entries = [*map(asdict, record.entries)]
+    document = {"version": VERSION, "salt": record.salt.hex(), "withdrawals": entries}
+    write_whole(home / FILE, json.dumps(document, indent=1).encode(), private=True)
     return record

@@ -13,6 +13,7 @@ from ledgerfed.exchange import Basis
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.forecasting.plugins import model_files
 from ledgerfed.forecasting.training.reading import read_rows, usable
+from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.membership.own_client import OwnClient
@@ -27,7 +28,7 @@ from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.runtime.task import Recorder, Seat, Task
 from ledgerfed.tables.profile import require_magnitude
-from ledgerfed.tasks.forecast import init, node, successor
+from ledgerfed.tasks.forecast import data_use, init, node, successor
 from ledgerfed.tasks.forecast.files import describe_forecasts, forecast_files, set_forecasts_aside
 from ledgerfed.tasks.forecast.founding import told_founder, with_encodings
 from ledgerfed.tasks.forecast.lines import forecast_lines, read_decisions
@@ -106,6 +107,12 @@ class Forecasting(Task):
                 require_magnitude(rows, settings.magnitude)
             except InvalidValueError as error:
                 raise InvalidValueError(f"{error} with --other-size") from error
+
+    def data_use(self, config: FederationConfig) -> DataUse:
+        return data_use.data_use(config)
+
+    def patients(self, site: Site, config: FederationConfig) -> Patients:
+        return data_use.patients(site, Basis.from_bytes(config.basis))
 
     def check_again(self, site: Site, config: FederationConfig) -> None:
         require_family(site.options.get("family", "auto"))

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.own_client import OwnClient
 from ledgerfed.membership.settings import Settings
@@ -87,6 +88,16 @@ class NetworkTraining(VectorTask):
                 "tables"
             )
         return site
+
+    def data_use(self, config: FederationConfig) -> DataUse:
+        own = Read(
+            "whatever this site's own client reads; the site chooses that code, and ledgerfed sees no data"
+        )
+        return replace(super().data_use(config), reads=(own,))
+
+    def patients(self, site: Site, config: FederationConfig) -> Patients:
+        del site, config
+        return Patients(known_by=KnownBy.NOTHING, how="a network's client reads its data by itself")
 
     def check_again(self, site: Site, config: FederationConfig) -> None:
         del config

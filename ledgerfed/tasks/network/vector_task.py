@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import ClassVar
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.membership.data_use import DataUse
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines, setting_lines
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.settings import Settings
@@ -58,6 +59,11 @@ class VectorTask(Task):
             )
         chosen = super().read(file)
         return replace(chosen, decisions=replace(chosen.decisions, **rounds))
+
+    def data_use(self, config: FederationConfig) -> DataUse:
+        often = "an update in every round; rounds follow each other until the study is closed"
+        model = model_in_words(read_network_basis(config.basis))
+        return replace(super().data_use(config), results=(model,), how_often=(often,))
 
     def known_keys(self) -> tuple[str, ...]:
         return (*field_names(self.settings), *field_names(NetworkPlan))

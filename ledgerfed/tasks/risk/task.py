@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError
+from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import require_among, resolved_places
 from ledgerfed.membership.own_client import OwnClient
@@ -24,7 +25,7 @@ from ledgerfed.runtime.site import Site
 from ledgerfed.runtime.storage.directory import founded
 from ledgerfed.runtime.storage.encoding_work import work_in
 from ledgerfed.runtime.task import Recorder, Seat, Task
-from ledgerfed.tasks.risk import init, node, successor
+from ledgerfed.tasks.risk import data_use, init, node, successor
 from ledgerfed.tasks.risk.cohort_files import own_cohort, told_files
 from ledgerfed.tasks.risk.defaults import fewest_steps
 from ledgerfed.tasks.risk.founding import decisions_of, outcomes_source, settled_basis, shown_basis
@@ -118,6 +119,12 @@ class RiskPrediction(Task):
         require_among(site.modalities, basis.modalities)
         places, hidden = resolved_places(site.modalities), settings.privacy is not None
         told_files(site.home, source, places, basis, site.tell, hidden=hidden)
+
+    def data_use(self, config: FederationConfig) -> DataUse:
+        return data_use.data_use(config)
+
+    def patients(self, site: Site, config: FederationConfig) -> Patients:
+        return data_use.patients(site, read_risk_basis(config.basis))
 
     def check_again(self, site: Site, config: FederationConfig) -> None:
         refuse_family(site)

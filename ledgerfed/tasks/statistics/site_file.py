@@ -14,6 +14,7 @@ from typing import Final
 
 from ledgerfed.files import read_toml
 from ledgerfed.modalities.column_settings import ColumnSettings, column_settings, with_settings
+from ledgerfed.modalities.patient_table import ID_HEADINGS
 from ledgerfed.modalities.source import find_name, open_source, source_of
 from ledgerfed.protocol.analysis_plan import AnalysisPlan
 from ledgerfed.tables.read import read_table, settings_beside
@@ -47,6 +48,11 @@ def read_rows(source: Source, plan: AnalysisPlan) -> Rows:
     rows = rows_of(opened.frame, plan, place=opened.origin, doubts=opened.doubts)
     notes = (note for note in opened.notes if note not in unused_notes)
     return replace(rows, notes=(*unused, *notes, *_summaries(table), *rows.notes))
+
+
+def id_headings(source: Source) -> list[str]:
+    """Return the columns that the settings beside a table give a usual name of ids, such as `unique_id`."""
+    return [own for own, one in _settings(source)[0].items() if one.name in ID_HEADINGS]
 
 
 def _summaries(table: Table) -> Iterator[str]:

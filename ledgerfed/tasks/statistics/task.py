@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from ledgerfed.errors import ConfigurationError, InvalidValueError
+from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import (
     Chosen,
     Founder,
@@ -30,6 +31,7 @@ from ledgerfed.runtime.summing import SummingTask
 from ledgerfed.runtime.task import refuse_options
 from ledgerfed.tasks.statistics import init
 from ledgerfed.tasks.statistics.answers import SiteAnswers
+from ledgerfed.tasks.statistics.data_use import data_use
 from ledgerfed.tasks.statistics.member import StatisticsMember
 from ledgerfed.tasks.statistics.own_rows import (
     FOLDER,
@@ -47,6 +49,8 @@ from ledgerfed.tasks.statistics.settings import (
     plan_in_words,
     variable_in_words,
 )
+from ledgerfed.tasks.statistics.site_file import id_headings
+from ledgerfed.tasks.table_patients import table_patients
 
 _OWN_OPTIONS: Final = """\
 # options = {size = 1000, allow_restart = true}  # a public bound on your rows; a restart if you leave
@@ -137,6 +141,16 @@ class MultiCentreStatistics(SummingTask):
         if site.source.place:  # a later member brings no rows
             rows = table_rows(site, plan)
             site.tell("table", f"your table fits the plan; it has {len(rows)} rows")
+
+    def data_use(self, config: FederationConfig) -> DataUse:
+        return data_use(read_plan(config.basis))
+
+    def patients(self, site: Site, config: FederationConfig) -> Patients:
+        del config
+        return table_patients(site.source, id_headings(site.source))
+
+    def has_fixed_rows(self, site: Site) -> bool:
+        return (site.home / SNAPSHOT).exists()
 
     def check_again(self, site: Site, config: FederationConfig) -> None:
         super().check_again(site, config)

@@ -14,6 +14,7 @@ from typing import Final
 from ledgerfed.errors import ConfigurationError
 from ledgerfed.forecasting.named_fit import require_family
 from ledgerfed.forecasting.plugins import model_files
+from ledgerfed.membership.data_use import DataUse, Patients
 from ledgerfed.membership.founder_file import Chosen, Founder, FounderFile, Lines
 from ledgerfed.membership.modality_tables import resolved_places
 from ledgerfed.membership.own_client import OwnClient
@@ -45,6 +46,7 @@ from ledgerfed.tasks.risk.founding import about_units
 from ledgerfed.tasks.risk.member import require_risk_node
 from ledgerfed.tasks.risk.settings import RiskPlan
 from ledgerfed.tasks.risk.task import refuse_family
+from ledgerfed.tasks.transformer import data_use
 from ledgerfed.tasks.transformer.founding import file_lines, read_file, transformer_founder, used_places
 from ledgerfed.tasks.transformer.inputs import inputs_for
 from ledgerfed.tasks.transformer.risk_member import TransformerRiskMember
@@ -134,6 +136,12 @@ class TransformerTraining(NetworkTraining):
             modalities=resolved_places(site.modalities),
             options={"family": "auto", **site.options, **settings.startup_options()},
         )
+
+    def data_use(self, config: FederationConfig) -> DataUse:
+        return data_use.data_use(config, super().data_use(config))
+
+    def patients(self, site: Site, config: FederationConfig) -> Patients:
+        return data_use.patients(site, config)
 
     def check_again(self, site: Site, config: FederationConfig) -> None:
         if product_of(config) == RISK:

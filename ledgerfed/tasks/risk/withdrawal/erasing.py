@@ -19,7 +19,7 @@ from typing import Final
 from ledgerfed.errors import ConfigurationError, InvalidValueError, NotFoundError, without_secrets
 from ledgerfed.modalities.cache import erase_all_but
 from ledgerfed.modalities.encoder import ModalityTable, Texts
-from ledgerfed.modalities.labels import counted, label, labels, listed
+from ledgerfed.modalities.labels import counted, labels, listed
 from ledgerfed.modalities.read import read_modality
 from ledgerfed.modalities.same_ids import plain, spellings
 from ledgerfed.modalities.source import open_source
@@ -32,7 +32,7 @@ from ledgerfed.runtime.storage.directory import ENCODINGS
 from ledgerfed.runtime.storage.withdrawal_record import Entry, add_to_record, read_record
 from ledgerfed.tasks.risk.cohort_files import risk_data
 from ledgerfed.tasks.risk.withdrawal.history import History, RiskNode
-from ledgerfed.tasks.withdrawal import State, Withdrawal
+from ledgerfed.tasks.withdrawal import State, Withdrawal, units_of
 
 LOOK_SECONDS: Final = 1.0
 
@@ -42,16 +42,12 @@ def withdraw(member: RiskNode, ids: Sequence[str | int], wait: float) -> tuple[W
     home = member.directory
     files = _Files.of(member)
     record = read_record(home)
-    if not ids or not all(isinstance(one, str | int) or hasattr(one, "item") for one in ids):
-        raise InvalidValueError(f"name each patient or machine by its id, such as 'P023'; got {ids!r:.80}")
-    units = {plain(unit): unit for unit in map(label, ids)}.values()
-    spelt = {unit: files.spellings(unit) for unit in units}
-    history = History(member, record.withdrawn)
+    units = units_of(ids)
+    known = _known(member, files, units)
     for unit in units:
-        entry = record.entry(unit)
-        if not (spelt[unit] or entry in record.entries or history.has_sent(entry)):
+        if unit not in known and record.entry(unit) not in record.entries:
             raise NotFoundError(files.unknown(unit))
-    record = add_to_record(home, spelt)
+    record = add_to_record(home, {unit: files.spellings(unit) for unit in units})
     entries = [record.entry(unit) for unit in units]
     erased = files.erase_encodings(record.withdrawn)
     found = _awaited(member, record.withdrawn, entries, wait)
@@ -65,6 +61,17 @@ def withdraw(member: RiskNode, ids: Sequence[str | int], wait: float) -> tuple[W
         replace(files.about(unit, one), notes=(*one.notes, *files.notes(unit), *done))
         for unit, one in zip(units, found, strict=True)
     )
+
+
+def known_units(member: RiskNode, units: Sequence[str]) -> dict[str, tuple[str, ...]]:
+    """Return the ids that the member's files or its journal have, each with its spellings in the files."""
+    return _known(member, _Files.of(member), units)
+
+
+def _known(member: RiskNode, files: _Files, units: Sequence[str]) -> dict[str, tuple[str, ...]]:
+    record = read_record(member.directory)
+    history, spelt = History(member, record.withdrawn), {unit: files.spellings(unit) for unit in units}
+    return {unit: names for unit, names in spelt.items() if names or history.has_sent(record.entry(unit))}
 
 
 def withdrawals(member: RiskNode) -> tuple[Withdrawal, ...]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ledgerfed.tasks.withdrawal import WAIT_SECONDS, Withdrawal
+from ledgerfed.tasks.withdrawal import WAIT_SECONDS, Withdrawal, with_other_studies
 
 if TYPE_CHECKING:
     from ledgerfed.tasks.risk.withdrawal.history import RiskNode
@@ -17,14 +17,15 @@ class Withdrawing:
         """Keep patients or machines out of training and predictions, and erase their cached encodings.
 
         The member's files are not changed. While its node runs, this waits so many seconds at most for the
-        first model without them. A second call with an id gives its state.
+        first model without them. A second call with an id gives its state. In a consortium, its notes name
+        the site's other studies that may have the id.
         Raises:
             NotFoundError: no file has an id, and no update had it; nobody is withdrawn then.
             ConfigurationError: the member's table has no ids, or the record of withdrawals is damaged.
         """
         from ledgerfed.tasks.risk.withdrawal.erasing import withdraw
 
-        return withdraw(self, ids, wait)
+        return tuple(with_other_studies(self.directory, one) for one in withdraw(self, ids, wait))
 
     def withdrawals(self: RiskNode) -> tuple[Withdrawal, ...]:
         """Return all withdrawals with their present states, oldest first."""

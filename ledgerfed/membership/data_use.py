@@ -1,0 +1,87 @@
+"""What a task says of a member's data: which parts it reads, and which patients stand behind them.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Final
+
+from ledgerfed.protocol.encoding import Encoding
+
+_NAMING: Final = ("variables", "attributes", "codes", "channels")
+"""The settings in which the built-in encoders list what they read."""
+_HOLDS: Final = {
+    "image": "images",
+    "bands": "recordings",
+    "events": "coded events",
+    **dict.fromkeys(("static", "columns"), "attributes"),
+    **dict.fromkeys(("window", "autoregression"), "measurements with their times"),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Read:
+    """A `source` at a site, in words, and the `columns`, codes or channels of it that a study names."""
+
+    source: str
+    columns: tuple[str, ...] = ()
+
+    def __str__(self) -> str:
+        return f"{self.source}: {', '.join(self.columns)}" if self.columns else self.source
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DataUse:
+    """What a task `reads` at a site, the `results` that it makes of that, and `how_often` it sends."""
+
+    reads: tuple[Read, ...]
+    results: tuple[str, ...] = ()
+    how_often: tuple[str, ...] = ()
+
+
+class KnownBy(StrEnum):
+    """What tells a site's patients apart."""
+
+    IDS = "ids"
+    SERIES = "series"
+    ROWS = "rows"
+    NOTHING = "nothing"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Patients:
+    """The `names` of a site's patients, machines or series: ids, or digests of rows that have none.
+
+    `how` says in words what they are known by, or why by nothing.
+    """
+
+    known_by: KnownBy
+    how: str
+    names: frozenset[str] = frozenset()
+
+    @property
+    def count(self) -> int | None:
+        """Their number; None if they cannot be counted."""
+        return None if self.known_by is KnownBy.NOTHING else len(self.names)
+
+
+def modality_reads(encodings: Iterable[Encoding]) -> tuple[Read, ...]:
+    """Return what each of these modalities is read for; no encoder is loaded."""
+    return tuple(Read(_source(one), named_in(one)) for one in encodings)
+
+
+def named_in(encoding: Encoding) -> tuple[str, ...]:
+    """Return the columns, codes and channels that the settings of a modality name."""
+    lists = (encoding.settings.get(key) for key in _NAMING)
+    named = [str(name) for names in lists if isinstance(names, list) for name in names]
+    age = ["the date of birth, for the age"] if encoding.settings.get("age") else []
+    return tuple(dict.fromkeys([*named, *age]))
+
+
+def _source(encoding: Encoding) -> str:
+    holds = _HOLDS.get(encoding.encoder, f"whatever the plug-in encoder {encoding.encoder!r} reads")
+    return f"the modality {encoding.name!r}, if the site gives it ({holds})"

@@ -1,0 +1,90 @@
+"""The few facts of a study that a site's limits are about. No plug-in is loaded to learn them."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import Final
+
+from ledgerfed.errors import InvalidValueError, LedgerFedError
+from ledgerfed.membership.disclosure import DISCLOSURES
+from ledgerfed.membership.secure_settings import SecureSettings
+from ledgerfed.membership.studies.genesis import planned_configuration
+from ledgerfed.protocol.canonical import parse_canonical
+from ledgerfed.protocol.charter import StudyProposal
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.document import Record
+from ledgerfed.protocol.privacy import OPEN, SECURE_SUM
+from ledgerfed.protocol.risk_basis import require_decimal
+from ledgerfed.protocol.task import BUILT_IN
+
+EPSILON: Final = "epsilon"
+LEVELS: Final = {
+    OPEN: "open updates",
+    SECURE_SUM: "secure sums without noise",
+    EPSILON: "secure sums with noise",
+}
+"""The privacy modes in words, from the one that hides least."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Outline(Record):
+    """A study's `task` and its `privacy`, one of LEVELS; `epsilon` and `delta` are decimal texts.
+
+    `cohort` is the least number of patients, rows or series that its rules put behind what is disclosed.
+    Whatever is not known without the task's code is None.
+    """
+
+    task: str
+    privacy: str | None = None
+    epsilon: str | None = None
+    delta: str | None = None
+    cohort: int | None = None
+
+    def __post_init__(self) -> None:
+        Record.__post_init__(self)
+        if self.privacy not in (None, *LEVELS) or (self.privacy == EPSILON) != (self.epsilon is not None):
+            raise InvalidValueError(f"privacy {self.privacy!r:.80} does not go with epsilon {self.epsilon!r}")
+        for name in ("epsilon", "delta"):
+            if (text := getattr(self, name)) is not None and Decimal(require_decimal(name, text)) <= 0:
+                raise InvalidValueError(f"{name} is above zero, got {text}")
+
+    @classmethod
+    def of(cls, config: FederationConfig) -> Outline:
+        """Return the outline of a configuration."""
+        task, cohort = config.task_name, DISCLOSURES[config.exchange].cohort(config)
+        if config.privacy is None or (noise := config.privacy.noise) is None:
+            return cls(task=task, privacy=OPEN if config.privacy is None else SECURE_SUM, cohort=cohort)
+        return cls(task=task, privacy=EPSILON, epsilon=noise.epsilon, delta=noise.delta, cohort=cohort)
+
+    @classmethod
+    def proposed(cls, proposal: StudyProposal) -> Outline:
+        """Return what is known of a proposal; for a plug-in, only what its settings state."""
+        if proposal.task in BUILT_IN:
+            with suppress(LedgerFedError):  # `show` and `approve` say what is wrong with the settings
+                return cls.of(planned_configuration(proposal))
+        with suppress(InvalidValueError):
+            return cls._stated(proposal)
+        return cls(task=proposal.task)
+
+    @classmethod
+    def _stated(cls, proposal: StudyProposal) -> Outline:
+        document = parse_canonical(proposal.settings.encode("utf-8", "replace"))
+        if not isinstance(document, dict):
+            return cls(task=proposal.task)
+        if document.get("privacy") is None:
+            return cls(task=proposal.task, privacy=OPEN)
+        wanted = SecureSettings.from_document(document["privacy"])
+        privacy = SECURE_SUM if wanted.epsilon is None else EPSILON
+        return cls(task=proposal.task, privacy=privacy, epsilon=wanted.epsilon, delta=wanted.delta)
+
+    @property
+    def mode(self) -> str:
+        """The privacy mode in words."""
+        return "an unknown privacy mode" if self.privacy is None else LEVELS[self.privacy]
+
+
+def decimal_text(number: Decimal) -> str:
+    """Return an epsilon or a delta as people write it, such as 0.5, 20 or 2e-06."""
+    return f"{float(number):.12g}"

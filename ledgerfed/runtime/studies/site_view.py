@@ -1,0 +1,214 @@
+"""Holds a study and the data that a site would bring against the site's policy and its other studies.
+
+Rules:
+- `admitted` is the only way to an approval. The patients are in the record before it is signed;
+- approvals take turns, so two cannot both use the last of a budget;
+- all of it has the site's own counts, and stays at the site.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Final
+
+from ledgerfed.errors import ConfigurationError, ConflictError, LedgerFedError
+from ledgerfed.membership.data_use import KnownBy, Patients
+from ledgerfed.membership.modality_tables import resolved_places
+from ledgerfed.membership.studies.book import StudyBook
+from ledgerfed.membership.studies.genesis import planned_configuration, settings_of
+from ledgerfed.membership.studies.outline import Outline
+from ledgerfed.membership.studies.policy import Policy, policy_path, read_policy
+from ledgerfed.membership.studies.record import StudyRecord
+from ledgerfed.protocol.charter import StudyProposal
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.runtime.progress import Reporter
+from ledgerfed.runtime.site import Site
+from ledgerfed.runtime.storage import member_record, withdrawal_record
+from ledgerfed.runtime.storage.directory import founded, remembered, require_founded
+from ledgerfed.runtime.storage.patient_record import record_path, record_patients
+from ledgerfed.runtime.studies.disclosing import may_load
+from ledgerfed.runtime.studies.overlap import Overlap, SiteStudy, Standing, overlap_of, site_studies
+from ledgerfed.runtime.task import task_for
+from ledgerfed.store.lock import locked
+from ledgerfed.store.study_folders import consortium_home
+from ledgerfed.tables.source import Source
+
+if TYPE_CHECKING:
+    from ledgerfed.runtime.studies.answering import Contribution
+
+LOCK: Final = "policy.lock"
+_NOT_GIVEN: Final = Patients(known_by=KnownBy.NOTHING, how="name your table with --data, and any plug-in")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SiteView:
+    """The `overlap` of a study with the site's others, and the site's `objections` to it.
+
+    Its approval would hold for a study of at `least` so many members.
+    """
+
+    overlap: Overlap
+    objections: tuple[str, ...]
+    least: int
+
+    def lines(self) -> list[str]:
+        """Return it in words."""
+        against = ["This site refuses it:", *(f"  {line}" for line in self.objections)]
+        return [*self.overlap.lines(), *(against if self.objections else ())]
+
+    def document(self) -> dict[str, Any]:
+        """Return the JSON object."""
+        return {"overlap": self.overlap.document(), "objections": [*self.objections], "least": self.least}
+
+
+def site_view(home: Path, name: str, brought: Contribution | None, tell: Reporter) -> SiteView:
+    """Return how a study stands to the site's other studies and to its policy; nothing is signed.
+
+    The patients are those that are `brought`; by default those of the files that the member has approved.
+    Raises:
+        LedgerFedError: there is no such study, or what is brought cannot be read.
+    """
+    book = StudyBook(home)
+    record = book.named(name)
+    damage = list[str]()
+    try:
+        policy = read_policy(book.home)
+    except ConfigurationError as error:
+        policy, damage = Policy(), [str(error)]
+    outline, patients, source = _brought(record, brought, tell)
+    view = _view(book.home, record.proposal, policy, outline, patients, source, tell)
+    if record.start is not None:
+        members = len(record.founders) - len(record.leavers)
+        view = replace(view, objections=tuple(policy.objections(outline, members)))
+    return replace(view, objections=(*damage, *view.objections))
+
+
+def present_patients(study: SiteStudy, tell: Reporter) -> Patients | None:
+    """Return the patients in the files of a study that may still read them; None for any other.
+
+    Raises:
+        LedgerFedError: the files cannot be read.
+    """
+    folder = study.folder
+    if folder is None or study.standing is Standing.ENDED or (site := _own_site(folder, tell)) is None:
+        return None
+    file = founded(folder)
+    config = file.config if file else planned_configuration(StudyBook(folder).record_in(folder).proposal)
+    task = task_for(config)
+    return None if task.has_fixed_rows(site) else task.patients(site, config)
+
+
+def require_allowed(home: Path, name: str, outline: Outline, members: int) -> None:
+    """Raise ConflictError if a study breaks the site's policy; ConfigurationError if that is damaged."""
+    _refuse(home, name, [*read_policy(home).objections(outline, members)])
+
+
+@contextmanager
+def admitted(
+    proposal: StudyProposal, config: FederationConfig, site: Site, *, has_started: bool = False
+) -> Iterator[int]:
+    """Record the patients that a site brings, and yield the least members for its approval.
+
+    Raises:
+        ConflictError: the study or the data are against the site's policy, or a patient has withdrawn.
+        ConfigurationError: the policy is damaged.
+    """
+    outline, patients = Outline.of(config), task_for(config).patients(site, config)
+    home = consortium_home(site.home)
+    path = record_path(home, proposal)
+    with locked(home / LOCK):
+        view = _view(home, proposal, read_policy(home), outline, patients, site.source, site.tell)
+        _refuse(home, proposal.name, view.objections)
+        is_first = not path.exists()
+        record_patients(
+            path,
+            name=proposal.name,
+            outline=outline,
+            patients=patients,
+            source=site.source,
+            anew=not has_started,
+        )
+        try:
+            yield view.least
+        except LedgerFedError:
+            if is_first:
+                path.unlink()
+            raise
+
+
+def _view(
+    home: Path,
+    proposal: StudyProposal,
+    policy: Policy,
+    outline: Outline,
+    patients: Patients,
+    source: Source,
+    tell: Reporter,
+) -> SiteView:
+    others = [one for one in site_studies(home) if one.path != record_path(home, proposal)]
+    if source.place and any(one.folder == home and not one.path.exists() for one in others):
+        _record_root(home, tell)
+    overlap = overlap_of(others, outline, patients, source)
+    objections = [*policy.objections(outline, len(proposal.invited))]
+    if patients is not _NOT_GIVEN:
+        objections += policy.own_objections(patients.count, overlap.joint_epsilon)
+    if gone := int(withdrawal_record.read_record(home).withdrawn.among(patients.names).sum()):
+        objections.append(
+            f"{gone:,} of these patients {'has' if gone == 1 else 'have'} withdrawn, and the task cannot "
+            "leave them out by itself; delete their rows from the table"
+        )
+    return SiteView(overlap=overlap, objections=tuple(objections), least=policy.least_members)
+
+
+def _brought(
+    record: StudyRecord, brought: Contribution | None, tell: Reporter
+) -> tuple[Outline, Patients, Source]:
+    """Return a study's outline, and the patients and the table that the site brings, as far as known."""
+    proposal, nowhere = record.proposal, Source("")
+    startup = remembered(record.folder)
+    if (brought is None and startup is None) or not may_load(record, brought.task if brought else None):
+        return Outline.proposed(proposal), _NOT_GIVEN, nowhere
+    config = planned_configuration(proposal)
+    if brought is not None:
+        source = settings_of(proposal).source_of(brought.source.resolved())
+        places = resolved_places(brought.modalities)
+        site = Site(home=record.folder, source=source, tell=tell, modalities=places, client=brought.client)
+        return Outline.of(config), task_for(config).patients(site, config), source
+    assert startup is not None
+    try:
+        patients = task_for(config).patients(startup.site(record.folder, tell), config)
+    except LedgerFedError as error:  # a study is shown also when its table is gone
+        patients = Patients(known_by=KnownBy.NOTHING, how=f"the approved files cannot be read: {error}")
+    return Outline.of(config), patients, startup.source
+
+
+def _own_site(folder: Path, tell: Reporter) -> Site | None:
+    """Return the files that a study's directory names; a founder's may name none."""
+    if (startup := remembered(folder)) is not None:
+        return startup.site(folder, tell)
+    if not (folder / member_record.FILE).exists():
+        return None
+    data = member_record.remembered(folder)
+    return Site(home=folder, source=data.source, tell=tell, modalities=data.modalities)
+
+
+def _record_root(home: Path, tell: Reporter) -> None:
+    """Begin the record of the study on the consortium's own contract, as its node will."""
+    with suppress(LedgerFedError):  # the overlap then says that there is no record
+        if (site := _own_site(home, tell)) is not None:
+            config, path = require_founded(home).config, record_path(home, None)
+            patients = task_for(config).patients(site, config)
+            record_patients(
+                path, name=config.name, outline=Outline.of(config), patients=patients, source=site.source
+            )
+
+
+def _refuse(home: Path, name: str, objections: Sequence[str]) -> None:
+    if objections:
+        remedy = f"the limits are in {policy_path(home)}" if policy_path(home).exists() else "then try again"
+        raise ConflictError(
+            f"this site refuses {name!r}: {'; '.join(objections)}. Nothing was signed; {remedy}"
+        )

@@ -1,0 +1,75 @@
+"""What a risk model reads at a site, and which patients stand behind it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from ledgerfed.membership.data_use import DataUse, KnownBy, Patients, Read, modality_reads, named_in
+from ledgerfed.protocol.configuration import FederationConfig
+from ledgerfed.protocol.risk_basis import RiskBasis, read_risk_basis
+from ledgerfed.risk.data import labelled, read_tables
+from ledgerfed.risk.fit_patients import MOST_ANSWERS, MOST_FITS
+from ledgerfed.risk.one_table import joined_by, own_encoding
+from ledgerfed.runtime.site import Site
+from ledgerfed.runtime.storage.withdrawal_record import read_record
+from ledgerfed.tasks.risk.cohort_files import risk_data
+from ledgerfed.tasks.table_patients import named_patients, table_patients
+
+
+def data_use(config: FederationConfig) -> DataUse:
+    """Return the use of a member's cases by the linear model."""
+    basis = read_risk_basis(config.basis)
+    result = f"a model of {risk_in_words(basis)}, with {len(basis.columns)} features"
+    return DataUse(reads=reads(basis), results=(result,), how_often=tuple(_how_often(config)))
+
+
+def risk_in_words(basis: RiskBasis) -> str:
+    """Return what a basis predicts."""
+    return f"the risk of {basis.outcome!r}" + f" within {basis.horizon}" * bool(basis.horizon)
+
+
+def reads(basis: RiskBasis) -> tuple[Read, ...]:
+    """Return the columns of the table of outcomes, and the modalities, that a basis names."""
+    own = own_encoding(basis.encodings)
+    columns = basis.outcome, *(named_in(own) if own else ())
+    table = Read("a table of outcomes, with any ids and times", columns)
+    return table, *modality_reads(one for one in basis.encodings if one is not own)
+
+
+def patients(site: Site, basis: RiskBasis) -> Patients:
+    """Return the patients or machines that have a case and are not withdrawn; nothing is encoded."""
+    source, basis = site.source, replace(basis, outcome=site.source.target or basis.outcome)
+    data = joined_by(basis, risk_data(source, site.modalities))
+    if not data.has_ids:
+        return table_patients(replace(source, query="outcomes" if "://" in source.place else None))
+    tables = read_tables(data.modalities, data.id_col, data.time_col) if basis.horizon else {}
+    units = labelled(
+        data,
+        tables,
+        basis.outcome,
+        basis.horizon,
+        basis.every,
+        from_entry=bool(basis.knots),
+        encodings=basis.encodings,
+    ).cases.units
+    kept = units[~read_record(site.home).withdrawn.among(units)]
+    return named_patients(KnownBy.IDS, f"the ids in {data.id_col!r}", kept.tolist())
+
+
+def _how_often(config: FederationConfig) -> Iterator[str]:
+    privacy = config.privacy
+    if privacy is not None and privacy.noise is not None:
+        yield f"{privacy.batches} sums, and then nothing more; a patient enters one of them at most"
+        return
+    if privacy is None:
+        yield "an update in every round until the fit has converged, and again when cases or members change"
+    elif config.has_descent:
+        yield (
+            f"a fit has {privacy.steps} steps on the same patients, and this site answers {MOST_ANSWERS} of "
+            "its sums at most"
+        )
+        yield f"it is refitted when cases or members change; a patient is in {MOST_FITS} fits at most"
+    else:
+        yield f"one sum for each batch, {privacy.batches} at first; a patient enters one sum, ever"
+    yield "there is no end date: patients who are added to the table are used until the study is closed"

@@ -1,0 +1,21 @@
+"""What a plan of analyses reads at a site."""
+
+from __future__ import annotations
+
+from ledgerfed.membership.data_use import DataUse, Read
+from ledgerfed.protocol.analysis_plan import AnalysisPlan
+from ledgerfed.tasks.statistics.settings import analysis_in_words
+
+
+def data_use(plan: AnalysisPlan) -> DataUse:
+    """Return the codebook's columns, and the analyses."""
+    return DataUse(
+        reads=(Read("one table, in all its rows", tuple(variable.name for variable in plan.variables)),),
+        results=tuple(map(analysis_in_words, plan.analyses)),
+        how_often=(
+            "one answer for each sum until the plan is complete, and then nothing more; a model takes a sum "
+            "for each of its steps",
+            "every sum has the same rows: the node copies these columns when the study starts, and later "
+            "changes of the table do not reach it",
+        ),
+    )

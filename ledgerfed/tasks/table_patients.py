@@ -1,0 +1,31 @@
+"""The patients of a member that brings one table with a row for each patient or visit.
+
+Internal: it may change in any release.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ledgerfed.membership.data_use import KnownBy, Patients
+from ledgerfed.modalities.labels import counted
+from ledgerfed.modalities.patient_list import id_column, ids_in, row_digests
+from ledgerfed.modalities.same_ids import spellings
+from ledgerfed.tables.read import read_table
+from ledgerfed.tables.source import Source
+
+
+def table_patients(source: Source, own_headings: Sequence[str] = ()) -> Patients:
+    """Return the ids in a table, or else its rows; raises as `read_table`."""
+    table = read_table(source.place, source.query, sheet=source.sheet, timed=False)
+    heading = id_column(table, own_headings)
+    if heading is None or not (ids := ids_in(table.columns[heading])):
+        how = "whole rows, since the table has no column of ids"
+        return Patients(known_by=KnownBy.ROWS, how=how, names=frozenset(row_digests(table)))
+    lacking = f", which is empty in {counted(len(table) - len(ids), 'row')}" * (len(ids) < len(table))
+    return named_patients(KnownBy.IDS, f"the ids in {heading!r}{lacking}", ids)
+
+
+def named_patients(known_by: KnownBy, how: str, names: Sequence[str]) -> Patients:
+    """Return the patients or series with these names; all spellings of a name are one."""
+    return Patients(known_by=known_by, how=how, names=frozenset(one[0] for one in spellings(names).values()))
