@@ -72,7 +72,10 @@ class CharterSummary:
         proposal, members = self.charter.proposal, self.charter.members
         proposed = Act(0, "proposed", proposal.time, f"for {proposal.least} members or more")
         answers = *(one.answer for one in self.charter.approvals), *sorted(self.later, key=lambda a: a.time)
-        return proposed, *(Act(members.index(a.author), _DID[a.stance], a.time, _detail(a)) for a in answers)
+        return proposed, *(
+            Act(members.index(one.author), _DID[one.stance], one.time, _detail(one, proposal.least))
+            for one in answers
+        )
 
     def remarks(self, name: Callable[[int], str]) -> Iterator[str]:
         """Yield what differs from a study of all who were invited, as sentences without a full stop."""
@@ -195,11 +198,13 @@ def _other_owner(events: Sequence[LedgerEvent], contract: bytes) -> bytes | None
     return None if owner == contract else owner
 
 
-def _detail(answer: Answer) -> str:
+def _detail(answer: Answer, least: int) -> str:
     if answer.stance is not Stance.APPROVE:
         return answer.reason
     size = "" if answer.stake is None else f", with the size {answer.stake.size}"
-    return f"for {answer.least} members or more{size}" + f"; {answer.reason}" * bool(answer.reason)
+    return f"for {max(least, answer.least)} members or more{size}" + f"; {answer.reason}" * bool(
+        answer.reason
+    )
 
 
 def _spelt(members: Sequence[bytes]) -> str:

@@ -249,7 +249,7 @@ def _of_charter(config: FederationConfig) -> Iterator[Claim]:
         return
     what = "that every founding member approved this purpose and these settings before the study began"
     yield _proved("charter", what, CHARTER)
-    what = "that the contract began as its own owner, so that it took a quorum to change members or rules"
+    what = "that the contract named itself its first owner, and a quorum signed each change while it was"
     yield _proved("owner", what, CHARTER)
     what = "when members proposed, approved, left or voted to close: each time is its signer's own"
     yield Claim(Standing.SIGNED, "times", what)

@@ -94,7 +94,7 @@ def test_the_report_says_who_proposed_and_approved_what_and_when(study, verify):
     ]
     assert [(one["member"], one["stance"]) for one in told["later_answers"]] == [(1, "close"), (3, "leave")]
     assert [one["member"] for one in told["unsigned"]] == [4]
-    assert "member 2 approved at 2025-06-15 12:40 UTC: for 2 members or more" in report.lines()
+    assert "member 2 approved at 2025-06-15 12:40 UTC: for 3 members or more" in report.lines()
 
     page = report_page(report, NAMES)
     body = ElementTree.fromstring(page)
@@ -143,6 +143,7 @@ def refused(report, words):
     assert words in report.failure.found
 
 
+@pytest.mark.threat("A6")
 @pytest.mark.parametrize("lie", FALSE_CHARTERS)
 def test_a_charter_that_is_not_the_studys_is_refused(verify, lie):
     charter, words = FALSE_CHARTERS[lie]
@@ -164,6 +165,7 @@ def test_a_false_later_answer_is_refused(verify, answers, words):
     refused(verify(replace(StudyWalk().history(), answers=tuple(answers))), words)
 
 
+@pytest.mark.threat("A1")
 def test_a_contract_with_an_owner_is_refused_also_if_its_first_event_hides_that(verify):
     refused(verify(StudyWalk(owner=ADDRESSES[0]).history()), "the first owner")
     walk = StudyWalk()
