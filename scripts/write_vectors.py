@@ -33,6 +33,17 @@ from ledgerfed.consensus.summed_round import batch_terms, conclude
 from ledgerfed.protocol import merkle, opened_sum, transcript, typed_data
 from ledgerfed.protocol.canonical import canonical_json
 from ledgerfed.protocol.change import VACANT, Change
+from ledgerfed.protocol.charter import (
+    Answer,
+    Charter,
+    SignedAnswer,
+    SignedProposal,
+    SignedStart,
+    Stance,
+    Start,
+    StudyProposal,
+    study_digest,
+)
 from ledgerfed.protocol.configuration import FederationConfig, Gates, Windows
 from ledgerfed.protocol.encoding import Encoding
 from ledgerfed.protocol.entry import Block, Entry, Nearness, encode_entry
@@ -54,6 +65,7 @@ from ledgerfed.protocol.risk_basis import Column, RiskBasis, Shape
 from ledgerfed.protocol.rule import NETWORK_RULES, Aggregation
 from ledgerfed.protocol.score import GATED, NOT_HELD, ONE, ScoreVector, lower_median
 from ledgerfed.protocol.signature import address_of, sign_digest
+from ledgerfed.protocol.totals import Stake
 from ledgerfed.protocol.transition import (
     Abort,
     Certify,
@@ -947,6 +959,52 @@ def descent_vectors() -> dict[str, Any]:
     }
 
 
+def study_vectors() -> dict[str, Any]:
+    """A proposal, two approvals, the start and a later answer, each with its signature; and the charter."""
+    proposal = StudyProposal(
+        federation=FEDERATION,
+        name="sepsis-2",
+        purpose='Überleben nach Sepsis, "28 Tage".',
+        task="statistics",
+        settings='{"name":"sepsis-2","task":"statistics"}',
+        planned=keccak(b"planned"),
+        invited=tuple(map(address_of, KEYS[:3])),
+        least=2,
+        time=1_750_000_000,
+        deadline=1_751_209_600,
+        block_millis=250,
+        is_embedded=True,
+        predecessor=keccak(b"predecessor"),
+    )
+
+    def sign(member: int, document: StudyProposal | Answer | Start) -> bytes:
+        return sign_digest(KEYS[member], study_digest(FEDERATION, document))
+
+    def answer(member: int, number: int, stance: Stance, **more: Any) -> SignedAnswer:
+        author, time = address_of(KEYS[member]), proposal.time + 60 * number
+        said = Answer(
+            proposal=proposal.hash(), author=author, number=number, stance=stance, time=time, **more
+        )
+        return SignedAnswer(said, sign(member, said))
+
+    signed = SignedProposal(proposal, sign(0, proposal))
+    approvals = tuple(answer(member, 1, Stance.APPROVE, stake=Stake(64 << member)) for member in (0, 2))
+    contract = keccak(b"study")[-20:]
+    start = Start(
+        proposal=proposal.hash(), approvals=approvals, contract=contract, block=9, time=1_750_000_090
+    )
+    documents = {
+        "proposal": signed,
+        "approval": approvals[1],
+        "leave": answer(2, 2, Stance.LEAVE, reason="no staff"),
+        "start": SignedStart(start, sign(0, start)),
+        "charter": Charter(signed, approvals),
+    }
+    return {
+        name: {"text": one.to_bytes().decode(), "hash": to_hex(one.hash())} for name, one in documents.items()
+    }
+
+
 def _reputations() -> tuple[Reputation, ...]:
     return (
         GENESIS_REPUTATION,
@@ -978,6 +1036,7 @@ VECTORS: dict[str, Callable[[], dict[str, Any]]] = {
     "secure_sum": secure_sum_vectors,
     "secure_steps": secure_step_vectors,
     "descent": descent_vectors,
+    "study": study_vectors,
 }
 
 
