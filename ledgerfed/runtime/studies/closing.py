@@ -36,6 +36,7 @@ from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.runtime.storage.directory import own_signer, require_founded, require_home
 from ledgerfed.runtime.storage.inputs import node_inputs
 from ledgerfed.runtime.studies.answering import answer_study
+from ledgerfed.runtime.studies.condition import StudyState, study_condition
 from ledgerfed.runtime.studies.erasing import erase_study, require_no_input_in
 from ledgerfed.runtime.studies.final_bundle import FINAL, FinalBundle, kept_final, write_final
 from ledgerfed.store.study_folders import study_folders, study_held
@@ -168,7 +169,8 @@ def _vote(book: StudyBook, record: StudyRecord, reason: str) -> Closing:
     closing = partial(Closing, name=name, votes=votes, needed=needed)
     if record.closing.is_met(record.closers):
         return closing(state="closed", said=f"the study {name!r} is closed, by {votes} members' votes")
-    if record.runs_at(me):
+    has_ended = study_condition(record.folder).state in (StudyState.FINISHED, StudyState.PAUSED)
+    if record.runs_at(me) and not has_ended:
         said = f"your vote to close {name!r} is signed; it has {votes} of the {needed} votes that it needs"
         return closing(state="voted", said=said)
     book.close_here(record)

@@ -64,9 +64,11 @@ class FinalBundle(Document):
 
 
 def kept_final(folder: Path) -> FinalBundle | None:
-    """Return the note on the final bundle in a folder; None unless both are there, and the note is whole."""
+    """Return the note on the final bundle in a folder; None unless both are there and whole."""
     try:
-        return FinalBundle.from_bytes((folder / NOTE).read_bytes()) if (folder / FINAL).exists() else None
+        final = FinalBundle.from_bytes((folder / NOTE).read_bytes())
+        with (folder / FINAL).open("rb") as file:
+            return final if hashlib.file_digest(file, "sha256").digest() == final.sha256 else None
     except (FileNotFoundError, InvalidValueError):
         return None
 
@@ -86,7 +88,7 @@ def write_final(
 
     history, lacking = read_held(folder, rpc)
     head, answers, kept = history.head, len(history.answers or ()), kept_final(folder)
-    if kept is not None and kept.passed and _is_whole(folder / FINAL, kept):
+    if kept is not None and kept.passed:
         is_same = (head.transcript, answers) == (kept.transcript, kept.answers)
         if is_same or head.number < kept.block:
             return kept
@@ -108,11 +110,6 @@ def write_final(
     )
     write_whole(folder / NOTE, final.to_bytes())
     return final
-
-
-def _is_whole(path: Path, final: FinalBundle) -> bool:
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").digest() == final.sha256
 
 
 class FinalBundles:
@@ -162,4 +159,5 @@ class FinalBundles:
 
 
 def _lacks_bundle(record: StudyRecord) -> bool:
-    return not record.is_erased and (record.folder / FOUNDED).exists() and kept_final(record.folder) is None
+    has_bundle = all((record.folder / name).exists() for name in (FINAL, NOTE))
+    return not (record.is_erased or has_bundle) and (record.folder / FOUNDED).exists()
