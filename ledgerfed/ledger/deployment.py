@@ -10,7 +10,14 @@ from dataclasses import astuple, dataclass
 from functools import partial
 from pathlib import Path
 
-from ledgerfed.errors import ChainAwayError, ConfigurationError, TransactionRevertedError, WaitTimeoutError
+from ledgerfed.errors import (
+    ChainAwayError,
+    ConfigurationError,
+    NotFoundError,
+    TransactionRevertedError,
+    VerificationError,
+    WaitTimeoutError,
+)
 from ledgerfed.files import write_whole
 from ledgerfed.ledger.artifact import round_ledger
 from ledgerfed.ledger.calls import TransactionKind, constructor_types, encode_arguments
@@ -18,7 +25,7 @@ from ledgerfed.ledger.chain import connected_chain_id
 from ledgerfed.ledger.fees import present_fees
 from ledgerfed.ledger.keys import Signer
 from ledgerfed.ledger.outbox import RECEIPT_TIMEOUT, poll_pause
-from ledgerfed.ledger.rpc import JsonRpc, RpcError
+from ledgerfed.ledger.rpc import JsonRpc, RpcError, data
 from ledgerfed.ledger.transactions import (
     TRANSACTION_GAS_CAP,
     MinedTransaction,
@@ -36,7 +43,8 @@ from ledgerfed.ledger.transactions import (
 from ledgerfed.ledger.views import NOBODY
 from ledgerfed.protocol.configuration import FederationConfig
 from ledgerfed.protocol.federation import Federation, require_address
-from ledgerfed.protocol.hashing import keccak, require_hash, word
+from ledgerfed.protocol.hashing import keccak, require_hash, to_hex, word
+from ledgerfed.replay.events import Place
 
 KEPT = "deployments.sent"
 """The name of the file in a member's directory that lists the deployments it has sent."""
@@ -106,6 +114,39 @@ def deploy_self_owned(
         with writer:
             sent = _send(rpc, signer, _WHAT, payload, kept)
         return _made(rpc, signer, _WHAT, sent, pause)
+
+
+def require_self_owned(
+    url: str,
+    at: Place,
+    config: FederationConfig,
+    members: tuple[bytes, ...],
+    *,
+    reputations: bytes,
+    contract: bytes,
+) -> None:
+    """Check that the transaction `at` which a contract announced its genesis is `deploy_self_owned`'s.
+
+    Code and events do not show that: any constructor can emit these events, store another owner, committee
+    or registry, and leave today's code behind.
+    Raises:
+        NotFoundError: the endpoint does not have the block.
+        VerificationError: it is another transaction.
+    """
+    block = JsonRpc(url).call("eth_getBlockByHash", to_hex(at.block_hash), True)
+    if block is None:
+        raise NotFoundError(f"the chain does not have the block {at.block_number} of {config.name!r} now")
+    sent = [
+        (one.get("to"), data(one["input"]))
+        for one in block["transactions"]
+        if data(one["hash"]) == at.tx_hash
+    ]
+    payload = creation_payload(config, members, config.genesis_model().hash(), reputations, contract)
+    if sent != [(None, payload)]:
+        raise VerificationError(
+            f"the contract {to_hex(contract)} of {config.name!r} was not made by this release's constructor "
+            "with the approved values; nothing runs on your data. Leave the study, and ask for a successor"
+        )
 
 
 @contextmanager

@@ -21,7 +21,7 @@ from typing import Final
 from ledgerfed.errors import ConflictError, InvalidValueError, NotFoundError, StoreError, VerificationError
 from ledgerfed.files import sync_directory, write_whole
 from ledgerfed.membership.federation_file import FOUNDED, read_federation_file
-from ledgerfed.membership.studies.record import StudyRecord, in_order
+from ledgerfed.membership.studies.record import Stage, StudyRecord, in_order
 from ledgerfed.protocol.charter import SignedAnswer, SignedProposal, SignedStart, Stance
 from ledgerfed.protocol.task import CONSORTIUM
 from ledgerfed.store.study_folders import DRAFT, PROPOSAL, STUDIES, consortium_home, study_folders
@@ -148,19 +148,32 @@ class StudyBook:
         known = [one.answer for one in record.answers if one.answer.author == answer.author]
         if answer in known:
             return
-        signed.require_authentic(record.proposal)
         most = MOST_ANSWERS - 1 if answer.stance is Stance.APPROVE else MOST_ANSWERS
         if sum(one.stance is answer.stance for one in known) >= most:
             raise ConflictError(
                 f"a member can {answer.stance} {record.name!r} {most} times at most; propose a successor"
             )
+        signed.require_authentic(record.proposal)
         _add(record, f"{_ANSWER}{answer.hash().hex()}.json", signed.to_bytes())
 
     def add_start(self, record: StudyRecord, signed: SignedStart) -> None:
-        """Keep a study's start, unless it has one; VerificationError: it is not authentic."""
-        if record.start is None:
-            signed.require_authentic(record.signed)
-            _add(record, START, signed.to_bytes())
+        """Keep a study's start. One that comes after a withdrawal leaves the study closed at this site.
+
+        Raises:
+            VerificationError: it is not authentic.
+            ConflictError: the study has another.
+        """
+        if record.start is not None and record.start.start == signed.start:
+            return
+        signed.require_authentic(record.signed)
+        if record.start is not None:
+            raise ConflictError(
+                f"the proposer of {record.name!r} has signed two starts, and this site keeps the first; if "
+                "the study makes no progress, leave it and propose a successor"
+            )
+        if record.stage is Stage.WITHDRAWN:
+            self.close_here(record)
+        _add(record, START, signed.to_bytes())
 
     def hurry(self, record: StudyRecord) -> None:
         """Let the proposer's node start the study without waiting for further answers."""

@@ -1,9 +1,9 @@
 """One study's signed documents, and what follows from them.
 
 Rules:
-- before the start a member's newest answer holds, and the study is withdrawn once its proposer's is no
-  approval;
-- a founding member whose newest answer declines or leaves is out, also if the charter has its approval;
+- before the start a member's newest answer holds. The proposer withdraws the study by declining it, for good;
+- a founding member is out for good if, after the approval in the charter, it has declined, left, or approved
+  only for more members or with another stake. So no proposer gains by using an approval that was replaced;
 - a vote to close is never taken back. A quorum of the members that are left closes the study for all.
 """
 
@@ -80,8 +80,11 @@ class StudyRecord:
     @property
     def leavers(self) -> tuple[bytes, ...]:
         """The founding members that have left."""
-        ended = (Stance.DECLINE, Stance.LEAVE)
-        return tuple(address for address in self.founders if self.stance_of(address) in ended)
+        approvals = [] if self.start is None else [one.answer for one in self.start.start.approvals]
+        chartered = {approval.author: approval for approval in approvals}
+        said = (one.answer for one in self.answers if one.answer.author in chartered)
+        gone = {later.author for later in said if _ends(chartered[later.author], later, len(approvals))}
+        return tuple(address for address in chartered if address in gone)
 
     @property
     def closers(self) -> tuple[bytes, ...]:
@@ -103,8 +106,8 @@ class StudyRecord:
     @property
     def stage(self) -> Stage:
         if self.start is None:
-            is_upheld = self.stance_of(self.proposal.author) in (None, Stance.APPROVE)
-            return Stage.PROPOSED if is_upheld else Stage.WITHDRAWN
+            said = (one.answer.stance for one in self.answers if one.answer.author == self.proposal.author)
+            return Stage.WITHDRAWN if Stance.DECLINE in said else Stage.PROPOSED
         return Stage.CLOSED if self.is_closed_here or self.closing.is_met(self.closers) else Stage.STARTED
 
     def newest(self, member: bytes) -> SignedAnswer | None:
@@ -143,6 +146,15 @@ class StudyRecord:
         if self.stage is not Stage.PROPOSED or (is_awaited and may_wait):
             return None
         return self.possible_charter(present)
+
+
+def _ends(approval: Answer, other: Answer, members: int) -> bool:
+    """Return whether a member's `other` answer takes back its `approval` of a study of so many members."""
+    if other.number < approval.number:
+        return False
+    if other.stance is Stance.APPROVE:
+        return other.least > members or other.stake != approval.stake
+    return other.stance is not Stance.CLOSE
 
 
 def in_order(answer: Answer) -> tuple[int, bool, bytes]:

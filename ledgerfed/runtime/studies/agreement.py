@@ -117,8 +117,11 @@ class _Agreement:
         self.bundles.look(record)
         is_own = record.proposal.author == self._me
         if is_own and (charter := record.due_charter(self._present, int(time.time()))):
-            self._book.add_start(record, deploy_study(self._running, record, charter, self._control.pause))
+            start = deploy_study(self._running, record, charter, self._control.pause)
             record = self._book.record_in(folder)
+            if record.stage is Stage.PROPOSED:  # its member may have withdrawn it meanwhile
+                self._book.add_start(record, start)
+                record = self._book.record_in(folder)
         if not record.runs_at(self._me) or (folder / FOUNDED).exists():
             return
         if (folder / JOINED).exists():

@@ -60,6 +60,8 @@ from ledgerfed.tables.source import Source
 USUAL_LEAST: Final = 4
 """A study starts with so many members, or all that are invited: four tolerate a faulty one."""
 USUAL_DAYS, MOST_DAYS = 14.0, 365.0
+BLOCK_TIME_LEEWAY: Final = 4
+"""By this factor a proposer's measurement of an external chain may differ from an approver's."""
 _DAY: Final = 86_400
 
 
@@ -190,10 +192,7 @@ def approve_study(home: Path, name: str, brought: Contribution, tell: Reporter) 
     proposal, folder = record.proposal, record.folder
     _require_least(brought.least, len(proposal.invited))
     require_named(proposal.task, brought.task)
-    if proposal.is_embedded and proposal.block_millis / 1000 != BLOCK_SECONDS.get(
-        proposal.federation.chain_id
-    ):
-        raise InvalidValueError(f"{name!r} is proposed for another block time than the chain's; decline it")
+    _require_true_chain(book.home, record)
     settings, config = settings_of(proposal), planned_configuration(proposal)
     task, places = task_for(config), (valid_source(brought.source).place, *brought.modalities.values())
     require_table_spared(book.home, *places)
@@ -245,9 +244,9 @@ def answer_study(home: Path, name: str, stance: Stance, reason: str = "") -> Stu
         raise ConflictError(f"{name!r} has not started, and only its proposer can withdraw it; decline it")
     elif record.start is not None and (me not in record.founders or me in record.leavers):
         raise ConflictError(f"you are no member of {name!r}, so you have no vote on closing it")
-    is_said = (
-        me in record.closers if stance is Stance.CLOSE and record.start else record.stance_of(me) is stance
-    )
+    elif record.start is None:
+        stance = Stance.DECLINE  # a withdrawal, which nobody can take for a vote on a study that has started
+    is_said = me in record.closers if stance is Stance.CLOSE else record.stance_of(me) is stance
     if not is_said:
         book.add_answer(record, _signed(signer, record, stance, reason=" ".join(reason.split())))
     return book.record_in(record.folder)
@@ -339,6 +338,19 @@ def _block_seconds(home: Path) -> float:
     if (url := remembered_chain(home)) is None:
         raise NotFoundError(f"{home} has reached no chain yet; start its node once with `ledgerfed up`")
     return measured_block_seconds(JsonRpc(url), time.sleep)
+
+
+def _require_true_chain(home: Path, record: StudyRecord) -> None:
+    """Refuse a proposal that misstates the chain: the time to send, score and object follows from that."""
+    proposal, file = record.proposal, require_founded(home)
+    stated, is_embedded = proposal.block_millis / 1000, known_place(home, file) is not None
+    seconds = BLOCK_SECONDS[file.federation.chain_id] if is_embedded else _block_seconds(home)
+    leeway = 1 if is_embedded else BLOCK_TIME_LEEWAY
+    if proposal.is_embedded != is_embedded or not seconds / leeway <= stated <= seconds * leeway:
+        raise InvalidValueError(
+            f"{record.name!r} is proposed for another chain or block time ({stated:g} s) than this site "
+            f"finds ({seconds:g} s); decline it, and ask for a new proposal"
+        )
 
 
 def _told(stake: Stake | None, tell: Reporter) -> Stake | None:

@@ -5,12 +5,16 @@ Rules:
 - a document counts by its author's signature, whoever brings it;
 - a proposal counts if all whom it names are, or were, members; and of one proposer, MOST_OPEN that have not
   started or been withdrawn;
+- of one proposer's studies that this site has not approved, it keeps MOST_KEPT, with MOST_SETTINGS together;
+- one member gets MOST_FETCHES and about FETCH_SECONDS in a look, and MOST_REFUSALS of its faults are told;
 - an inventory is worked off once, so two nodes that cannot agree do not keep asking each other.
 """
 
 from __future__ import annotations
 
 import os
+import time
+from collections import Counter
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -25,13 +29,21 @@ from ledgerfed.protocol.document import Document, Record
 from ledgerfed.protocol.federation import Federation
 from ledgerfed.protocol.hashing import Hash, keccak
 from ledgerfed.runtime.repeating import Repeater
+from ledgerfed.runtime.storage.directory import JOINED
 
 INVENTORY: Final = "study inventory"
 DOSSIER: Final = "study dossier"
 LONGEST_PAUSE: Final = 120.0
 MOST_OPEN: Final = 64
+MOST_KEPT: Final = 256
+MOST_SETTINGS: Final = 1 << 24
+"""Characters."""
 MOST_FETCHES: Final = 16
-"""From one member in one look, so that a long inventory holds up no other."""
+FETCH_SECONDS: Final = 1.0
+"""From one member in one look, so that a long inventory or slow answers hold up no other."""
+LONGEST_INVENTORY: Final = 1 << 22
+"""Bytes: some 25,000 studies."""
+MOST_REFUSALS, LONGEST_REFUSAL = 16, 300
 _REFUSED: Final = (InvalidValueError, VerificationError, ConflictError)
 
 
@@ -78,6 +90,8 @@ class StudyExchange:
         self._heard: dict[int, _Inventory] = {}
         self._wanted: dict[int, list[_Holding]] = {}
         self._members: Collection[bytes] = ()
+        self._refusals = Counter[int]()
+        self._told: set[tuple[int, str]] = set()
         transport.subscribe(INVENTORY, index)
         transport.serve(index, DOSSIER, self._serve)
 
@@ -106,9 +120,11 @@ class StudyExchange:
 
     def _hear(self, sender: int, data: bytes) -> None:
         try:
+            if len(data) > LONGEST_INVENTORY:
+                raise InvalidValueError(f"an inventory has at most {LONGEST_INVENTORY} bytes")
             theirs = _Inventory.from_bytes(data)
         except InvalidValueError as error:
-            self._on_refused(sender, error)
+            self._refuse(sender, error)
             return
         if theirs == self._heard.get(sender):
             return
@@ -117,8 +133,8 @@ class StudyExchange:
             self._repeater.again()
 
     def _fetch(self, sender: int) -> None:
-        wanted, fetches = self._wanted[sender], 0
-        while wanted and fetches < MOST_FETCHES:
+        wanted, fetches, due = self._wanted[sender], 0, time.monotonic() + FETCH_SECONDS
+        while wanted and fetches < MOST_FETCHES and time.monotonic() < due:
             holding = wanted[-1]
             if holding != self._held.get(holding.proposal, (None,))[0]:
                 fetches += 1
@@ -126,11 +142,19 @@ class StudyExchange:
                 try:
                     self._keep(_Dossier.from_bytes(data))
                 except _REFUSED as error:
-                    self._on_refused(sender, error)
+                    self._refuse(sender, error)
                 self._take_stock()
             wanted.pop()
         if not wanted:
             del self._wanted[sender]
+
+    def _refuse(self, sender: int, error: Exception) -> None:
+        """Tell a fault; its sender chooses part of the words, and must not fill the log with them."""
+        said = str(error)[:LONGEST_REFUSAL]
+        if (sender, said) not in self._told and self._refusals[sender] < MOST_REFUSALS:
+            self._told.add((sender, said))
+            self._refusals[sender] += 1
+            self._on_refused(sender, InvalidValueError(said))
 
     def _keep(self, dossier: _Dossier) -> None:
         book, proposal = self._book, dossier.signed.proposal
@@ -142,14 +166,14 @@ class StudyExchange:
             self._require_welcome(dossier)
             with book.draft() as draft:
                 folder = book.add_proposal(dossier.signed, draft).folder
-        record = book.record_in(folder)
+        before = record = book.record_in(folder)
         for answer in dossier.answers:  # first: one who has left must not look like a member meanwhile
             if answer not in record.answers:
                 with suppress(ConflictError):  # its author has said too much, which must not silence others
                     book.add_answer(record, answer)
                     record = replace(record, answers=(*record.answers, answer))
         if dossier.start is not None:
-            book.add_start(record, dossier.start)
+            book.add_start(before, dossier.start)  # only a withdrawal that was known before counts against it
 
     def _require_welcome(self, dossier: _Dossier) -> None:
         proposal = dossier.signed.proposal
@@ -158,6 +182,12 @@ class StudyExchange:
         own = [record for _, record in self._held.values() if record.proposal.author == proposal.author]
         if dossier.start is None and sum(record.stage is Stage.PROPOSED for record in own) >= MOST_OPEN:
             raise ConflictError(f"the proposer of {proposal.name!r} has {MOST_OPEN} open proposals already")
+        idle = [one.proposal for one in own if not (one.is_erased or (one.folder / JOINED).exists())]
+        if len(idle) >= MOST_KEPT or sum(len(one.settings) for one in (*idle, proposal)) > MOST_SETTINGS:
+            raise ConflictError(
+                f"this site keeps {len(idle)} studies by the proposer of {proposal.name!r} that it has not "
+                "approved, and takes no more; let another member propose it"
+            )
 
     def _serve(self, _sender: int, proposal: bytes) -> bytes:
         if (held := self._held.get(proposal)) is None:
