@@ -23,7 +23,8 @@ MAX_FRAME_BYTES: Final = 1 << 16
 """The receiver sees nothing of a frame before its end, and a link that is silent for 4 s counts as gone."""
 PING_SECONDS: Final = 20.0
 _BUFFER_BYTES: Final = 1 << 17
-"""Loopback's buffers would grow to megabytes, in which urgent messages wait behind a network's shards."""
+"""What a socket holds back. The system would allow megabytes, in which urgent messages wait behind a network's
+shards, and free them in steps that take seconds on a slow line."""
 SETTINGS: Final[dict[str, Any]] = {
     "compression": None,
     "max_size": MAX_FRAME_BYTES,
@@ -49,9 +50,13 @@ def local_socket() -> socket.socket:
 async def carry(outer: Connection, inner: socket.socket) -> None:
     """Copy both ways until either side ends; then close both."""
     inner.setblocking(False)
+    carrier = outer.transport.get_extra_info("socket")
+    if carrier is not None and hasattr(socket, "TCP_NOTSENT_LOWAT"):
+        with suppress(OSError):  # it has ended already
+            carrier.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, _BUFFER_BYTES)
     both = [asyncio.create_task(_outwards(outer, inner)), asyncio.create_task(_inwards(outer, inner))]
     try:
-        with carried(inner, outer.transport.get_extra_info("socket")):
+        with carried(inner, carrier):
             await asyncio.wait(both, return_when=asyncio.FIRST_COMPLETED)
     finally:
         for task in both:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 from collections.abc import Coroutine
+from concurrent.futures import ThreadPoolExecutor
 from threading import Lock, Thread
 from typing import Any, Final, TypeVar
 
@@ -36,5 +37,6 @@ def _loop() -> asyncio.AbstractEventLoop:
     with _starting:
         if (loop := _loops.get(os.getpid())) is None:
             loop = _loops[os.getpid()] = asyncio.new_event_loop()
+            loop.set_default_executor(ThreadPoolExecutor(thread_name_prefix=THREAD))
             Thread(target=loop.run_forever, name=THREAD, daemon=True).start()
     return loop

@@ -7,10 +7,11 @@ import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, closing
 from types import SimpleNamespace
 
 import pytest
+from support.narrow_line import narrow_line
 from support.ports import reserved_port
 from support.waiting import PATIENCE, until
 
@@ -24,34 +25,6 @@ ROOT = "ledgerfed/1/aa"
 SHARD = 786_433
 
 
-@contextmanager
-def _narrow(port: int, line: SimpleNamespace) -> Iterator[int]:
-    """Yield a port that leads to `port` once; the way there rests `line.rest` seconds after each 16 kB."""
-
-    def carry(source: socket.socket, target: socket.socket, is_narrow: bool) -> None:
-        with suppress(OSError):
-            while data := source.recv(1 << 14):
-                target.sendall(data)
-                if is_narrow:
-                    line.ended.wait(line.rest)
-
-    def serve() -> None:
-        with server.accept()[0] as near, socket.create_connection(("127.0.0.1", port)) as far:
-            threading.Thread(target=carry, args=(far, near, False), daemon=True).start()
-            carry(near, far, True)
-
-    with socket.socket() as server:
-        server.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 15)
-        server.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)
-        server.bind(("127.0.0.1", 0))
-        server.listen()
-        threading.Thread(target=serve, daemon=True).start()
-        try:
-            yield server.getsockname()[1]
-        finally:
-            line.ended.set()
-
-
 @pytest.fixture
 def link(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
     """A `sender` linked to a node that has `heard` the sizes of messages; no lease ends the link."""
@@ -61,7 +34,7 @@ def link(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
         far = stack.enter_context(closing(Wire(ROOT, 0, lambda one: line.heard.append(len(one.payload)))))
         far.follow(Plan(f"tcp://127.0.0.1:{port}"))
         line.sender = stack.enter_context(closing(Wire(ROOT, 1)))
-        line.sender.follow(Plan(None, (f"tcp://127.0.0.1:{stack.enter_context(_narrow(port, line))}",)))
+        line.sender.follow(Plan(None, (f"tcp://127.0.0.1:{stack.enter_context(narrow_line(port, line))}",)))
         until(lambda: line.sender.put(b"", b"") or time.sleep(0.05) or line.heard)
         yield line
 
@@ -107,7 +80,7 @@ def star(monkeypatch: pytest.MonkeyPatch) -> Iterator[SimpleNamespace]:
             closing(Wire(ROOT, 2, lambda one: made.heard.append(len(one.payload))))
         )
         made.other = stack.enter_context(closing(Wire(ROOT, 3)))
-        narrow = stack.enter_context(_narrow(far, made))
+        narrow = stack.enter_context(narrow_line(far, made))
         # On a busy machine a sound neighbour's reader can starve for half a second, and would lose its link.
         full = stalls._full
         monkeypatch.setattr(stalls, "_full", lambda of: {k for k in full(of) if of[k].there[1] == narrow})
